@@ -97,6 +97,7 @@ fn assignments(json: Json<'_>) -> Read<Arc<[Assignment]>> {
 }
 
 /// What an array or an object stands between, and how its mistakes are told.
+#[derive(Clone, Copy)]
 struct Brackets {
     open: u8,
     close: u8,
