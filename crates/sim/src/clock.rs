@@ -42,6 +42,11 @@ impl Clock {
         if self.rate == MILLION {
             return self.anchor_local + now.since(self.anchor);
         }
+        self.local_at_another_rate(now)
+    }
+
+    #[inline(never)]
+    fn local_at_another_rate(&self, now: VirtualTime) -> VirtualTime {
         let passed = u128::from(now.since(self.anchor).0) * u128::from(self.rate) / u128::from(MILLION);
         self.anchor_local + VirtualDuration(u64::try_from(passed).unwrap_or(u64::MAX))
     }
@@ -53,13 +58,17 @@ impl Clock {
     }
 
     /// The earliest true time at which the monotonic clock shows `local`; never, while it is frozen.
+    #[inline]
     pub(crate) fn true_time_of(&self, local: VirtualTime) -> Option<VirtualTime> {
         let ahead = local.since(self.anchor_local);
+        if self.rate == MILLION { Some(self.anchor + ahead) } else { self.true_time_at_another_rate(ahead) }
+    }
+
+    /// The same of a reading that is so far ahead of the anchor's.
+    #[inline(never)]
+    fn true_time_at_another_rate(&self, ahead: VirtualDuration) -> Option<VirtualTime> {
         if ahead == VirtualDuration::ZERO {
             return Some(self.anchor);
-        }
-        if self.rate == MILLION {
-            return Some(self.anchor + ahead);
         }
         if self.rate == 0 {
             return None;

@@ -17,6 +17,8 @@ pub(crate) struct Network {
     described: usize,
     /// By the sender and then the receiver: the links between nodes, from clients to nodes, from nodes to clients.
     links: Vec<LinkState>,
+    /// True if no link loses a message that arrives now.
+    is_safe: bool,
     /// When the second one arrives that the network has made of the message sent last, if it has.
     pub(crate) duplicate: Option<Transit>,
 }
@@ -79,8 +81,9 @@ impl Fate {
         Self(draw.into())
     }
 
-    fn in_block(number: u32) -> Self {
-        Self(Self::IN_BLOCK | u64::from(number))
+    /// These fates repeat after 2^32 messages.
+    fn in_block(number: u64) -> Self {
+        Self(Self::IN_BLOCK | (number % Self::IN_BLOCK))
     }
 }
 
@@ -126,8 +129,16 @@ impl Network {
         let mut links: Vec<_> = (0..nodes * nodes).map(|_| LinkState::new(1)).collect();
         (0..nodes).for_each(|node| links[node * nodes + node] = LinkState::new(0));
         links.extend((0..2 * nodes * (endpoints - nodes)).map(|_| LinkState::new(2)));
-        let mut network =
-            Self { nodes, endpoints, streams, conditions, described: 0, links, duplicate: None };
+        let mut network = Self {
+            nodes,
+            endpoints,
+            streams,
+            conditions,
+            described: 0,
+            links,
+            is_safe: false,
+            duplicate: None,
+        };
         for special in &world.special_links {
             let ends = (network.endpoint(special.from), network.endpoint(special.to));
             let Some(at) = network.index(ends.0, ends.1) else { continue };
@@ -140,6 +151,7 @@ impl Network {
             network.links[at] = LinkState::new(base);
         }
         network.described = network.conditions.len();
+        network.apply(std::iter::empty());
         network
     }
 
@@ -191,20 +203,32 @@ impl Network {
             return self.send_by_chance(now, from, to, at);
         }
         let (latency, fate) = if let Distribution::Constant(latency) = condition.link.latency {
-            #[allow(clippy::cast_possible_truncation)] // these fates may repeat after 2^32 messages
-            let fate = Fate::in_block(state.random.skip() as u32);
-            (latency, fate)
+            (latency, Fate::in_block(state.random.skip()))
         } else {
             let streams = self.streams;
             let draws = state.random.take(|| streams.link(from, to));
             (condition.link.latency.sample([draws[2], draws[3]]), Fate::drawn(fate(draws[0])))
         };
-        let mut arrival = now + latency;
-        if condition.link.fifo {
-            arrival = arrival.max(state.latest);
-            state.latest = arrival;
+        Transit { arrival: state.in_line(&condition.link, now + latency), fate }
+    }
+
+    /// Sends a message between nodes now, if there is little to it: the link only delays it, by a draw that is at hand.
+    #[inline]
+    pub(crate) fn send_quickly(&mut self, now: VirtualTime, from: NodeId, to: NodeId) -> Option<Transit> {
+        let state = &mut self.links[from.index() * self.nodes + to.index()];
+        let condition = &self.conditions[state.condition as usize];
+        if !condition.is_plain {
+            return None;
         }
-        Transit { arrival, fate }
+        let (latency, fate) = match condition.link.latency {
+            Distribution::Constant(latency) => (latency, Fate::in_block(state.random.skip())),
+            ref uniform @ Distribution::Uniform { .. } => {
+                let draws = state.random.take_made()?;
+                (uniform.sample([draws[2], draws[3]]), Fate::drawn(fate(draws[0])))
+            }
+            _ => return None,
+        };
+        Some(Transit { arrival: state.in_line(&condition.link, now + latency), fate })
     }
 
     /// Sends a message over the link at `at`, which may lose it, double it or hold it back.
@@ -229,18 +253,10 @@ impl Network {
         if held_back {
             latency = latency + link.latency.sample(nth(2));
         }
-        let mut arrival = now + latency;
-        if link.fifo && !held_back {
-            arrival = arrival.max(state.latest);
-            state.latest = arrival;
-        }
+        let arrival = if held_back { now + latency } else { state.in_line(link, now + latency) };
         let duplicate = link.duplicate.happens(twice).then(|| {
-            let mut late = now + link.latency.sample(nth(1)) + slowed;
-            if link.fifo {
-                // In line like any other message: neither before an earlier message nor after a later one.
-                late = late.max(state.latest);
-                state.latest = late;
-            }
+            // In line like any other message: neither before an earlier message nor after a later one.
+            let late = state.in_line(link, now + link.latency.sample(nth(1)) + slowed);
             #[allow(clippy::cast_possible_truncation)] // any 32 of the bits
             Transit { arrival: late, fate: Fate::drawn(order as u32) }
         });
@@ -253,11 +269,10 @@ impl Network {
         Transit { arrival, fate: Fate::drawn(fate) }
     }
 
-    /// True if a message between nodes that arrives now is certainly not lost on its way.
+    /// True if a message that arrives now is certainly not lost on its way.
     #[inline]
-    pub(crate) fn is_safe(&self, from: NodeId, to: NodeId) -> bool {
-        let link = &self.links[from.index() * self.nodes + to.index()];
-        self.conditions[link.condition as usize].is_safe
+    pub(crate) fn is_safe(&self, from: Endpoint, to: Endpoint) -> bool {
+        self.is_safe || self.condition(self.endpoint(from), self.endpoint(to)).is_safe
     }
 
     /// True if the link is cut now.
@@ -288,6 +303,7 @@ impl Network {
         for fault in faults {
             fault.fault.parts().iter().for_each(|part| self.apply_one(fault, part));
         }
+        self.is_safe = self.conditions.iter().all(|condition| condition.is_safe);
     }
 
     fn apply_one(&mut self, scheduled: &ScheduledFault, fault: &Fault) {
@@ -384,6 +400,16 @@ impl Network {
 impl LinkState {
     fn new(base: u32) -> Self {
         Self { base, condition: base, latest: VirtualTime::ZERO, random: Blocks::default() }
+    }
+
+    /// When a message arrives that could be there at this time: on a link that keeps order, not before those sent earlier.
+    #[inline]
+    fn in_line(&mut self, link: &Link, earliest: VirtualTime) -> VirtualTime {
+        if !link.fifo {
+            return earliest;
+        }
+        self.latest = self.latest.max(earliest);
+        self.latest
     }
 }
 

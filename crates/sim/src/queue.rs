@@ -61,14 +61,25 @@ impl<E> Queue<E> {
     /// When 2^32 - 2 events wait at once.
     #[inline]
     pub(crate) fn push(&mut self, time: VirtualTime, event: E) -> Ticket {
+        self.push_with(time, || event)
+    }
+
+    /// The same with an event that is made where it is to stay, without a copy.
+    #[inline]
+    pub(crate) fn push_with(&mut self, time: VirtualTime, event: impl FnOnce() -> E) -> Ticket {
         let id = self.order.push(time.0);
-        if let Some(place) = self.events.get_mut(id as usize) {
-            // It is empty, and what is empty need not be dropped.
-            std::mem::forget(place.replace(event));
-        } else {
-            self.events.push(Some(event));
-        }
+        let place = match self.events.get_mut(id as usize) {
+            Some(place) => place,
+            None => self.one_more(),
+        };
+        // It is empty, and what is empty need not be dropped.
+        std::mem::forget(place.replace(event()));
         Ticket(id)
+    }
+
+    #[cold]
+    fn one_more(&mut self) -> &mut Option<E> {
+        self.events.push_mut(None)
     }
 
     /// Takes the next event if it is due by `end`: the earliest, and of those the one added first.
@@ -147,21 +158,22 @@ impl Order {
         }
     }
 
-    /// Apart from [`Queue::push`], which puts the event where it belongs without a copy.
-    #[inline(never)]
+    #[inline]
     fn push(&mut self, time: u64) -> u32 {
         debug_assert!(time >= self.now, "time goes forward");
         let time = time.max(self.now);
         let id = self.unused;
-        if self.count == NEAR_MAX || self.is_far(time) || id == NONE {
+        if self.count >= NEAR_MAX || self.is_far(time) {
             return self.push_rarely(time);
         }
-        self.unused = self.links[id as usize].beside[BACK];
+        let Some(link) = self.links.get(id as usize) else { return self.push_rarely(time) };
+        self.unused = link.beside[BACK];
         self.put_near(id, time);
         id
     }
 
     /// Apart from [`push`](Self::push), to keep that short.
+    #[cold]
     #[inline(never)]
     fn push_rarely(&mut self, time: u64) -> u32 {
         if self.count == NEAR_MAX {
@@ -187,7 +199,7 @@ impl Order {
         if self.count == 0 {
             self.bring_near(end);
         }
-        let Near { time, id } = *self.near[..self.count].last()?;
+        let Near { time, id } = *self.near.get(self.count.wrapping_sub(1))?;
         if time > end {
             return None;
         }
@@ -231,17 +243,12 @@ impl Order {
     #[inline]
     fn put_near(&mut self, id: u32, time: u64) {
         self.links[id as usize].beside[FRONT] = NEAR;
-        let mut near = &mut self.near[..=self.count];
-        while let [.., sooner, place] = near
-            && sooner.time <= time
-        {
-            *place = *sooner;
-            let places = near.len() - 1;
-            near = &mut near[..places];
+        let mut at = self.count % NEAR_MAX;
+        while at > 0 && self.near[at - 1].time <= time {
+            self.near[at] = self.near[at - 1];
+            at -= 1;
         }
-        if let [.., place] = near {
-            *place = Near { time, id };
-        }
+        self.near[at] = Near { time, id };
         self.count += 1;
     }
 

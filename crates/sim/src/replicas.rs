@@ -17,13 +17,13 @@ use anachron_node::{
     RequestId, State, Summary, Surroundings, View,
 };
 use anachron_trace::{Attention, FingerprintHasher};
-use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualTime};
 
 use crate::bandwidth::size;
 use crate::journal::Records;
 use crate::process::Process;
 use crate::simulation::Simulation;
-use crate::timers::Slot;
+use crate::timers::{Slot, Timers};
 
 /// A message between nodes that is on its way, or waits to leave, by its number.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +61,7 @@ pub(crate) trait Replicas {
     /// What invariants are about, as it was after the node's last step that was watched, and the node's log.
     fn outline(&self, node: NodeId) -> Option<(&Outline, Option<&dyn AuditedLog>)>;
 
-    /// A node goes down, and wants nothing more. Returns its journal, to lose what the crash takes.
+    /// A node goes down. Returns its journal, to lose what the crash takes.
     fn stop(&mut self, node: NodeId) -> &mut dyn Records;
 
     /// A node's journal.
@@ -132,10 +132,8 @@ pub(crate) struct Typed<'w, R: Replica> {
     nodes: Vec<Node<R>>,
     /// What the messages say that are on their way.
     messages: Messages<R::Message>,
-    /// What the last step wants done; kept for its capacity.
+    /// Room for what a step wants done.
     effects: Vec<Effect<R>>,
-    /// How many of them have been handed on.
-    handed_on: usize,
 }
 
 struct Node<R: Replica> {
@@ -182,7 +180,6 @@ impl<'w, R: Replica> Typed<'w, R> {
             nodes: (0..nodes).map(node).collect(),
             messages: Messages { said: Vec::new(), free: Vec::new() },
             effects: Vec::new(),
-            handed_on: 0,
         }
     }
 }
@@ -221,26 +218,23 @@ impl<M> Messages<M> {
 }
 
 impl<R: Replica> Node<R> {
-    /// Arms a timer; returns the event that is needed for it, if one is.
-    fn set_timer(
-        &mut self,
-        timer: R::Timer,
-        after: VirtualDuration,
-        now: VirtualTime,
-        process: &mut Process,
-    ) -> Option<(Slot, VirtualTime)> {
-        let Process { clock, timers, .. } = process;
-        let slot = self.slot_of(timer).unwrap_or_else(|| {
-            let slot = timers.free();
-            match self.timers.get_mut(slot.index()) {
-                Some(name) => *name = timer,
-                None => self.timers.push(timer),
-            }
-            slot
-        });
-        Some((slot, timers.set(slot, clock.local(now) + after, now, clock)?))
+    /// The slot of a timer; a free one, if it has none yet.
+    #[inline]
+    fn slot_for(&mut self, timer: R::Timer, timers: &mut Timers) -> Slot {
+        self.slot_of(timer).unwrap_or_else(|| self.new_slot(timer, timers))
     }
 
+    #[cold]
+    fn new_slot(&mut self, timer: R::Timer, timers: &mut Timers) -> Slot {
+        let slot = timers.free();
+        match self.timers.get_mut(slot.index()) {
+            Some(name) => *name = timer,
+            None => self.timers.push(timer),
+        }
+        slot
+    }
+
+    #[inline]
     fn slot_of(&self, timer: R::Timer) -> Option<Slot> {
         self.timers.iter().position(|name| *name == timer).map(Slot::new)
     }
@@ -262,56 +256,13 @@ impl<R: Replica> Node<R> {
 }
 
 impl<R: Replica> Typed<'_, R> {
-    /// Lets a node take a step. True if that step is watched and anything has changed that invariants are about.
+    /// Carries out what a node wants, up to a crash. `local` is what its clock shows.
     #[inline]
-    fn deal_with(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
-        let (at, observed) = (node.index(), simulation.reads_notes());
-        let Process { clock, random, journal, .. } = &mut simulation.processes[at];
-        let (local, mut appended) = (clock.local(simulation.now), journal.appended());
-        let surroundings = Surroundings {
-            node,
-            nodes: self.count,
-            now: local,
-            wall_clock: clock.wall(local),
-            observed,
-            appended: &mut appended,
-            random,
-            effects: &mut self.effects,
-        };
-        let cx = &mut Context::new(surroundings);
-        let Node { replica, records, timers: names, .. } = &mut self.nodes[at];
-        match (*input, replica) {
-            (Input::Look, _) => {}
-            (Input::Boot { torn_tail }, replica) => {
-                *replica = Some(R::boot(self.config, Disk { records, torn_tail }, cx));
-            }
-            (_, None) => unreachable!("only a node that is up takes steps"),
-            (Input::Message { from, message }, Some(replica)) => {
-                self.messages.get(message).hash(&mut simulation.hasher);
-                replica.on_message(from, self.messages.take(message), cx);
-            }
-            (Input::Request(request), Some(replica)) => replica.on_client(request.clone(), cx),
-            (Input::Timer(slot), Some(replica)) => {
-                let timer = names[slot.index()];
-                timer.hash(&mut simulation.hasher);
-                replica.on_timer(timer, cx);
-            }
-            (Input::Synced(position), Some(replica)) => replica.on_synced(position, cx),
-            (Input::Operator(command), Some(replica)) => replica.on_operator(command.clone(), cx),
-        }
-        let is_durable = journal.durable() == appended;
-        simulation.attention >= Attention::Invariants && self.nodes[at].has_news(is_durable)
-    }
-}
-
-impl<R: Replica> Replicas for Typed<'_, R> {
-    fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
-        let is_news = self.deal_with(node, input, simulation);
+    fn carry_out(&mut self, node: NodeId, local: VirtualTime, simulation: &mut Simulation<'_>) {
         let at = node.index();
-        while let Some(effect) = self.effects.get_mut(self.handed_on) {
-            self.handed_on += 1;
-            // What stands there instead is the least that an effect can be.
-            match std::mem::replace(effect, Effect::Sync) {
+        let mut effects = std::mem::take(&mut self.effects);
+        for effect in effects.drain(..) {
+            match effect {
                 Effect::Send { to, message } => {
                     let message = self.messages.keep(message);
                     if simulation.attention >= Attention::Invariants
@@ -336,9 +287,10 @@ impl<R: Replica> Replicas for Typed<'_, R> {
                     simulation.answer_after_sync(node, position, Box::new((to, answer)));
                 }
                 Effect::SetTimer { timer, after } => {
-                    let (now, process) = (simulation.now, &mut simulation.processes[at]);
-                    if let Some((timer, due)) = self.nodes[at].set_timer(timer, after, now, process) {
-                        simulation.wake(node, timer, due);
+                    let Process { clock, timers, .. } = &mut simulation.processes[at];
+                    let slot = self.nodes[at].slot_for(timer, timers);
+                    if let Some(due) = timers.set(slot, local + after, simulation.now, clock) {
+                        simulation.wake(node, slot, due);
                     }
                 }
                 Effect::CancelTimer { timer } => {
@@ -349,16 +301,60 @@ impl<R: Replica> Replicas for Typed<'_, R> {
                 Effect::Append(record) => {
                     record.hash(&mut simulation.hasher);
                     self.nodes[at].records.push(record);
-                    simulation.appended(self, node);
+                    if !simulation.appended(self, node) {
+                        break;
+                    }
                 }
                 Effect::Sync => simulation.sync(node),
                 Effect::Note(text) => simulation.show_note(node, &text),
                 Effect::Broken { invariant, text } => simulation.show_broken(node, invariant, &text),
             }
         }
-        // What is left of them owns nothing.
-        self.effects.drain(..).for_each(std::mem::forget);
-        self.handed_on = 0;
+        self.effects = effects;
+    }
+}
+
+impl<R: Replica> Replicas for Typed<'_, R> {
+    fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
+        let (at, observed) = (node.index(), simulation.reads_notes());
+        let Process { clock, random, journal, .. } = &mut simulation.processes[at];
+        let (local, mut appended) = (clock.local(simulation.now), journal.appended());
+        let surroundings = Surroundings {
+            node,
+            nodes: self.count,
+            now: local,
+            wall_clock: clock.wall(local),
+            observed,
+            appended: &mut appended,
+            random,
+            effects: &mut self.effects,
+        };
+        let cx = &mut Context::new(surroundings);
+        let stepping = &mut self.nodes[at];
+        match (*input, &mut stepping.replica) {
+            (Input::Message { from, message }, Some(replica)) => {
+                self.messages.get(message).hash(&mut simulation.hasher);
+                replica.on_message(from, self.messages.take(message), cx);
+            }
+            (Input::Request(request), Some(replica)) => replica.on_client(request.clone(), cx),
+            (Input::Timer(slot), Some(replica)) => {
+                let timer = stepping.timers[slot.index()];
+                timer.hash(&mut simulation.hasher);
+                replica.on_timer(timer, cx);
+            }
+            (Input::Synced(position), Some(replica)) => replica.on_synced(position, cx),
+            (Input::Operator(command), Some(replica)) => replica.on_operator(command.clone(), cx),
+            (Input::Look, _) => {}
+            (Input::Boot { torn_tail }, replica) => {
+                *replica = Some(R::boot(self.config, Disk { records: &stepping.records, torn_tail }, cx));
+            }
+            (_, None) => unreachable!("only a node that is up takes steps"),
+        }
+        let is_durable = journal.durable() == appended;
+        let is_news = simulation.attention >= Attention::Invariants && stepping.has_news(is_durable);
+        if !self.effects.is_empty() {
+            self.carry_out(node, local, simulation);
+        }
         is_news
     }
 
@@ -368,7 +364,6 @@ impl<R: Replica> Replicas for Typed<'_, R> {
     }
 
     fn stop(&mut self, node: NodeId) -> &mut dyn Records {
-        self.effects.truncate(self.handed_on);
         let node = &mut self.nodes[node.index()];
         (node.replica, node.outline) = (None, None);
         node.timers.clear();

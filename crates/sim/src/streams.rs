@@ -132,23 +132,30 @@ impl Blocks {
         self.next - 1
     }
 
+    /// The next block of this stream, if it is made already.
+    #[inline]
+    pub(crate) fn take_made(&mut self) -> Option<Block> {
+        let made = self.made.as_ref().filter(|made| self.next / GROUP as u64 == made.group)?;
+        let block = made.block(self.next);
+        self.next += 1;
+        Some(block)
+    }
+
     /// The next block of this stream.
     #[inline]
     pub(crate) fn take(&mut self, stream: impl FnOnce() -> Random) -> Block {
-        let number = self.skip();
-        if self.made.as_ref().is_none_or(|made| number / GROUP as u64 != made.group) {
-            self.make(stream, number);
-        }
-        self.made.as_ref().expect("it was just made").block(number)
+        self.take_made().unwrap_or_else(|| self.make(stream))
     }
 
     /// Apart from [`take`](Self::take), to keep that short.
     #[inline(never)]
-    fn make(&mut self, stream: impl FnOnce() -> Random, number: u64) {
+    fn make(&mut self, stream: impl FnOnce() -> Random) -> Block {
+        let number = self.skip();
         match &mut self.made {
             Some(made) => made.go_on(number / GROUP as u64),
             made => *made = Some(Box::new(Made::group_of(stream(), number))),
         }
+        self.made.as_ref().expect("it was just made").block(number)
     }
 }
 

@@ -46,12 +46,16 @@ pub(crate) enum Come {
 
 impl Timers {
     /// A slot that no timer needs.
-    pub(crate) fn free(&self) -> Slot {
+    pub(crate) fn free(&mut self) -> Slot {
         let is_free = |timer: &Timer| timer.deadline.is_none() && timer.queued.is_none();
-        Slot::new(self.timers.iter().position(is_free).unwrap_or(self.timers.len()))
+        Slot::new(self.timers.iter().position(is_free).unwrap_or_else(|| {
+            self.timers.push(Timer::default());
+            self.timers.len() - 1
+        }))
     }
 
     /// Arms a timer; returns the event to queue, if one is needed.
+    #[inline]
     pub(crate) fn set(
         &mut self,
         slot: Slot,
@@ -59,9 +63,6 @@ impl Timers {
         now: VirtualTime,
         clock: &Clock,
     ) -> Option<VirtualTime> {
-        if slot.index() == self.timers.len() {
-            self.timers.push(Timer::default());
-        }
         let timer = &mut self.timers[slot.index()];
         timer.deadline = Some(deadline);
         timer.queue(now, clock)
@@ -114,6 +115,7 @@ impl Timers {
 
 impl Timer {
     /// The true time for which an event must be queued, if none comes by then.
+    #[inline]
     fn queue(&mut self, now: VirtualTime, clock: &Clock) -> Option<VirtualTime> {
         let due = clock.true_time_of(self.deadline?)?.max(now);
         if self.queued.is_some_and(|queued| queued <= due) {

@@ -152,10 +152,15 @@ impl Known {
         self.nodes.get(node.index()).unwrap_or(&NEVER_SEEN)
     }
 
+    #[inline]
     pub(super) fn node_mut(&mut self, node: NodeId) -> &mut KnownNode {
-        if self.nodes.len() <= node.index() {
-            self.nodes.resize_with(node.index() + 1, KnownNode::default);
-        }
+        if node.index() < self.nodes.len() { &mut self.nodes[node.index()] } else { self.new_node(node) }
+    }
+
+    #[cold]
+    #[inline(never)]
+    fn new_node(&mut self, node: NodeId) -> &mut KnownNode {
+        self.nodes.resize_with(node.index() + 1, KnownNode::default);
         &mut self.nodes[node.index()]
     }
 
@@ -164,6 +169,8 @@ impl Known {
     }
 
     /// Takes in what was seen.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // each caller sees one kind of thing, and needs one arm
     pub(super) fn learn(&mut self, seen: Seen<'_>) {
         match seen {
             Seen::Leads { node, role, term } => {

@@ -38,6 +38,11 @@ impl KnownLog {
         self.base + (self.terms.len() as u64).saturating_sub(1)
     }
 
+    /// The last place, and the term there.
+    pub(super) fn end(&self) -> (u64, u64) {
+        (self.last(), self.terms.last().copied().unwrap_or_default())
+    }
+
     /// The term at a place, if it is known.
     pub(super) fn term(&self, place: u64) -> Option<u64> {
         let row = usize::try_from(place.checked_sub(self.base)?).ok()?;
@@ -83,8 +88,8 @@ impl KnownLog {
     }
 
     /// The last place up to which the log is as it was; nothing, if a snapshot has taken the place of all that was known.
-    pub(super) fn common(&self, log: &dyn AuditedLog) -> Option<u64> {
-        let (first, last) = (self.base.max(log.base()), self.last().min(log.last()));
+    pub(super) fn common(&self, log: &dyn AuditedLog, outline: &LogOutline) -> Option<u64> {
+        let (first, last) = (self.base.max(outline.base), self.last().min(outline.last));
         let is_same = |place: u64| self.term(place) == Some(log.term(place));
         if self.terms.is_empty() || first > last {
             return None;

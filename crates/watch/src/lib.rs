@@ -61,6 +61,7 @@ impl Watch {
         self.breaches.into_iter().filter(counts).collect()
     }
 
+    #[cold]
     fn note(&mut self, invariant: &'static str, at: VirtualTime, text: String) {
         if let Some(before) = self.breaches.iter_mut().find(|before| before.invariant == invariant) {
             before.times += 1;
@@ -73,6 +74,8 @@ impl Watch {
     }
 
     /// Holds something against every invariant, and remembers it.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // each caller sees one kind of thing, and needs one arm
     fn see(&mut self, time: VirtualTime, seen: Seen<'_>) {
         for invariant in invariant::about(&self.known, &seen) {
             if let Some(text) = (invariant.breach)(&self.known, &seen) {
@@ -111,11 +114,12 @@ impl Watch {
     }
 
     /// Brings the known log up to date with the node's, entry by entry.
+    #[inline(never)]
     fn compare(&mut self, audit: &Audit<'_>) {
-        let Audit { time, node, log, .. } = *audit;
+        let Audit { time, node, log, ref outline, .. } = *audit;
         let mut changes_voters = false;
         let mut dropped = None;
-        let keep = self.known.node(node).log.common(log);
+        let keep = self.known.node(node).log.common(log, outline);
         if let Some(keep) = keep {
             if keep < self.known.node(node).log.last() {
                 dropped = Some(keep);
@@ -127,13 +131,13 @@ impl Watch {
         } else {
             self.known.node_mut(node).log.restart(log);
         }
-        for place in self.known.node(node).log.last() + 1..=log.last() {
-            let entry = LoggedEntry {
-                term: log.term(place),
-                digest: log.digest(place),
-                previous_term: log.term(place - 1),
-                voters: log.voters(place),
-            };
+        let (mut place, mut term) = self.known.node(node).log.end();
+        while place < outline.last {
+            let previous_term = term;
+            place += 1;
+            term = if place == outline.last { outline.last_term } else { log.term(place) };
+            let entry =
+                LoggedEntry { term, digest: log.digest(place), previous_term, voters: log.voters(place) };
             self.see(time, Seen::Logged { node, place, entry: &entry });
             changes_voters |= entry.voters.is_some();
             self.known.node_mut(node).log.push(&entry);
@@ -143,7 +147,7 @@ impl Watch {
             self.see(time, Seen::Dropped { node, keep });
         }
         let known = &mut self.known.node_mut(node).log;
-        known.compact(log.base());
+        known.compact(outline.base);
         known.is_uncertain = false;
         if changes_voters {
             self.see(time, Seen::Configured { node, in_force: &log.voters_in_force() });
@@ -151,16 +155,26 @@ impl Watch {
     }
 
     /// Sees how far a leader takes other logs for its own, where that is not as it was.
+    #[inline(never)]
     fn compare_matches(&mut self, audit: &Audit<'_>) {
-        let Audit { time, node: leader, .. } = *audit;
-        std::mem::swap(&mut self.known.node_mut(leader).matched, &mut self.places);
-        for at in 0..self.known.node(leader).matched.len() {
-            let (follower, place) = (NodeId::from_index(at), self.known.node(leader).matched[at]);
-            let before = self.places.get(at).copied().unwrap_or(0);
-            if before != place && follower != leader {
+        let Audit { time, node: leader, log, .. } = *audit;
+        let mut places = std::mem::take(&mut self.places);
+        log.all_matched(&mut places);
+        let matched = &mut self.known.node_mut(leader).matched;
+        matched.resize(places.len(), 0);
+        let mut from = 0;
+        let differs = |(was, is): (&u64, &u64)| was != is;
+        while let Some(step) =
+            self.known.node(leader).matched[from..].iter().zip(&places[from..]).position(differs)
+        {
+            let (follower, place) = (NodeId::from_index(from + step), places[from + step]);
+            from += step + 1;
+            self.known.node_mut(leader).matched[follower.index()] = place;
+            if follower != leader {
                 self.see(time, Seen::Matched { leader, follower, place });
             }
         }
+        self.places = places;
     }
 }
 
@@ -178,29 +192,27 @@ impl Observer for Watch {
     }
 
     fn audit(&mut self, audit: &Audit<'_>) {
-        let Audit { time, node, clock, wall_clock, term, is_durable, outline, log } = *audit;
-        let known = self.known.node_mut(node);
-        let is_new_office = std::mem::replace(&mut known.term, term) != term;
-        let committed = outline.committed;
-        let before = std::mem::replace(&mut known.committed, committed);
-        if !known.log.is_as_before(&outline) {
-            self.compare(audit);
-        }
-        let known = self.known.node_mut(node);
-        let durable = if is_durable { outline.last } else { known.log.durable.max(outline.durable) };
-        known.log.durable = durable.min(known.log.last());
-        if is_new_office {
+        let Audit { node, ref outline, .. } = *audit;
+        let mut known = self.known.node_mut(node);
+        if std::mem::replace(&mut known.term, audit.term) != audit.term {
             known.forget_matches();
         }
+        let commits_more = std::mem::replace(&mut known.committed, outline.committed) < outline.committed;
+        if !known.log.is_as_before(outline) {
+            self.compare(audit);
+            known = self.known.node_mut(node);
+        }
+        let durable = if audit.is_durable { outline.last } else { known.log.durable.max(outline.durable) };
+        known.log.durable = durable.min(known.log.last());
         if std::mem::replace(&mut known.matched_digest, outline.matched) != outline.matched {
-            log.all_matched(&mut self.places);
             self.compare_matches(audit);
         }
-        if committed > before {
-            self.see(time, Seen::Committed { node, place: committed });
+        if commits_more {
+            self.see(audit.time, Seen::Committed { node, place: outline.committed });
         }
-        if self.known.latest.is_some_and(|(latest, _)| latest > term) && log.reads_alone(clock, wall_clock) {
-            self.see(time, Seen::ReadsAlone { node, term });
+        let is_behind = self.known.latest.is_some_and(|(latest, _)| latest > audit.term);
+        if is_behind && audit.log.reads_alone(audit.clock, audit.wall_clock) {
+            self.see(audit.time, Seen::ReadsAlone { node, term: audit.term });
         }
     }
 }

@@ -67,12 +67,15 @@ impl Meter {
     }
 
     /// Looks at an event.
+    #[inline]
     pub fn look(&mut self, event: &Event) {
         if event.time > self.end {
             return;
         }
         match &event.what {
-            Happening::Role { node, leads, .. } => self.leads[node.index()] = *leads,
+            Happening::Role { node, leads, .. } if self.leads[node.index()] != *leads => {
+                self.leads[node.index()] = *leads;
+            }
             Happening::Crashed { node, .. } => self.leads[node.index()] = false,
             Happening::Paused { node } => self.is_paused[node.index()] = true,
             Happening::Resumed { node } => self.is_paused[node.index()] = false,
@@ -84,12 +87,17 @@ impl Meter {
             }
             _ => return,
         }
+        self.look_for_leader(event.time);
+    }
+
+    /// Who leads, or can be reached, has changed.
+    fn look_for_leader(&mut self, now: VirtualTime) {
         let is_there = (0..self.leads.len()).any(|node| {
             self.leads[node] && !self.is_paused[node] && !self.is_cut_off(NodeId::from_index(node))
         });
         match (is_there, self.missing_since) {
-            (true, Some(since)) => self.found(since, event.time),
-            (false, None) if self.seen.has_led => self.missing_since = Some(event.time),
+            (true, Some(since)) => self.found(since, now),
+            (false, None) if self.seen.has_led => self.missing_since = Some(now),
             _ => {}
         }
         self.seen.has_led |= is_there;

@@ -10,6 +10,7 @@ use anachron_vocabulary::VirtualDuration;
 
 /// A distribution of durations.
 #[derive(Clone, PartialEq, Debug)]
+#[repr(u8)] // each message asks which it is: a tag of its own is read at once
 pub enum Distribution {
     /// Always the same.
     Constant(VirtualDuration),

@@ -32,6 +32,7 @@ impl Round {
 
 /// A message between nodes.
 #[derive(Clone, PartialEq, Eq, Hash)]
+#[repr(u64)] // behind a tag of one byte the rest is copied from odd addresses, which stalls the processor
 pub enum Message {
     /// A candidate asks for a vote.
     RequestVote(Candidate),

@@ -12,8 +12,6 @@
 //! A follower answers whoever leads its term, whether the two are in each other's configuration or not (dissertation,
 //! section 4.1): only counting looks at configurations. Left out: pipelining, flow control by bytes.
 
-use std::sync::Arc;
-
 use anachron_node::Context;
 use anachron_vocabulary::NodeId;
 
@@ -25,9 +23,22 @@ use super::{Raft, Role, Timer};
 impl Raft {
     /// The leader's log has grown: sends the new entries to every follower that has none on their way.
     pub(super) fn replicate_to_all(&mut self, cx: &mut Context<'_, Self>) {
-        let (configuration, me) = (Arc::clone(self.configurations.in_force()), cx.me());
-        for &peer in configuration.members().iter().filter(|&&member| member != me) {
-            self.replicate_to(peer, cx);
+        self.each_follower(cx, Self::replicate_to);
+    }
+
+    /// Does something for each member but this node. That must not change who they are.
+    #[inline]
+    fn each_follower(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        mut act: impl FnMut(&mut Self, NodeId, &mut Context<'_, Self>),
+    ) {
+        let mut at = 0;
+        while let Some(&member) = self.configurations.in_force().members().get(at) {
+            if member != cx.me() {
+                act(self, member, cx);
+            }
+            at += 1;
         }
     }
 
@@ -42,25 +53,21 @@ impl Raft {
         self.renew_lease(cx);
         let (interval, now) = (self.config.heartbeat_interval, cx.now());
         let mut next = now + interval;
-        let (configuration, me) = (Arc::clone(self.configurations.in_force()), cx.me());
-        for &peer in configuration.members().iter().filter(|&&member| member != me) {
-            let Role::Leader(leadership) = &self.role else { return };
+        self.each_follower(cx, |raft, peer, cx| {
+            let Role::Leader(leadership) = &raft.role else { return };
             let due = leadership.progress[peer.index()].spoken + interval;
             if due <= now {
-                self.speak_to(peer, cx);
+                raft.speak_to(peer, cx);
             } else {
                 next = next.min(due);
             }
-        }
+        });
         cx.set_timer(Timer::Heartbeat, next.since(now));
     }
 
     /// One `AppendEntries` to each follower, with entries where there are some to send.
     pub(super) fn speak_to_all(&mut self, cx: &mut Context<'_, Self>) {
-        let (configuration, me) = (Arc::clone(self.configurations.in_force()), cx.me());
-        for &peer in configuration.members().iter().filter(|&&member| member != me) {
-            self.speak_to(peer, cx);
-        }
+        self.each_follower(cx, Self::speak_to);
     }
 
     /// Sends entries to `peer` if it lacks some and none are on their way.
@@ -147,6 +154,8 @@ impl Raft {
 
     /// Takes `leader` for the leader of the present term, which it is, and stands by it for a while
     /// (`check_quorum.rs`).
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // nearly every step comes through here
     pub(super) fn follow(&mut self, leader: NodeId, cx: &mut Context<'_, Self>) {
         if self.weak(Weakening::VoteClearedOnStepdown) && matches!(self.role, Role::Candidate { .. }) {
             self.forget_vote();
@@ -263,7 +272,7 @@ impl Raft {
         let progress = &mut leadership.progress[from.index()];
         match outcome {
             AppendOutcome::Matched { index } => {
-                let index = index.min(last_index);
+                let (index, is_promoting) = (index.min(last_index), leadership.promotion.is_some());
                 progress.next = progress.next.max(index.next());
                 if progress.transfer.is_some_and(|transfer| index >= transfer.last_index) {
                     progress.transfer = None;
@@ -274,7 +283,9 @@ impl Raft {
                     self.count_replicas(cx);
                 }
                 self.replicate_to(from, cx);
-                self.on_caught_up(from, cx);
+                if is_promoting {
+                    self.on_caught_up(from, cx);
+                }
             }
             AppendOutcome::Conflict { previous_index, term, first } => {
                 // Only the answer to the place tried last says something new.

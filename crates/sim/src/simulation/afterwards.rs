@@ -37,7 +37,7 @@ impl<'w> Simulation<'w> {
             self.fault(replicas, number, false);
         }
         let quiet = self.now + afterwards.settle;
-        self.run_until(replicas, quiet, |_| false);
+        self.run_until(replicas, quiet, None);
         self.now = quiet;
         let contents: Vec<Vec<_>> = (0..self.world.nodes)
             .map(|node| replicas.get(NodeId(node)).map(Visible::contents).unwrap_or_default())
@@ -63,7 +63,7 @@ impl<'w> Simulation<'w> {
         self.ask(number, plan);
         let asked = OperationId::from_index(self.records.len());
         let end = self.now + afterwards.within;
-        self.run_until(replicas, end, |simulation| simulation.is_answered(asked));
+        self.run_until(replicas, end, Some(&|simulation| simulation.is_answered(asked)));
         self.is_answered(asked)
     }
 
@@ -94,9 +94,10 @@ impl<'w> Simulation<'w> {
             answered.map(|record| record.client.index()).collect::<SortedSet<usize>>()
         };
         let end = self.now + afterwards.within;
-        self.run_until(replicas, end, |simulation| {
+        let all_are = |simulation: &Self| {
             simulation.records.len() >= first + asked.len() && answered(simulation).len() == asked.len()
-        });
+        };
+        self.run_until(replicas, end, Some(&all_are));
         let answered = answered(self);
         let silent = asked.into_iter().filter(|number| !answered.contains(number));
         self.asked.locked_out = silent.map(ClientId::from_index).collect();

@@ -1,7 +1,7 @@
 //! Messages leave, and are lost or arrive.
 
 use anachron_node::{Answer, Refusal, Request};
-use anachron_trace::{Endpoint, Happening, Loss, MessageId};
+use anachron_trace::{Attention, Endpoint, Happening, Loss, MessageId};
 use anachron_vocabulary::{Interactive, NodeId, Operation, VirtualTime};
 use std::hash::Hash;
 
@@ -21,17 +21,36 @@ impl Simulation<'_> {
         id: MessageId,
         message: Payload,
     ) {
-        let process = &self.processes[to.index()];
-        let arrives = held || process.is_up && self.network.is_safe(from, to);
-        let is_paused = process.paused_by > 0;
-        if !arrives && self.is_lost(Endpoint::Node(from), Endpoint::Node(to), fate, id) {
+        if !held && self.is_lost(Endpoint::Node(from), Endpoint::Node(to), fate, id) {
             replicas.lose(message, Some(&mut self.hasher));
             return;
         }
-        if is_paused {
+        if self.processes[to.index()].paused_by > 0 {
             self.hold(to, Waiting::Message { from, to, fate, held: true, id, message });
             return;
         }
+        self.deliver(replicas, (from, to), id, message);
+    }
+
+    /// True if nothing stands between a message that arrives now and its receiver, as with most.
+    #[inline]
+    pub(super) fn takes_at_once(&self, from: NodeId, to: NodeId) -> bool {
+        let process = &self.processes[to.index()];
+        process.is_up
+            && process.paused_by == 0
+            && self.network.is_safe(Endpoint::Node(from), Endpoint::Node(to))
+    }
+
+    /// A node deals with a message.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // nearly every step comes through here
+    pub(super) fn deliver(
+        &mut self,
+        replicas: &mut dyn Replicas,
+        (from, to): (NodeId, NodeId),
+        id: MessageId,
+        message: Payload,
+    ) {
         self.identify(1, u64::from(from.0), u64::from(to.0));
         self.statistics.delivered += 1;
         self.observe(|| Happening::Delivered { message: id });
@@ -84,8 +103,11 @@ impl Simulation<'_> {
     /// Decides, at its arrival, whether a message is lost. A loss is no step, but it is in the fingerprint; the caller
     /// adds what the message said.
     pub(super) fn is_lost(&mut self, from: Endpoint, to: Endpoint, fate: Fate, id: MessageId) -> bool {
-        let (sender, receiver) = (self.network.endpoint(from), self.network.endpoint(to));
         let is_down = matches!(to, Endpoint::Node(node) if !self.processes[node.index()].is_up);
+        if !is_down && self.network.is_safe(from, to) {
+            return false;
+        }
+        let (sender, receiver) = (self.network.endpoint(from), self.network.endpoint(to));
         let why = if self.network.is_cut(self.now, sender, receiver) {
             self.statistics.cut += 1;
             Loss::Cut
@@ -128,9 +150,8 @@ impl Simulation<'_> {
 
     #[inline]
     pub(super) fn new_message(&mut self) -> MessageId {
-        self.messages += 1;
         self.statistics.sent += 1;
-        MessageId(self.messages)
+        MessageId(self.statistics.sent)
     }
 
     /// A message from node to node leaves.
@@ -161,6 +182,22 @@ impl Simulation<'_> {
         message: Payload,
     ) {
         assert!(to.0 < self.world.nodes, "{from} sends to {to}, which is not in the cluster");
+        let is_special = self.weighs
+            || !self.lines.is_empty()
+            || self.slow_messages > 0
+            || self.attention == Attention::Everything;
+        if !is_special && let Some(Transit { arrival, fate }) = self.network.send_quickly(self.now, from, to)
+        {
+            let id = self.new_message();
+            self.queue.push_with(arrival, || Waiting::Message { from, to, fate, held: false, id, message });
+        } else {
+            self.send_in_full(replicas, from, to, message);
+        }
+    }
+
+    /// A message leaves that may be weighed, shown, slowed or doubled.
+    #[inline(never)]
+    fn send_in_full(&mut self, replicas: &mut dyn Replicas, from: NodeId, to: NodeId, message: Payload) {
         if self.weighs {
             self.observer.weigh(self.now, replicas.size(message));
         }
@@ -181,7 +218,7 @@ impl Simulation<'_> {
         let id = self.new_message();
         self.show_sent(replicas, id, from, to, message);
         let Transit { arrival, fate } = transit;
-        self.queue.push(arrival, Waiting::Message { from, to, fate, held: false, id, message });
+        self.queue.push_with(arrival, || Waiting::Message { from, to, fate, held: false, id, message });
     }
 
     pub(crate) fn answer(&mut self, from: NodeId, reply: Box<Addressed>) {

@@ -101,7 +101,6 @@ pub(crate) struct Simulation<'w> {
     schedule_over: bool,
     pub(crate) hasher: FingerprintHasher,
     statistics: Statistics,
-    messages: u64,
     /// What the observer was shown last.
     shown: Shown,
 }
@@ -193,7 +192,6 @@ impl<'w> Simulation<'w> {
             schedule_over: false,
             hasher: FingerprintHasher::default(),
             statistics: Statistics::default(),
-            messages: 0,
             shown,
         };
         for (number, plan) in world.clients.iter().enumerate() {
@@ -220,7 +218,7 @@ impl<'w> Simulation<'w> {
         if self.looks_from > VirtualTime::ZERO {
             self.queue.push(self.looks_from, Waiting::Observer);
         }
-        self.run_until(replicas, VirtualTime::ZERO, |_| false);
+        self.run_until(replicas, VirtualTime::ZERO, None);
         for (number, action) in self.world.operator.iter().enumerate() {
             self.queue.push(action.at, Waiting::Operator { number });
         }
@@ -232,7 +230,7 @@ impl<'w> Simulation<'w> {
             self.wake_client(number, wake);
         }
         let end = VirtualTime::ZERO + self.world.duration;
-        self.run_until(replicas, end, |_| false);
+        self.run_until(replicas, end, None);
         let operations = self.records.len();
         let rest = self.world.afterwards.as_ref().and_then(|afterwards| self.rest(replicas, afterwards));
         // Whatever came later is not part of the history.
@@ -260,20 +258,18 @@ impl<'w> Simulation<'w> {
     }
 
     /// Takes events until `end`, until `done`, or until the run is cut off.
-    fn run_until(&mut self, replicas: &mut dyn Replicas, end: VirtualTime, done: impl Fn(&Self) -> bool) {
-        while (self.step < self.next_look || !self.is_cut_off())
-            && !done(self)
-            && self.take_next(replicas, end)
-        {}
-    }
-
-    /// Takes the next event, if it is due by `end`.
-    fn take_next(&mut self, replicas: &mut dyn Replicas, end: VirtualTime) -> bool {
-        let Some((time, event)) = self.queue.pop_until(end) else { return false };
-        debug_assert!(time >= self.now, "time goes forward");
-        self.now = time;
-        self.take(replicas, event);
-        true
+    fn run_until(
+        &mut self,
+        replicas: &mut dyn Replicas,
+        end: VirtualTime,
+        done: Option<&dyn Fn(&Self) -> bool>,
+    ) {
+        while (self.step < self.next_look || !self.is_cut_off()) && done.is_none_or(|done| !done(self)) {
+            let Some((time, event)) = self.queue.pop_until(end) else { return };
+            debug_assert!(time >= self.now, "time goes forward");
+            self.now = time;
+            self.take(replicas, event);
+        }
     }
 
     /// True if the run has to end before its time; if not, the next look is due after some hundred steps.
@@ -301,6 +297,9 @@ impl<'w> Simulation<'w> {
     #[inline]
     fn take(&mut self, replicas: &mut dyn Replicas, event: Waiting) {
         match event {
+            Waiting::Message { from, to, id, message, .. } if self.takes_at_once(from, to) => {
+                self.deliver(replicas, (from, to), id, message);
+            }
             Waiting::Message { from, to, fate, held, id, message } => {
                 self.message_arrives(replicas, (from, to), fate, held, id, message);
             }

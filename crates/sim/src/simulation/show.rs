@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_node::{
-    Answer, Applied, AuditedLog, Change, Names, Naming, Property, Request, RequestId, State, Summary,
+    Answer, Applied, AuditedLog, Names, Naming, Property, Request, RequestId, State, Summary,
 };
 use anachron_trace::{Attention, Audit, Endpoint, Event, Happening, MessageId, Observer};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, OperationId, Reply, VirtualTime};
@@ -17,12 +17,10 @@ use crate::timers::Slot;
 
 /// What the observer was shown last, and what it is told by name.
 pub(super) struct Shown {
-    /// Each node's role, term and commit point.
-    standing: Vec<(&'static str, u64, u64)>,
+    /// How each node stands.
+    standing: Vec<Standing>,
     /// The latest term that a node was seen to lead.
     latest_term: u64,
-    /// What each node has applied.
-    applied: Vec<Applied>,
     /// What else each node holds; empty unless the observer looks at it.
     states: Vec<State>,
     names: Names,
@@ -30,6 +28,17 @@ pub(super) struct Shown {
     pub(super) in_words: bool,
     /// Which operation each request is for, and of which object; empty unless the observer looks at everything.
     operations: BTreeMap<RequestId, (OperationId, Key)>,
+}
+
+/// A node's role, term and commit point, and what it has applied.
+#[derive(Clone, Default)]
+struct Standing {
+    role: &'static str,
+    /// True if that is a role that one node has in a term.
+    leads: bool,
+    term: u64,
+    commit: u64,
+    applied: Applied,
 }
 
 impl Shown {
@@ -43,9 +52,8 @@ impl Shown {
             Names::new(world.keys.iter().map(|key| &**key).chain(["probe"]), clients)
         };
         Self {
-            standing: vec![("", 0, 0); nodes],
+            standing: vec![Standing::default(); nodes],
             latest_term: 0,
-            applied: vec![Applied::default(); nodes],
             states: vec![State::default(); nodes],
             names,
             in_words,
@@ -289,8 +297,7 @@ impl Simulation<'_> {
     /// Forgets what was shown of a node, which is down.
     pub(super) fn forget_shown(&mut self, node: NodeId) {
         let node = node.index();
-        self.shown.standing[node] = ("", 0, 0);
-        self.shown.applied[node] = Applied::default();
+        self.shown.standing[node] = Standing::default();
         self.shown.states[node] = State::default();
     }
 
@@ -299,7 +306,7 @@ impl Simulation<'_> {
     /// node in an earlier term than the latest: it may have a lease that it should not have.
     #[inline]
     pub(super) fn show_step(&mut self, replicas: &mut dyn Replicas, node: NodeId, is_news: bool) {
-        let is_due = is_news || self.shown.standing[node.index()].1 < self.shown.latest_term;
+        let is_due = is_news || self.shown.standing[node.index()].term < self.shown.latest_term;
         if is_due || self.attention > Attention::Invariants {
             self.show_changes(replicas, node);
         }
@@ -319,34 +326,51 @@ impl Simulation<'_> {
         let Some((outline, log)) = replicas.outline(node) else { return };
         audit(self.observer, self.now, node, &self.processes[node.index()], outline, log);
         let Outline { role, term, commit, applied, .. } = *outline;
-        let applied = applied.filter(|applied| self.shown.applied[node.index()] != *applied);
-        let changed = (self.attention >= Attention::State).then(|| self.changes_of_state(replicas, node));
-        let before = &mut self.shown.standing[node.index()];
-        // Roles are constants: nearly always it is the very same one.
-        let is_same_role = std::ptr::eq(before.0, role) || before.0 == role;
-        if !is_same_role || (before.1, before.2) != (term, commit) {
-            *before = (role, term, commit);
-            let leads = replicas.leading_roles().contains(&role);
-            if leads {
-                self.shown.latest_term = self.shown.latest_term.max(term);
-            }
-            self.observe_at(Attention::Invariants, || Happening::Role { node, role, term, commit, leads });
+        let before = &self.shown.standing[node.index()];
+        let has_applied = applied.filter(|applied| before.applied != *applied);
+        if !std::ptr::eq(before.role, role) || (before.term, before.commit) != (term, commit) {
+            self.show_role(replicas, node, role, (term, commit));
         }
-        if let Some(applied) = applied {
-            self.shown.applied[node.index()] = applied;
+        if let Some(applied) = has_applied {
+            self.shown.standing[node.index()].applied = applied;
             let Applied { changes, digest } = applied;
             self.observe_at(Attention::Invariants, || Happening::Applied { node, changes, digest });
         }
-        if let Some(changed) = changed.filter(|changed| !changed.is_empty()) {
-            self.observe_at(Attention::State, || Happening::Facts { node, changed });
+        if self.attention >= Attention::State {
+            self.show_state(replicas, node);
         }
     }
 
-    /// What has changed of all that a node holds.
+    #[inline(never)]
+    fn show_role(
+        &mut self,
+        replicas: &dyn Replicas,
+        node: NodeId,
+        role: &'static str,
+        (term, commit): (u64, u64),
+    ) {
+        let before = &mut self.shown.standing[node.index()];
+        // Roles are constants: nearly always it is the very same one.
+        if !std::ptr::eq(before.role, role) {
+            let is_same = before.role == role && (before.term, before.commit) == (term, commit);
+            (before.role, before.leads) = (role, replicas.leading_roles().contains(&role));
+            if is_same {
+                return;
+            }
+        }
+        (before.term, before.commit) = (term, commit);
+        let leads = before.leads;
+        if leads {
+            self.shown.latest_term = self.shown.latest_term.max(term);
+        }
+        self.observe_at(Attention::Invariants, || Happening::Role { node, role, term, commit, leads });
+    }
+
+    /// Shows what has changed of all that a node holds.
     #[cold]
-    fn changes_of_state(&mut self, replicas: &mut dyn Replicas, node: NodeId) -> Vec<Change> {
-        let Some(replica) = replicas.get(node) else { return Vec::new() };
-        self.shown.states[node.index()].update(|state| {
+    fn show_state(&mut self, replicas: &mut dyn Replicas, node: NodeId) {
+        let Some(replica) = replicas.get(node) else { return };
+        let changed = self.shown.states[node.index()].update(|state| {
             for (key, value) in replica.contents() {
                 state.set(Property::Value(key), value);
             }
@@ -354,7 +378,10 @@ impl Simulation<'_> {
                 state.set(name, fact);
             }
             replica.state(state);
-        })
+        });
+        if !changed.is_empty() {
+            self.observe_at(Attention::State, || Happening::Facts { node, changed });
+        }
     }
 }
 

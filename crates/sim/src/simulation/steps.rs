@@ -25,7 +25,7 @@ impl Simulation<'_> {
         match process.timers.come(timer, self.now, &process.clock) {
             Come::Nothing => {}
             Come::Again(due) => {
-                self.queue.push(due, Waiting::Timer { node, boot, timer });
+                self.queue.push_with(due, || Waiting::Timer { node, boot, timer });
             }
             Come::Fire => {
                 self.identify(4, u64::from(node.0), u64::from(boot));
@@ -75,6 +75,8 @@ impl Simulation<'_> {
     }
 
     /// A node takes a step, and what it then wants is carried out.
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // nearly every step comes through here
     pub(super) fn take_step(&mut self, replicas: &mut dyn Replicas, node: NodeId, input: &Input<'_>) {
         let is_news = replicas.step(node, input, self);
         if self.attention != Attention::Nothing {
@@ -132,11 +134,11 @@ impl Simulation<'_> {
     /// An event has to come for a node's timer.
     pub(crate) fn wake(&mut self, node: NodeId, timer: Slot, due: VirtualTime) {
         let boot = self.processes[node.index()].boot;
-        self.queue.push(due, Waiting::Timer { node, boot, timer });
+        self.queue.push_with(due, || Waiting::Timer { node, boot, timer });
     }
 
-    /// A node has written a record. If a fault waited for that, the node is down now.
-    pub(crate) fn appended(&mut self, replicas: &mut dyn Replicas, node: NodeId) {
+    /// A node has written a record. False if a fault waited for that: the node is down now.
+    pub(crate) fn appended(&mut self, replicas: &mut dyn Replicas, node: NodeId) -> bool {
         self.show_appended(replicas, node);
         let process = &mut self.processes[node.index()];
         process.journal.append();
@@ -148,11 +150,14 @@ impl Simulation<'_> {
                     write => write.sample([random.bits(), random.bits()]),
                 };
         }
-        if !process.armed.is_empty() {
+        let goes_on = process.armed.is_empty();
+        if !goes_on {
             self.crash_writing(replicas, node);
         }
+        goes_on
     }
 
+    #[inline]
     pub(super) fn after_sync(&mut self, node: NodeId, position: Position, effect: AfterSync) {
         let waiting = &mut self.processes[node.index()].after_sync;
         waiting.push_back((position, effect));
@@ -191,6 +196,6 @@ impl Simulation<'_> {
         let complete = (self.now + latency).max(process.last_sync);
         process.last_sync = complete;
         let (boot, position) = (process.boot, process.journal.appended());
-        self.queue.push(complete, Waiting::Synced { node, boot, position });
+        self.queue.push_with(complete, || Waiting::Synced { node, boot, position });
     }
 }
