@@ -9,7 +9,8 @@
 //!
 //! 1. [`Cluster`] computes the steps of single nodes, each once. Only `any.rs` knows the type of their replicas.
 //! 2. `world.rs` finds which states of the world follow one. They are short lists of numbers.
-//! 3. Spent messages, whose delivery would change nothing, are dropped on the way (`spent.rs`).
+//! 3. Spent messages, whose delivery would change nothing, are dropped on the way (`spent.rs`). Of two deliveries that commute, one
+//!    order is enough (`sleep.rs`).
 //! 4. [`Search`] goes through all states, the nearest first.
 //!
 //! # What is left out
@@ -24,6 +25,7 @@ mod path;
 mod plan;
 mod report;
 mod search;
+mod sleep;
 mod spent;
 mod steps;
 mod table;

@@ -41,6 +41,7 @@ pub enum Input {
 
 impl Input {
     /// In one word that is not zero, for tables. The highest four bits say what it is.
+    #[inline]
     pub(crate) fn packed(self) -> u32 {
         let (kind, number) = match self {
             Self::Boot => (1, 0),

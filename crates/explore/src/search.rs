@@ -6,7 +6,7 @@ use crate::plan::{Judge, Plan};
 use crate::report::{Outcome, Progress, Reached, Report};
 use crate::spent::Spent;
 use crate::table::Visited;
-use crate::world::World;
+use crate::world::{Follows, World};
 
 /// All orders of a small world.
 pub struct Search<'a> {
@@ -19,7 +19,8 @@ pub struct Search<'a> {
 #[derive(Default)]
 struct Level {
     words: Vec<u32>,
-    ends: Vec<usize>,
+    /// Where each ends, and how it was found.
+    ends: Vec<Follows>,
 }
 
 impl Level {
@@ -28,6 +29,43 @@ impl Level {
     }
 }
 
+/// The states that a pass has found.
+struct Found {
+    seen: Visited,
+    /// For each, in the order in which they were found: the one before it, and why it followed.
+    ways: Vec<(u32, u32)>,
+    /// Those that are looked at after this level.
+    next: Level,
+}
+
+impl Found {
+    fn new(first: u64) -> Self {
+        let mut seen = Visited::new();
+        seen.insert(first);
+        Self { seen, ways: vec![(0, 0)], next: Level::default() }
+    }
+
+    fn bytes(&self) -> usize {
+        self.seen.bytes() + size_of_val(&*self.ways) + self.next.bytes()
+    }
+
+    /// Keeps those of the world's followers that are new.
+    fn take_in(&mut self, world: &mut World<'_>) {
+        self.seen.fetch(world.follow.iter().map(|follows| follows.fingerprint));
+        for (words, follows) in world.followers() {
+            if self.seen.insert(follows.fingerprint) {
+                self.ways.push((follows.before, follows.way));
+                self.next.words.extend_from_slice(words);
+                self.next.ends.push(Follows { end: self.next.words.len(), ..follows });
+            }
+        }
+        world.forget_followers();
+    }
+}
+
+/// The followers of so many states are looked up together.
+const BATCH: u32 = 32;
+
 /// So many states are looked at between two questions whether to go on.
 const ASKS_EVERY: u32 = 1 << 14;
 
@@ -35,8 +73,8 @@ const ASKS_EVERY: u32 = 1 << 14;
 const TOLERANCE: u32 = 4;
 
 impl<'a> Search<'a> {
-    /// A search that has not begun. With `drops_spent` it leaves out messages whose delivery would change nothing: that makes it
-    /// shorter, and changes nothing about what it finds.
+    /// A search that has not begun. With `drops_spent` it leaves out messages whose delivery would change nothing, and steps whose
+    /// result it finds on another way: that makes it shorter, and changes nothing about what it finds.
     pub fn new(
         nodes: &'a mut dyn Nodes,
         judge: &'a mut dyn Judge,
@@ -73,52 +111,52 @@ impl<'a> Search<'a> {
             spent.begin();
         }
         let first = self.world.first();
-        let mut seen = Visited::new();
-        seen.insert(self.world.fingerprint(&first));
-        // For each state, in the order in which they were found: the one before it, and why it followed.
-        let mut ways = vec![(0, 0)];
-        let mut level = Level { ends: vec![first.len()], words: first };
+        let fingerprint = self.world.fingerprint(&first);
+        let mut found = Found::new(fingerprint);
+        let mut level = Level {
+            ends: vec![Follows { end: first.len(), fingerprint, ..Follows::default() }],
+            words: first,
+        };
         let mut ends = Visited::new();
         let (mut steps, mut depth, mut number, mut right) = (0, 0, 0_u32, 0);
         let mut outcome = Outcome::Sound;
         'levels: while !level.ends.is_empty() {
-            let mut next = Level::default();
             let mut start = 0;
-            for &end in &level.ends {
-                let state = &level.words[start..end];
-                self.world.look(state);
-                start = end;
-                steps += self.world.follow.len() as u64;
+            for follows in &level.ends {
+                let state = &level.words[start..follows.end];
+                start = follows.end;
+                let earlier = self.world.follow.len();
+                let followers = self.world.look(state, number, follows);
+                steps += followers as u64;
                 if let Some((way, wrong)) = self.world.wrong.take() {
+                    self.world.follow.truncate(earlier);
+                    found.take_in(&mut self.world);
                     if self.was_wrong() {
                         return None;
                     }
-                    let path = path(&ways, number, way);
+                    let path = path(&found.ways, number, way);
                     outcome = Outcome::Wrong(moments(&mut self.world, &path), wrong);
                     break 'levels;
                 }
-                if self.world.follow.is_empty() {
+                if followers == 0 {
                     let head = self.world.head();
                     ends.insert(self.world.fingerprint(&state[..head]));
                 }
-                for (words, follows) in self.world.followers() {
-                    if seen.insert(follows.fingerprint) {
-                        ways.push((number, follows.way));
-                        next.words.extend_from_slice(words);
-                        next.ends.push(next.words.len());
-                    }
-                }
                 number += 1;
+                if number % BATCH == 0 {
+                    found.take_in(&mut self.world);
+                }
                 if number % ASKS_EVERY == 0 {
-                    self.best.bytes = seen.bytes() + size_of_val(&*ways) + level.bytes() + next.bytes();
-                    self.best.states = self.best.states.max(seen.len());
+                    self.best.bytes = found.bytes() + level.bytes();
+                    self.best.states = self.best.states.max(found.seen.len());
                     if !goes_on(self.best) {
                         outcome = Outcome::Stopped;
                         break 'levels;
                     }
                 }
             }
-            level = next;
+            found.take_in(&mut self.world);
+            level = std::mem::take(&mut found.next);
             depth += 1;
             // What follows a mistake is not a proof, but it shows other mistakes: so there are fewer passes.
             if !self.was_wrong() {
@@ -127,14 +165,14 @@ impl<'a> Search<'a> {
             } else if level.ends.is_empty() || number >= right * TOLERANCE {
                 return None;
             }
-            self.best.states = self.best.states.max(seen.len());
+            self.best.states = self.best.states.max(found.seen.len());
             if !level.ends.is_empty() && !goes_on(self.best) {
                 outcome = Outcome::Stopped;
                 break;
             }
         }
         if outcome != Outcome::Stopped {
-            self.best.states = seen.len();
+            self.best.states = found.seen.len();
         }
         let world = &self.world;
         let reached = Reached { nodes: world.steps.met(), judged: world.judged.reached(), ends: ends.len() };

@@ -14,13 +14,15 @@
 
 use crate::nodes::{Input, MessageId};
 use crate::steps::Steps;
-use crate::table::Pairs;
+use crate::table::{Marks, Pairs};
 
 /// What messages can still do.
 #[derive(Default)]
 pub(crate) struct Spent {
     /// By a node's state and a message to it: [`MATTERS`], or the number of its fate.
     numbers: Pairs,
+    /// Those of them that have [`MATTERS`]. Most have, and a bit is found sooner.
+    mattering: Marks,
     fates: Vec<Fate>,
     /// Whether a message was dropped, by the number of its fate and the state of its sender.
     dropped: Pairs,
@@ -72,13 +74,46 @@ impl Spent {
     #[inline]
     pub(crate) fn matters(&mut self, steps: &mut Steps<'_>, states: &[u32], message: u32) -> bool {
         let (from, to) = steps.ends(message);
-        let fate = self.fate(steps, states[to], message);
+        self.mattering.has(states[to], message)
+            || self.matters_between(steps, states[from], states[to], message)
+    }
+
+    /// Lists the places of the messages that are spent once a node has moved, or all have. The one that was `taken` is left out.
+    /// What is on its way between other nodes matters as it did.
+    #[allow(clippy::needless_bitwise_bool)] // the others are branches
+    pub(crate) fn find(
+        &mut self,
+        steps: &mut Steps<'_>,
+        states: &[u32],
+        messages: &[u32],
+        (moved, taken): (Option<usize>, Option<usize>),
+        spent: &mut Vec<usize>,
+    ) {
+        // Without a branch, for no processor could foresee it: each place is written down, and stays if it needs a closer look.
+        spent.resize(messages.len(), 0);
+        let mut count = 0;
+        for (at, &message) in messages.iter().enumerate() {
+            let (from, to) = steps.ends(message);
+            let is_touched = moved.is_none_or(|node| (from == node) | (to == node));
+            spent[count] = at;
+            count += usize::from(is_touched & !self.mattering.has(states[to], message));
+        }
+        spent.truncate(count);
+        spent.retain(|&at| {
+            let (from, to) = steps.ends(messages[at]);
+            taken != Some(at) && !self.matters_between(steps, states[from], states[to], messages[at])
+        });
+    }
+
+    #[inline(never)]
+    fn matters_between(&mut self, steps: &mut Steps<'_>, sender: u32, receiver: u32, message: u32) -> bool {
+        let fate = self.fate(steps, receiver, message);
         if fate == MATTERS {
             return true;
         }
-        match self.dropped.get(fate, states[from] + 1) {
+        match self.dropped.get(fate, sender + 1) {
             Some(dropped) => dropped == 0,
-            None => self.decide(steps, fate, states[from]),
+            None => self.decide(steps, fate, sender),
         }
     }
 
@@ -115,7 +150,7 @@ impl Spent {
         self.around(after).before.push(before);
         for at in 0..self.around(before).ignored.len() {
             let message = self.around(before).ignored[at];
-            if self.numbers.get(before, message + 1) != Some(MATTERS) {
+            if !self.mattering.has(before, message) {
                 let later = self.fate(steps, after, message);
                 self.widen(steps, before, message, later);
             }
@@ -142,7 +177,7 @@ impl Spent {
     #[cold]
     fn learn(&mut self, steps: &mut Steps<'_>, state: u32, message: u32) -> u32 {
         let Some(answers) = answers(steps, state, message) else {
-            self.numbers.set(state, message + 1, MATTERS);
+            self.note_that_it_matters(state, message);
             return MATTERS;
         };
         let fate = u32::try_from(self.fates.len()).expect("fewer than 2^32 of anything");
@@ -160,6 +195,11 @@ impl Spent {
         self.numbers.get(state, message + 1).expect("it was set just now")
     }
 
+    fn note_that_it_matters(&mut self, state: u32, message: u32) {
+        self.numbers.set(state, message + 1, MATTERS);
+        self.mattering.mark(state, message);
+    }
+
     /// In this state a message can do what it can do later; and so it can in every state before.
     fn widen(&mut self, steps: &mut Steps<'_>, state: u32, message: u32, later: u32) {
         let Some(known) = self.numbers.get(state, message + 1).filter(|known| *known != MATTERS) else {
@@ -168,7 +208,7 @@ impl Spent {
         let at = known as usize;
         if later == MATTERS {
             self.was_wrong |= self.fates[at].is_relied_on || !self.fates[at].beside.is_empty();
-            self.numbers.set(state, message + 1, MATTERS);
+            self.note_that_it_matters(state, message);
         } else {
             let mut more = self.fates[later as usize].answers.clone();
             more.retain(|answer| !self.fates[at].answers.contains(answer));

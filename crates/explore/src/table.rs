@@ -1,5 +1,5 @@
-//! Two tables for numbers: what was seen, and what a number was mapped to. Both are one array, without order and without a
-//! random seed.
+//! Tables for numbers: what was seen, what a pair was mapped to, and which pairs are marked. Each is one array, without order and
+//! without a random seed.
 
 /// Spreads a word over 64 bits (the finalizer of SplitMix64: Steele, Lea and Flood 2014).
 #[inline]
@@ -37,6 +37,14 @@ impl Visited {
         self.slots.len() * size_of::<u64>()
     }
 
+    /// Has the processor fetch the slots of many fingerprints side by side. One after the other, each would wait for the memory.
+    pub(crate) fn fetch(&self, fingerprints: impl Iterator<Item = u64>) {
+        let mask = self.slots.len() - 1;
+        std::hint::black_box(
+            fingerprints.fold(0, |all, fingerprint| all ^ self.slots[slot(fingerprint, mask)]),
+        );
+    }
+
     /// Adds a fingerprint; false if it was there.
     #[inline]
     pub(crate) fn insert(&mut self, fingerprint: u64) -> bool {
@@ -52,7 +60,7 @@ impl Visited {
         }
         self.slots[at] = fingerprint;
         self.len += 1;
-        if self.len * 4 > self.slots.len() * 3 {
+        if self.len * 8 > self.slots.len() * 5 {
             self.grow();
         }
         true
@@ -131,6 +139,39 @@ impl Pairs {
     }
 }
 
+/// A set of pairs of small numbers, a bit each: a row for each first number.
+#[derive(Default)]
+pub(crate) struct Marks {
+    words: Vec<u64>,
+    /// How many words a row has.
+    width: usize,
+}
+
+impl Marks {
+    #[inline]
+    #[allow(clippy::needless_bitwise_bool)] // the other is a branch
+    pub(crate) fn has(&self, first: u32, second: u32) -> bool {
+        let column = second as usize / 64;
+        let word = self.words.get(first as usize * self.width + column).copied().unwrap_or(0);
+        (column < self.width) & (word >> (second % 64) & 1 == 1)
+    }
+
+    pub(crate) fn mark(&mut self, first: u32, second: u32) {
+        let (row, column) = (first as usize, second as usize / 64);
+        if column >= self.width {
+            let width = (column + 1).next_power_of_two();
+            let mut wider = Vec::new();
+            for row in self.words.chunks(self.width.max(1)) {
+                wider.extend_from_slice(row);
+                wider.resize(wider.len() + width - row.len(), 0);
+            }
+            *self = Self { words: wider, width };
+        }
+        self.words.resize(self.words.len().max((row + 1) * self.width), 0);
+        self.words[row * self.width + column] |= 1 << (second % 64);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
@@ -154,5 +195,18 @@ mod tests {
         }
         assert_eq!((seen.len(), pairs.len), (set.len(), map.len()));
         assert!(map.iter().all(|(&(first, second), &number)| pairs.get(first, second) == Some(number)));
+    }
+
+    #[test]
+    fn marks_stay_while_rows_grow() {
+        let (mut marks, mut set) = (Marks::default(), BTreeSet::new());
+        for step in 1..3_000_u64 {
+            let [first, second] = [spread(step) % 40, (spread(step) >> 32) % step]
+                .map(|part| u32::try_from(part).expect("a few bits"));
+            marks.mark(first, second);
+            set.insert((first, second));
+        }
+        let all = (0..50).flat_map(|first| (0..5_000).map(move |second| (first, second)));
+        assert_eq!(all.filter(|&(first, second)| marks.has(first, second)).collect::<BTreeSet<_>>(), set);
     }
 }

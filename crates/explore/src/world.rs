@@ -9,13 +9,16 @@
 //! Clients are as fast as can be: a request reaches its node at the moment of the call, and the client has the answer as soon as it
 //! leaves. Slower ones see nothing that these don't: whatever overlaps for them, overlapping or not, has an order here.
 
+mod successor;
+
 use anachron_node::Answer;
 use anachron_vocabulary::NodeId;
 
-use crate::judged::{Judged, WRONG};
+use crate::judged::Judged;
 use crate::nodes::{Input, MessageId, Nodes};
 use crate::plan::{Clocks, Judge, Plan};
 use crate::report::Wrong;
+use crate::sleep::Asleep;
 use crate::spent::Spent;
 use crate::steps::Steps;
 use crate::table::spread;
@@ -29,26 +32,33 @@ pub(crate) struct World<'a> {
     by_client: Vec<Vec<u16>>,
     /// What messages can still do, unless all are kept.
     pub(crate) spent: Option<Spent>,
-    /// The fingerprint of the state that is looked at, unless links keep their order.
+    /// The number of the state that is looked at.
+    number: u32,
+    /// Its fingerprint, unless links keep their order.
     looked_at: u64,
-    /// The states that follow the one that was looked at last, one behind the other.
+    /// The states that follow those that were looked at, one behind the other.
     next: Vec<u32>,
     pub(crate) follow: Vec<Follows>,
     /// What is wrong in one of them, and the way there.
     pub(crate) wrong: Option<(u32, Wrong)>,
     /// True if any client was ever answered.
     pub(crate) answered: bool,
+    /// The places of the messages that a step takes away; kept for its capacity.
+    gone: Vec<usize>,
     /// How many messages were met on each link: for one state at a time.
     on_link: Vec<u32>,
 }
 
 /// A state that follows another.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct Follows {
     /// Where its words end.
-    end: usize,
+    pub(crate) end: usize,
+    /// The number of the state that it follows.
+    pub(crate) before: u32,
     /// Why it follows, in one word.
     pub(crate) way: u32,
+    pub(crate) asleep: Asleep,
     /// Of two states with different fingerprints something differs. That two different states have one is as likely as that one of
     /// 2^64 is drawn twice.
     pub(crate) fingerprint: u64,
@@ -96,11 +106,13 @@ impl<'a> World<'a> {
             plan,
             by_client: (0..clients).map(calls_of).collect(),
             spent: drops_spent.then(Spent::default),
+            number: 0,
             looked_at: 0,
             next: Vec::new(),
             follow: Vec::new(),
             wrong: None,
             answered: false,
+            gone: Vec::new(),
             on_link: vec![0; usize::from(plan.nodes).pow(2)],
         }
     }
@@ -116,9 +128,8 @@ impl<'a> World<'a> {
             *state = step.next;
             sent.extend_from_slice(self.steps.sends(step));
         }
-        for message in sent {
-            self.send(&mut state, 0, message);
-        }
+        sent.retain(|&message| self.matters(&state, message));
+        state.extend(sent);
         state
     }
 
@@ -145,15 +156,13 @@ impl<'a> World<'a> {
         self.client_at(self.by_client.len())
     }
 
-    /// Puts a message on its way, in the state that begins at `start`, unless it is spent: then it says no.
+    /// False for a message that is spent while nodes are in these states.
     #[inline]
-    fn send(&mut self, words: &mut Vec<u32>, start: usize, message: u32) -> bool {
-        let matters = |spent: &mut Spent| spent.matters(&mut self.steps, &words[start..], message);
-        let is_sent = self.spent.as_mut().is_none_or(matters);
-        if is_sent {
-            words.push(message);
+    fn matters(&mut self, states: &[u32], message: u32) -> bool {
+        match &mut self.spent {
+            Some(spent) => spent.matters(&mut self.steps, states, message),
+            None => true,
         }
-        is_sent
     }
 
     pub(crate) fn fingerprint(&mut self, state: &[u32]) -> u64 {
@@ -183,12 +192,17 @@ impl<'a> World<'a> {
         })
     }
 
-    /// Finds all states that follow one.
-    pub(crate) fn look(&mut self, state: &[u32]) {
+    pub(crate) fn forget_followers(&mut self) {
         self.next.clear();
         self.follow.clear();
-        self.look_at(state);
-        self.deliveries(state);
+    }
+
+    /// Adds the states that follow the one with this number to [`follow`](Self::follow). Says how many steps it has, sleeping ones
+    /// included.
+    pub(crate) fn look(&mut self, state: &[u32], number: u32, found: &Follows) -> usize {
+        let earlier = self.follow.len();
+        (self.number, self.looked_at) = (number, found.fingerprint);
+        let sleeping = self.deliveries(state, found.asleep);
         self.timeouts(state);
         let gone_wrong = state[self.spent_at()];
         for node in 0..self.nodes() {
@@ -212,6 +226,7 @@ impl<'a> World<'a> {
             self.go(state, node, Input::Command(number), COMMAND);
         }
         self.calls(state);
+        self.follow.len() - earlier + sleeping
     }
 
     fn look_at(&mut self, state: &[u32]) {
@@ -220,19 +235,15 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Each message on its way arrives.
-    fn deliveries(&mut self, state: &[u32]) {
+    /// Each message on its way arrives, but for those that sleep. Returns how many do.
+    fn deliveries(&mut self, state: &[u32], asleep: Asleep) -> usize {
+        let mut sleeping = 0;
         let messages = &state[self.head()..];
         for (at, &message) in messages.iter().enumerate() {
             let ends = self.steps.ends(message);
-            let waits = |earlier: &u32| {
-                if self.plan.links_keep_order {
-                    self.steps.ends(*earlier) == ends
-                } else {
-                    *earlier == message
-                }
-            };
-            if messages[..at].iter().any(waits) {
+            if self.plan.links_keep_order
+                && messages[..at].iter().any(|&earlier| self.steps.ends(earlier) == ends)
+            {
                 continue;
             }
             let (node, input) = (ends.1, Input::Message(MessageId(message)));
@@ -240,8 +251,13 @@ impl<'a> World<'a> {
                 Event { node, input, step: LOST, taken: Some(at), cost: 0, call: None, is_later: false };
             if self.steps.life(state[node]).is_up {
                 event.step = self.steps.number(state[node], input);
-                // It may as well stay on its way, unless others wait behind it.
-                if self.steps.get(event.step).is_nothing() && !self.plan.links_keep_order {
+                let known = self.steps.get(event.step);
+                // What changes nothing may as well stay on its way, unless others wait behind it. Of two that are the same, one is enough.
+                if !self.plan.links_keep_order && (known.is_nothing() || messages[..at].contains(&message)) {
+                    continue;
+                }
+                if asleep.has(at, node) && !known.tells {
+                    sleeping += 1;
                     continue;
                 }
             } else if !self.plan.links_keep_order {
@@ -249,6 +265,7 @@ impl<'a> World<'a> {
             }
             self.add(state, &event);
         }
+        sleeping
     }
 
     /// A timer goes off.
@@ -341,123 +358,12 @@ impl<'a> World<'a> {
         }
     }
 
-    /// Makes the state that follows by a step of one node.
-    fn add(&mut self, before: &[u32], event: &Event) {
-        let &Event { node, input, step, taken, cost, call, is_later } = event;
-        let (head, judge_at) = (self.head(), self.judge_at());
-        let way = way(node, input);
-        let mut next = std::mem::take(&mut self.next);
-        let start = next.len();
-        next.extend_from_slice(&before[..head]);
-        next[start + judge_at + 1] += cost;
-        if let Some(call) = call {
-            next[start + self.client_at(self.plan.calls[usize::from(call)].client)] |= 1;
-            next[start + judge_at] = self.judged.next(before[judge_at], call, None);
-        }
-        let mut wrong = None;
-        if step != LOST {
-            self.meet(before[node], step);
-            let known = self.steps.get(step);
-            next[start + node] = known.next;
-            if known.is_seen && self.plan.invariants {
-                let name = self.breach(&next[start..start + judge_at], node);
-                wrong = name.map(|name| Wrong::Invariant { name, text: String::new() });
-            }
-            if known.tells {
-                wrong = self.told(&mut next[start..], step).or(wrong);
-            }
-        }
-        if next[start + judge_at] == WRONG {
-            wrong = Some(Wrong::Answers);
-        }
-        if let Some(wrong) = wrong {
-            self.wrong.get_or_insert((way, wrong));
-        }
-        // The fingerprint is a sum: what has changed is enough.
-        let mut fingerprint = self.looked_at;
-        for (place, (&was, &is)) in (1..).zip(before.iter().zip(&next[start..])) {
-            if was != is {
-                fingerprint = fingerprint.wrapping_sub(placed(place, was)).wrapping_add(placed(place, is));
-            }
-        }
-        // What is on its way between other nodes matters as it did.
-        let has_moved = is_later || next[start + node] != before[node];
-        for (at, &message) in before[head..].iter().enumerate() {
-            if taken == Some(at) {
-                fingerprint = fingerprint.wrapping_sub(placed(0, message));
-                continue;
-            }
-            let (from, to) = self.steps.ends(message);
-            if has_moved && (is_later || from == node || to == node) {
-                if !self.send(&mut next, start, message) {
-                    fingerprint = fingerprint.wrapping_sub(placed(0, message));
-                }
-            } else {
-                next.push(message);
-            }
-        }
-        if step != LOST {
-            let known = self.steps.get(step);
-            for at in 0..self.steps.sends(known).len() {
-                let message = self.steps.sends(known)[at];
-                if self.send(&mut next, start, message) {
-                    fingerprint = fingerprint.wrapping_add(placed(0, message));
-                }
-            }
-        }
-        if self.plan.links_keep_order {
-            fingerprint = self.fingerprint(&next[start..]);
-        }
-        self.follow.push(Follows { end: next.len(), way, fingerprint });
-        self.next = next;
-    }
-
-    /// What a step tells clients, and the observer of an invariant.
-    fn told(&mut self, state: &mut [u32], step: usize) -> Option<Wrong> {
-        for at in 0..self.steps.whole(step).answers.len() {
-            let (call, answer) = self.steps.whole(step).answers[at];
-            self.answered(state, call, answer);
-        }
-        let broken = self.steps.whole(step).broken.as_ref().filter(|_| self.plan.invariants);
-        broken.map(|(name, text)| Wrong::Invariant { name, text: text.clone() })
-    }
-
     /// True if a node only refuses a call: the client has asked the wrong one, and might as well not have asked.
     fn is_turned_away(&self, step: usize, call: u16) -> bool {
         let refused = |&(answered, answer): &(u16, u16)| {
             answered == call && matches!(self.steps.nodes.answer(answer), Answer::Refused(_))
         };
         self.steps.get(step).only_answers && self.steps.whole(step).answers.iter().any(refused)
-    }
-
-    /// A client hears an answer, unless it has heard one before.
-    fn answered(&mut self, state: &mut [u32], call: u16, answer: u16) {
-        let (client, judge_at) = (self.plan.calls[usize::from(call)].client, self.judge_at());
-        let at = self.client_at(client);
-        let waits_for = self.by_client[client].get((state[at] >> 1) as usize);
-        if state[at] & 1 == 0 || waits_for != Some(&call) || state[judge_at] == WRONG {
-            return;
-        }
-        let said = self.steps.nodes.answer(answer);
-        self.answered |= matches!(said, Answer::Ok(_));
-        state[judge_at] = self.judged.next(state[judge_at], call, Some((answer, said)));
-        state[at] += 1;
-    }
-
-    /// What the states of nodes show together that no correct strategy ever does, once one of them has changed.
-    fn breach(&self, nodes: &[u32], changed: usize) -> Option<&'static str> {
-        let one = self.steps.glance(nodes[changed]);
-        let others = nodes.iter().enumerate().filter(|&(node, _)| node != changed);
-        others.map(|(_, &state)| self.steps.glance(state)).find_map(|other| {
-            if one.leads.is_some() && one.leads == other.leads {
-                return Some("Election Safety");
-            }
-            let both = one.committed.len().min(other.committed.len());
-            let differ = both > 0 && one.committed[both - 1] != other.committed[both - 1];
-            let applied = one.applied.zip(other.applied);
-            let apart = applied.is_some_and(|(one, other)| one.0 == other.0 && one.1 != other.1);
-            (differ || apart).then_some("State Machine Safety")
-        })
     }
 
     /// What a word says of why a state follows.

@@ -46,7 +46,7 @@ pub struct Settings {
     pub links_keep_order: bool,
     /// True if the search ends only where clients see something wrong, whatever invariant is broken before.
     pub only_clients: bool,
-    /// True if spent messages, whose delivery would change nothing, are kept: for tests, and to see how much that costs.
+    /// True if spent messages, whose delivery would change nothing, are kept, and no step sleeps: for tests, and to see how much that costs.
     pub keeps_spent: bool,
     /// What judging a run may take, once a way to a violation is told as a story.
     pub limits: Limits,
