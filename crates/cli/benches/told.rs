@@ -1,7 +1,7 @@
 //! What a run costs that is told, beside one that is swept: `cargo bench -p anachron-cli --bench told`.
 //!
-//! A hundred clients read and write a register under Raft. A row for each size, from 10³ to 10⁶ operations: CPU seconds (user and
-//! system) of `anachron run`, of `anachron sweep` over the same seed, and how many times the second the first is.
+//! Clients read and write a register under Raft. A row for each size, from 10³ to 10⁶ operations and up to 10,000 clients: CPU seconds
+//! (user and system) of `anachron run`, of `anachron sweep` over the same seed, and how many times the second the first is.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)] // a bench is about processes and files
 
@@ -12,17 +12,17 @@ use std::process::{Command, Stdio};
 
 use cpu::of_children;
 
-/// Operations, and how often each command runs: the system counts in hundredths of a second.
-const SIZES: [(u32, u32); 4] = [(1_000, 30), (10_000, 10), (100_000, 3), (1_000_000, 1)];
-const CLIENTS: u32 = 100;
+/// Operations, clients, and how often each command runs: the system counts in hundredths of a second.
+const SIZES: [(u32, u32, u32); 5] =
+    [(1_000, 100, 30), (10_000, 100, 10), (100_000, 100, 3), (1_000_000, 100, 1), (100_000, 10_000, 3)];
 
-fn story(operations: u32) -> String {
-    let each = operations / CLIENTS;
+fn story(operations: u32, clients: u32) -> String {
+    let each = operations / clients;
     format!(
         r#"{{"id": "told", "title": "t", "story": "s", "notice": "n", "source": "-", "model": "register", "duration": "{}s",
         "afterwards": {{"heal": false}},
         "cluster": {{"nodes": 3, "network": {{"latency": {{"uniform": {{"low": "1ms", "high": "10ms"}}}}}}}},
-        "clients": [{{"name": "c", "count": {CLIENTS}, "node": {{"leader": "nodes"}}, "timeout": "100ms",
+        "clients": [{{"name": "c", "count": {clients}, "node": {{"leader": "nodes"}}, "timeout": "100ms",
             "retry": {{"attempts": 10, "backoff": "20ms", "after_timeout": "same-request"}},
             "workload": {{"operations": {each}, "mix": {{"read": 4, "write": 1}}, "think_time": "1ms"}}}}],
         "variants": [{{"name": "raft", "title": "t", "strategy": {{"name": "raft", "options": {{"reads": "lease"}}}},
@@ -33,9 +33,9 @@ fn story(operations: u32) -> String {
 
 fn main() {
     let file = std::env::temp_dir().join(format!("anachron-told-{}.json", std::process::id()));
-    println!("| operations | `run`, CPU s | `sweep`, CPU s | times |\n|-|-|-|-|");
-    for (operations, runs) in SIZES {
-        fs::write(&file, story(operations)).expect("a temporary file");
+    println!("| operations | clients | `run`, CPU s | `sweep`, CPU s | times |\n|-|-|-|-|-|");
+    for (operations, clients, runs) in SIZES {
+        fs::write(&file, story(operations, clients)).expect("a temporary file");
         let seconds = |arguments: &[&str]| {
             let before = of_children();
             for _ in 0..runs {
@@ -47,7 +47,7 @@ fn main() {
             (of_children() - before) / f64::from(runs)
         };
         let (told, swept) = (seconds(&["run", "--seed", "0"]), seconds(&["sweep", "--seeds", "0..1"]));
-        println!("| {operations} | {told:.3} | {swept:.3} | {:.1} |", told / swept);
+        println!("| {operations} | {clients} | {told:.3} | {swept:.3} | {:.1} |", told / swept);
     }
     let _ = fs::remove_file(file);
 }

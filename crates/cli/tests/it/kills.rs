@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
-use crate::harness::{Call, Folder};
+use crate::harness::{Call, Folder, skipped};
 use crate::streams::{code, signal};
 
 /// So many kills without `ANACHRON_KILLS`. They reach the first jobs.
@@ -27,8 +27,8 @@ struct Job {
     resume: Option<&'static str>,
     /// True if a file that is there already is refused.
     begins: bool,
-    /// The failing story that an interrupt leaves, where it does: the smallest so far.
-    so_far: Option<&'static str>,
+    /// The failing story that an interrupt leaves, where it does: the smallest so far. And the command that runs it.
+    so_far: Option<(&'static str, &'static str)>,
 }
 
 const fn writes(call: &'static str) -> Job {
@@ -36,7 +36,7 @@ const fn writes(call: &'static str) -> Job {
 }
 
 /// The quick ones first.
-const JOBS: [Job; 18] = [
+const JOBS: [Job; 20] = [
     Job {
         call: "sweep story.json --seeds 0..400 --threads 1 --out all.jsonl",
         resume: Some("sweep story.json --seeds 0..400 --resume all.jsonl"),
@@ -66,8 +66,15 @@ const JOBS: [Job; 18] = [
     writes("catalogue lamport-1-5-1 --junit catalogue.xml"),
     writes("mutants abd-writer-skips-query --seeds 3 --most-runs 200 --report mutants.md --cases cases"),
     Job {
-        so_far: Some("small.json"),
+        so_far: Some(("small.json", "run small.json")),
         ..writes("shrink campaign-abd+abd-writer-skips-query --seed 0 --out small.json")
+    },
+    writes("explore new-old-inversion-strict-quorum --out found.json"),
+    Job {
+        so_far: Some(("small.json", "test -w unique-ids --story small.json --bin /bin/sh node.sh")),
+        ..writes(
+            "test -w unique-ids --history seen.jsonl --logs logs --shrink small.json --bin /bin/sh node.sh",
+        )
     },
     Job { call: "artefact mine figures.txt --without-program", resume: None, begins: true, so_far: None },
     writes("reproduce quorum --seeds 100 --report published.md"),
@@ -107,6 +114,7 @@ fn put(folder: &Folder, files: &Files) {
 fn inputs() -> Files {
     let folder = Folder::new();
     folder.file("story.json", STORY);
+    folder.file("node.sh", include_str!("../data/programs/same_id.sh"));
     folder.file("figures.txt", "anachron sweep story.json --seeds 0..20 --plot lag.svg\n");
     folder.anachron("run story.json --history history.jsonl").run();
     for (shard, ending, options) in
@@ -126,17 +134,22 @@ struct Whole {
 }
 
 impl Whole {
-    fn of(job: &Job, inputs: &Files) -> Self {
+    /// `None` for a test of a program where none can run in virtual time.
+    fn of(job: &Job, inputs: &Files) -> Option<Self> {
         let folder = Folder::new();
         put(&folder, inputs);
         let start = Instant::now();
         let ran = folder.anachron(job.call).run();
+        if ran.stderr.contains("can't run in virtual time here") {
+            skipped(ran.stderr.trim());
+            return None;
+        }
         assert!([0, 1, 6].contains(&ran.code), "{}: {}", job.call, ran.stderr);
         let took = start.elapsed();
         let mut written = files(folder.path());
         written.retain(|name, _| !inputs.contains_key(name));
         assert!(!written.is_empty(), "{} writes nothing", job.call);
-        Self { took, written }
+        Some(Self { took, written })
     }
 }
 
@@ -151,11 +164,11 @@ fn drawn(number: u64) -> u64 {
 fn random_kills_lose_nothing() {
     let kills = std::env::var("ANACHRON_KILLS").map_or(FEW, |kills| kills.parse().expect("a number"));
     let inputs = inputs();
-    let mut known: BTreeMap<usize, Whole> = BTreeMap::new();
+    let mut known: BTreeMap<usize, Option<Whole>> = BTreeMap::new();
     for kill in 0..kills {
         let place = kill % JOBS.len();
         let job = &JOBS[place];
-        let whole = known.entry(place).or_insert_with(|| Whole::of(job, &inputs));
+        let Some(whole) = known.entry(place).or_insert_with(|| Whole::of(job, &inputs)) else { continue };
         let chance = drawn(kill as u64);
         let name = ["KILL", "TERM", "INT"][kill / JOBS.len() % 3];
         let has_old = !job.begins && chance.is_multiple_of(2);
@@ -180,10 +193,10 @@ fn random_kills_lose_nothing() {
         for (name, bytes) in &inputs {
             assert_eq!(now.get(name), Some(bytes), "{said}: {name} was only read");
         }
-        if let Some(story) = job.so_far.filter(|_| code(ended) == Some(130))
+        if let Some((story, call)) = job.so_far.filter(|_| code(ended) == Some(130))
             && now.get(story).is_some_and(|bytes| bytes != b"old")
         {
-            assert_eq!(folder.anachron(&format!("run {story}")).run().code, 1, "{said}: it fails no more");
+            assert_eq!(folder.anachron(call).run().code, 1, "{said}: it fails no more");
             continue;
         }
         if let Some(resume) = job.resume {

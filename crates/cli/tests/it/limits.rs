@@ -163,6 +163,24 @@ fn a_run_keeps_its_trace_within_its_memory() {
     assert!(!whole.said.contains("too long to be kept whole"), "{}", whole.said);
 }
 
+/// Each client has links of its own to every node, and a name in every text: neither may grow with the square of their number.
+#[test]
+fn a_run_of_ten_thousand_clients_is_told_in_the_memory_of_its_sweep() {
+    let folder = Folder::new();
+    let story = r#"{"id": "many", "title": "t", "story": "s", "notice": "n", "source": "-", "model": "register", "duration": "2s",
+        "afterwards": {"heal": false}, "cluster": {"nodes": 3},
+        "clients": [{"name": "c", "count": 10000, "node": {"leader": "nodes"}, "timeout": "1s", "retry": {"attempts": 100},
+            "workload": {"operations": 2, "mix": {"read": 4, "write": 1}, "think_time": "300ms"}}],
+        "variants": [{"name": "raft", "title": "t", "strategy": {"name": "raft", "options": {"reads": "lease"}},
+            "expect": {"verdict": "linearizable"}}]}"#;
+    folder.file("many.json", story);
+    let swept = measure(folder.anachron("sweep many.json --seeds 0..1").command());
+    let Measured { code, peak, said } = measure(folder.anachron("run many.json --seed 0").command());
+    assert_eq!((code, swept.code), (Some(0), Some(0)), "{said}");
+    assert!(said.contains("20000 operations") && said.lines().count() < 200, "{said}");
+    assert!(peak <= swept.peak + PROGRAM, "{} MB, and {} MB swept", peak / MEGABYTE, swept.peak / MEGABYTE);
+}
+
 /// Each thread would set 64 MiB of address space aside for itself.
 #[test]
 fn threads_share_a_small_address_space() {
