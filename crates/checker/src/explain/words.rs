@@ -397,7 +397,7 @@ impl<'a> Voice<'a> {
             TimeUnit::Nanoseconds => {
                 // Equal times would overlap: a client that goes on at once does so a nanosecond later.
                 match i128::from(to.0) - i128::from(from.0) {
-                    1 => ", right after that".to_owned(),
+                    1 => ", a nanosecond later".to_owned(),
                     length => format!(", {} later", VirtualDuration(u64::try_from(length).unwrap_or(0))),
                 }
             }

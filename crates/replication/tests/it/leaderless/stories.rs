@@ -204,8 +204,8 @@ fn the_space_of_vectors_and_stamps_as_a_table() {
     assert!(chapter.contains(&text), "the chapter shows another table than this:\n{text}");
     let cells = |line: &str| line.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
     let rows: Vec<Vec<String>> = text.lines().skip(2).map(cells).collect();
-    assert_eq!(rows[1], ["2", "3", "2", "5", "6", "7", "7", "10"]);
-    assert_eq!(rows[7][5], "301", "a hundred nodes, three bytes each, and their number");
+    assert_eq!(rows[1], ["2", "3", "2", "7", "5", "6", "7", "10"]);
+    assert_eq!(rows[7][3], "301", "a hundred nodes, three bytes each, and their number");
 
     // Three nodes write x in turn, three times each.
     let mut script = "autosync on\nboot all\n".to_owned();
@@ -221,7 +221,7 @@ fn the_space_of_vectors_and_stamps_as_a_table() {
     };
     let config = Config::default();
     let run = Driver::<Leaderless<VectorVersions>>::new(config.clone(), 3, 1).run(&script);
-    assert_eq!(last_note(run.expect("a script")), rows[2][5]);
+    assert_eq!(last_note(run.expect("a script")), rows[2][3]);
     let run = Driver::<Leaderless<DottedVersions>>::new(config.clone(), 3, 1).run(&script);
     assert_eq!(last_note(run.expect("a script")), rows[2][7]);
     let run = Driver::<Leaderless>::new(config, 3, 1).run(&script);
