@@ -52,8 +52,9 @@ export function called(view: View, fault: number, needed: Map<number, boolean>):
 }
 
 /** Where time runs downwards, dots have no names beside them: these stand below, with their times. */
-export function faultList(view: View, { axis, upright }: Picture, needed: Map<number, boolean>, live: boolean): HTMLElement[] {
-  const seen = upright ? view.faults.flatMap(({ from }, index) => (axis.shows(from, from) || (from < axis.from && needed.get(index) === true) ? [index] : [])) : [];
+export function faultList(view: View, { axis, lanes, upright }: Picture, needed: Map<number, boolean>, live: boolean): HTMLElement[] {
+  const isDrawn = (from: number, index: number): boolean => axis.shows(from, from) || (from < axis.from && needed.get(index) === true) || lanes.walls.some(({ fault }) => fault === index);
+  const seen = upright ? view.faults.flatMap(({ from }, index) => (isDrawn(from, index) ? [index] : [])) : [];
   if (seen.length === 0) return [];
   const named = (index: number): HTMLElement => {
     // As its dot in the picture: white if it makes no difference, a triangle if it began before.

@@ -356,7 +356,9 @@ class Drawing {
     const text = draw("text", { x: start, y: box.y + 19, class: `on ${tone}` });
     if (value !== "") text.append(draw("tspan", { class: "m" }, value));
     const left = room - textWidth(value, 14, 500) - (value === "" ? 0 : 5);
-    const role = [[bar.role, bar.note], [bar.note], [bar.role]].map((parts) => parts.filter(Boolean).join(" · ")).find((said) => said !== "" && textWidth(said) <= left);
+    // A stamp must not be taken for a part of the value before it.
+    const apart = (said: string): string => (value !== "" && /^[\d[]/.test(said) ? `· ${said}` : said);
+    const role = [[bar.role, bar.note], [bar.note], [bar.role]].map((parts) => apart(parts.filter(Boolean).join(" · "))).find((said) => said !== "" && textWidth(said) <= left);
     if (role !== undefined) text.append(draw("tspan", { dx: value === "" ? 0 : 5 }, role));
     if (text.childNodes.length === 0) return;
     this.front.append(text);
@@ -414,7 +416,9 @@ class Drawing {
     group.append(draw("title", {}, this.told(index)));
     const ordered = point !== undefined && long;
     const isNumbered = place !== undefined && (this.upright ? box.height : box.width) >= NUMBERED;
-    if (!quiet || place !== undefined) this.label(index, box, group, ordered ? point : undefined, place === undefined || isNumbered ? "" : `${place + 1}`);
+    // Where there is no room for all of a label, the value is what counts.
+    const labelled = (isShort: boolean): boolean => this.label(index, box, group, ordered ? point : undefined, place === undefined || isNumbered ? "" : `${place + 1}`, isShort);
+    if ((!quiet || place !== undefined) && !labelled(false) && this.isSmall && label.value !== "") labelled(true);
     if (isNumbered) {
       const [x, y] = [ordered && !this.upright ? point : box.x + Math.min(box.width, this.upright ? Infinity : LEAST) / 2, ordered && this.upright ? point : box.y + box.height / 2];
       if (ordered) group.append(draw("circle", { cx: x, cy: y, r: POINT }));
@@ -438,16 +442,16 @@ class Drawing {
     return `M${x - apart} ${middle - 4}l-4 4l4 4M${x + width + apart} ${middle - 4}l4 4l-4 4`;
   }
 
-  /** `write 10`, inside the box if it fits, else above, beside or below. */
-  private label(index: number, box: Box, group: SVGGElement, point: number | undefined, number: string): void {
+  /** `write 10`, inside the box if it fits, else above, beside or below. False if there is no room. */
+  private label(index: number, box: Box, group: SVGGElement, point: number | undefined, number: string, isShort: boolean): boolean {
     const label = at(this.view.labels, at(this.view.operations.label, index));
     const size = this.upright ? 13 : 14;
-    const verb = fit(asked(this.view, index), 150, size);
+    const verb = isShort ? "" : fit(asked(this.view, index), 150, size);
     // What a transaction did is long. No label reaches into the servers' columns.
     const isLong = label.verb === "txn";
     const edge = this.upright ? Math.min(this.width, ...[...this.lanes.nodes.values()].map((lane) => lane.start - 4)) : this.width;
     const value = fit(label.value, isLong ? Math.min(340, edge - TIMES) : 120, size, 500);
-    const gap = value === "" ? 0 : 4;
+    const gap = value === "" || isShort ? 0 : 4;
     const was = this.extra.old.get(index) ?? "";
     const counted = number === "" ? 0 : textWidth(number, size, 500) + 5;
     const width = counted + textWidth(verb, size) + gap + textWidth(value, size, 500) + (was === "" ? 0 : textWidth(was, size) + 5);
@@ -455,14 +459,14 @@ class Drawing {
     const middle = Math.max(TIMES, Math.min(box.x + (box.width - width) / 2, edge - width));
     const grip = (index === this.extra.handle ? 9 : 0) + (this.upright ? Math.max(...this.over(index, box)) : 0);
     const candidates = this.upright
-      ? [{ x: middle, y: box.y - 17 - grip }, { x: middle, y: box.y + box.height + 2 + grip }]
+      ? [{ x: middle, y: box.y - 17 - grip }, { x: middle, y: box.y + box.height + 2 + grip }, ...(isShort ? [box.x + box.width + 5, box.x - 5 - width].map((x) => ({ x, y: inside.y })) : [])]
       : [{ x: Math.min(box.x, this.width - width), y: box.y - 21 }, { x: box.x + box.width - width, y: box.y - 21 }, { x: box.x + box.width + 5, y: inside.y }, { x: box.x, y: box.y + box.height + 3 }];
     // A number or a point stands inside, too: the label comes before it or after it.
     const after = point === undefined ? inside.x + (this.view.numbered.includes(index) ? 16 : 0) : point + POINT + 5;
     const before = point !== undefined && inside.x + width + POINT + 5 <= point;
     const fits = !this.upright && (before || after + width + 7 <= box.x + box.width);
     const found = fits ? { ...inside, x: before ? inside.x : after } : this.room.place(this.clear(candidates.map((place) => ({ ...place, width, height: 16 }))));
-    if (found === undefined) return;
+    if (found === undefined) return false;
     const text = draw("text", { x: found.x, y: found.y + 13, class: `lab${size === 13 ? " s" : ""}${fits ? " inside" : ""}` });
     if (number !== "") text.append(draw("tspan", { class: "m" }, number));
     text.append(number === "" ? verb : draw("tspan", { dx: 5 }, verb));
@@ -470,6 +474,7 @@ class Drawing {
     if (value !== "") text.append(draw("tspan", { class: "m", dx: gap }, value));
     if (was !== "") text.append(draw("tspan", { class: "old", dx: 5 }, was));
     group.append(text);
+    return true;
   }
 
   /** The messages that are to be seen, as lines. */

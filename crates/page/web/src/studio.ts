@@ -27,7 +27,7 @@ export interface Host {
 }
 
 /** How far to drag. The strip behind it is orange where an answer is wrong, and black where things stand. */
-const UNTIL = " out of the orange part ";
+const UNTIL = " out of the orange part of this strip of time: ";
 
 const button = (name: string, does: string, disabled = false): HTMLButtonElement => {
   const element = make("button", { type: "button", "data-do": does }, name);

@@ -73,12 +73,14 @@ function wayOf(ground: Ground, index: number): Way | undefined {
     return way([start, sent < axis.from ? across(axis.from) : near], [last, arrived > axis.to ? across(axis.to) : far], "there");
   }
   const length = Math.abs(far - near);
-  const walls = wallsBetween(ground, isLost ? arrived : sent, near, far).map((middle) => Math.abs(middle - near));
-  const reach = Math.max(Math.min(length, ...walls) - (upright ? CLOSE : BEFORE), 7);
+  const walls = wallsBetween(ground, isLost ? arrived : sent, near, far);
+  const reach = Math.max(Math.min(length, ...walls.map(({ middle }) => Math.abs(middle - near))) - (upright ? CLOSE : BEFORE), 7);
   const seen = isLost ? reach : Math.min(reach, SEEN);
   // It leans as if it arrived, but no line lies flat along a row.
   const lean = Math.min(isLost ? ((last - start) * seen) / Math.max(length, 1) : last - start, seen);
-  return way([start, near], [start + lean, near + (onward ? seen : -seen)], isLost ? "lost" : "late");
+  // No message is lost at a wall before that stands.
+  const raised = isLost && walls.length > 0 ? Math.min(...walls.map(({ from }) => axis.place(from))) : -Infinity;
+  return way([start, near], [Math.max(start + lean, raised), near + (onward ? seen : -seen)], isLost ? "lost" : "late");
 }
 
 /** Where a time stands for who sends or receives: a short operation is drawn wider than it is, and its messages join it at its ends. */
@@ -96,10 +98,10 @@ function along({ view, axis, boxes, upright }: Ground, who: number, time: number
 }
 
 /** The walls that stand between two rows at a time. */
-function wallsBetween({ view, lanes }: Ground, time: number, near: number, far: number): number[] {
+function wallsBetween({ view, lanes }: Ground, time: number, near: number, far: number): { middle: number; from: number }[] {
   return lanes.walls.flatMap(({ fault, at: middle }) => {
     const { from, to } = view.faults[fault] ?? { from: Infinity, to: null };
-    return from <= time && time < (to ?? Infinity) && (middle - near) * (middle - far) < 0 ? [middle] : [];
+    return from <= time && time < (to ?? Infinity) && (middle - near) * (middle - far) < 0 ? [{ middle, from }] : [];
   });
 }
 
@@ -123,7 +125,10 @@ export function arrival(view: View, messages: number[]): string {
   const times = new Set(messages.map((index) => view.messages.arrived[index] ?? Infinity));
   const first = Math.min(...times);
   if (first === Infinity) return "on its way";
-  return times.size === 1 ? `arrives at ${moment(view, first)}` : `arrive from ${moment(view, first)} on`;
+  const receivers = new Set(messages.map((index) => at(view.messages.to, index)));
+  const [receiver = 0] = receivers;
+  const where = receivers.size === 1 && receiver < 0 ? `reaches ${at(view.nodes, -1 - receiver).name}` : "arrives";
+  return times.size === 1 ? `${where} at ${moment(view, first)}` : `arrive from ${moment(view, first)} on`;
 }
 
 /** True if a line leads through a box. */

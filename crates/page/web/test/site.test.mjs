@@ -202,6 +202,30 @@ test("an exercise says why a try is wrong, keeps what solves it, and its link is
   await page.close();
 });
 
+test("a right answer that a slider only passes is not kept; one at which it rests is", async () => {
+  const { page, troubles } = await open("course/1-linearizability.html");
+  // The page's clock stands still, but for what this test adds.
+  const setClock = (milliseconds) => page.evaluate((now) => void (performance.now = () => now), milliseconds);
+  const stored = () => page.evaluate(() => Object.values(localStorage).join());
+  const exercise = page.locator('[id="exercise-1.1"]');
+  await exercise.scrollIntoViewIfNeeded();
+  await exercise.getByRole("button", { name: "Q reads db1" }).click();
+  const solveAndLeave = async (rest) => {
+    await setClock(0);
+    await exercise.getByRole("slider").fill("33");
+    await exercise.getByText("✓ solved").waitFor();
+    await setClock(rest);
+    await exercise.getByRole("slider").fill("42");
+    await exercise.getByText("8 ms later").waitFor();
+  };
+  await solveAndLeave(100);
+  assert.doesNotMatch(await stored(), /1\.1=/);
+  await solveAndLeave(1000);
+  assert.match(await stored(), /1\.1=3@33-37/);
+  assert.deepEqual(troubles, []);
+  await page.close();
+});
+
 test("a run is copied as a frame that shows it alone", async () => {
   const { page, troubles } = await open("course/5-why-clocks-are-not-enough.html");
   await page.context().grantPermissions(["clipboard-read", "clipboard-write"], { origin: new URL(address).origin });

@@ -12,6 +12,9 @@ import { keep, kept } from "./kept";
 /** Thrown where an answer is no longer wanted, because a newer one is there. */
 class Outdated extends Error {}
 
+/** An answer that is left within so many milliseconds was only passed on the way to another one. */
+const PASSED = 600;
+
 /** The last time that a history's picture shows, in milliseconds. */
 function horizon(exercise: Exclude<Exercise, { kind: "settings" }>): number {
   return Math.ceil(Math.max(...exercise.operations.map(({ call, return: end }) => end ?? call)) * 1.12);
@@ -28,6 +31,8 @@ export class Desk {
   private judged: Judged | undefined;
   private drawn: Picture | undefined;
   private latest = 0;
+  /** When the exercise was first solved, until another answer is tried. */
+  private solvedAt: number | undefined;
   /** Which operation the slider moves, from 1. */
   private held: number;
 
@@ -55,6 +60,9 @@ export class Desk {
 
   /** Has an answer judged, and shows what comes of it. */
   private async try(answer: string): Promise<void> {
+    const isPassed = answer !== this.answer && this.solvedAt !== undefined && performance.now() - this.solvedAt < PASSED;
+    if (answer !== this.answer) this.solvedAt = undefined;
+    if (isPassed) this.keep(undefined);
     this.answer = answer;
     const turn = ++this.latest;
     const purpose = `exercise ${this.exercise.id}`;
@@ -78,12 +86,17 @@ export class Desk {
       this.judged = { solved: false, said: error.message, why: [] };
     }
     if (this.judged.solved) {
-      keep(this.exercise.id, answer);
-      document.dispatchEvent(new Event("solved"));
+      if (!kept().has(this.exercise.id)) this.solvedAt = performance.now();
+      this.keep(answer);
     }
     this.draw();
     this.tell();
     this.mark();
+  }
+
+  private keep(answer: string | undefined): void {
+    keep(this.exercise.id, answer);
+    document.dispatchEvent(new Event("solved"));
   }
 
   private draw(): void {
@@ -216,7 +229,8 @@ export class Desk {
       const unit = field.unit === undefined ? "" : ` ${field.unit}`;
       const slider = make("input", { type: "range", min: field.from, max: field.to, step: field.step ?? 1, "data-unit": unit });
       slider.value = value;
-      group.append(make("label", { class: "slider" }, make("span", {}, `${field.says} `, make("b", {}, `${value}${unit}`)), slider));
+      const steps = (field.step ?? 1) > 1 ? [make("small", { class: "dim" }, ` (in steps of ${field.step ?? 1})`)] : [];
+      group.append(make("label", { class: "slider" }, make("span", {}, `${field.says} `, make("b", {}, `${value}${unit}`), ...steps), slider));
     }
     return group;
   }

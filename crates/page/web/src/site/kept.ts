@@ -30,8 +30,11 @@ export function kept(): Answers {
   }
 }
 
-export function keep(id: string, answer: string): void {
-  const answers = kept().set(id, answer);
+/** Keeps an answer, or none, of an exercise. */
+export function keep(id: string, answer: string | undefined): void {
+  const answers = kept();
+  if (answer === undefined) answers.delete(id);
+  else answers.set(id, answer);
   const sorted = new Map([...answers].sort(([one], [other]) => one.localeCompare(other, "en", { numeric: true })));
   try {
     localStorage.setItem(PLACE, written(sorted));

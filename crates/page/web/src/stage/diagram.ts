@@ -108,7 +108,7 @@ export class Diagram {
         }
         if (to - from < 0.5) return;
         found.push(draw("rect", { x: from + 1, y: y - height / 2, width: Math.max(to - from - 1, 0), height, class: leads(look) ? "bar lead" : "bar" }));
-        const ways = [named(index), said(index)].filter(Boolean);
+        const ways = [this.phone ? "" : named(index), said(index)].filter(Boolean);
         const shown = ways.find((way) => from + 9 + wide(way, this.size) < to) ?? (leads(look) ? look[1] : "");
         const end = from + 6 + wide(shown, this.size);
         if (shown !== "" && end < to - 3) this.later.push({ part: text(from + 6, y + this.size * 0.36, shown, { size: this.size, strong: true, class: leads(look) ? "inside lead" : "inside" }), from: end });
