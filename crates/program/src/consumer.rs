@@ -3,11 +3,13 @@
 //! | operation | asked | answered |
 //! |---|---|---|
 //! | `enqueue [3, 17]` | `send` the message 17 to the log 3 | its offset |
-//! | `dequeue` | `poll` all logs from where the client is, then `commit_offsets` of what came | `[[3, 5, [[5, 17], [6, 20]]]]`: of the log 3, from 5 on |
-//! | `peek` | `list_committed_offsets`, to go on from there | `[[3, 6]]` |
-//! | `drain` | `poll` from the beginning, until nothing new comes | as `dequeue` |
+//! | `dequeue` | `poll` the logs in use from where the client is, then `commit_offsets` of what came | `[[3, 5, [[5, 17], [6, 20]]]]`: of the log 3, from 5 on |
+//! | `peek` | `list_committed_offsets` of the logs in use, to go on from there | `[[3, 6], [4, null]]`: nothing is committed of the log 4 |
+//! | `drain` | `poll` all logs from the beginning, until nothing new comes | as `dequeue` |
+//!
+//! The logs *in use* are the few that got the latest messages. A long test has hundreds of others, which are full.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use anachron_node::{Answer, Refusal};
 use anachron_vocabulary::{ClientId, Operation, Reply, Value};
@@ -27,10 +29,15 @@ pub(crate) enum Next {
 /// All clients of a run.
 #[derive(Default)]
 pub(crate) struct Consumers {
-    /// The logs that somebody has sent something to.
+    /// The logs that anything was sent to.
     logs: BTreeSet<String>,
+    /// The logs in use; the last one got the latest message.
+    in_use: VecDeque<String>,
     of: BTreeMap<ClientId, Consumer>,
 }
+
+/// So many logs are in use.
+const IN_USE: usize = 4;
 
 /// Where one client is.
 #[derive(Default)]
@@ -41,6 +48,8 @@ struct Consumer {
     shown: BTreeMap<String, (i64, Vec<Value>)>,
     /// The kind of its last request.
     asked: String,
+    /// The logs whose committed offsets it has asked for last.
+    listed: Vec<String>,
 }
 
 impl Consumers {
@@ -52,10 +61,18 @@ impl Consumers {
             Operation::Enqueue(Value::List(sent)) if sent.len() == 2 => {
                 let log = name(&sent[0]);
                 self.logs.insert(log.clone());
+                self.in_use.retain(|other| *other != log);
+                self.in_use.push_back(log.clone());
+                if self.in_use.len() > IN_USE {
+                    self.in_use.pop_front();
+                }
                 consumer.request(json!({"type": "send", "key": log, "msg": to_json(&sent[1])}))
             }
-            Operation::Dequeue => consumer.poll(&self.logs),
-            Operation::Peek => consumer.request(json!({"type": "list_committed_offsets", "keys": self.logs})),
+            Operation::Dequeue => consumer.poll(&self.in_use),
+            Operation::Peek => {
+                consumer.listed = self.in_use.iter().cloned().collect();
+                consumer.request(json!({"type": "list_committed_offsets", "keys": self.in_use}))
+            }
             Operation::Drain => {
                 consumer.wants.clear();
                 consumer.poll(&self.logs)
@@ -115,9 +132,10 @@ impl Consumer {
     }
 
     /// Asks for the entries behind those that it has seen.
-    fn poll(&mut self, logs: &BTreeSet<String>) -> Body {
-        let offsets =
-            logs.iter().map(|log| (log.clone(), self.wants.get(log).copied().unwrap_or_default().into()));
+    fn poll<'l>(&mut self, logs: impl IntoIterator<Item = &'l String>) -> Body {
+        let offsets = logs
+            .into_iter()
+            .map(|log| (log.clone(), self.wants.get(log).copied().unwrap_or_default().into()));
         let offsets: Map<String, Json> = offsets.collect();
         self.request(json!({"type": "poll", "offsets": offsets}))
     }
@@ -174,18 +192,18 @@ impl Consumer {
             Some(Json::Null) => Map::new(),
             _ => return Err("a `list_committed_offsets` without a map `offsets`".to_owned()),
         };
-        let of = |(log, offset): (String, Json)| Some((log, offset.as_i64()?));
-        self.wants = committed.into_iter().filter_map(of).collect();
-        Ok(self
-            .wants
-            .iter()
-            .map(|(log, offset)| Value::from_iter([Value::from(&**log), (*offset).into()]))
-            .collect())
+        let mut told = Vec::new();
+        for log in std::mem::take(&mut self.listed) {
+            let offset = committed.get(&log).and_then(Json::as_i64);
+            told.push(Value::from_iter([Value::from(&*log), offset.map_or(Value::Null, Value::from)]));
+            self.wants.insert(log, offset.unwrap_or_default());
+        }
+        Ok(told.into_iter().collect())
     }
 }
 
 /// A log's name as text: Maelstrom's are, though they look like numbers.
-fn name(log: &Value) -> String {
+pub(crate) fn name(log: &Value) -> String {
     match log {
         Value::Text(name) => (**name).to_owned(),
         other => other.to_string(),
@@ -232,6 +250,23 @@ mod tests {
         assert_eq!(all.hear(ClientId(1), &Operation::Drain, &shown), Ok(Next::Ask(poll(6))));
         let nothing = body(json!({"type": "poll_ok", "msgs": {}}));
         assert_eq!(ended(all.hear(ClientId(1), &Operation::Drain, &nothing)), r#"[["3", 0, [[5, 17]]]]"#);
+    }
+
+    #[test]
+    fn only_the_last_read_asks_for_all_logs() {
+        let (mut all, client) = (Consumers::default(), ClientId(0));
+        for log in ["0", "1", "2", "3", "0", "4", "5"] {
+            all.ask(client, &Operation::Enqueue(Value::from_iter([log.into(), 17.into()])));
+        }
+        let mut polled = |operation| {
+            let poll = all.ask(client, &operation).expect("a poll");
+            poll["offsets"].as_object().expect("a map").keys().cloned().collect::<String>()
+        };
+        assert_eq!([polled(Operation::Dequeue), polled(Operation::Drain)], ["3045", "012345"]);
+        all.ask(client, &Operation::Peek);
+        let listed = body(json!({"type": "list_committed_offsets_ok", "offsets": {"0": 1, "1": 7}}));
+        let told = ended(all.hear(client, &Operation::Peek, &listed));
+        assert_eq!(told, r#"[["3", null], ["0", 1], ["4", null], ["5", null]]"#);
     }
 
     #[test]

@@ -24,6 +24,8 @@ use crate::Workload;
 /// A wrong answer, in words.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finding {
+    /// The rule that it breaks, by its name: `Durability`.
+    pub rule: &'static str,
     /// What is wrong.
     pub text: String,
     /// The operations that show it.
@@ -31,6 +33,11 @@ pub struct Finding {
     /// The value that it is about, if messages can be searched for it.
     pub about: Option<Value>,
 }
+
+/// What was acknowledged is there in the end.
+const DURABILITY: &str = "Durability";
+/// What is there was added, and is there once.
+const INTEGRITY: &str = "Integrity";
 
 /// Judges what clients saw. `None` for a workload whose judge is the checker of linearizability or of transactions.
 ///
@@ -92,6 +99,7 @@ impl Court<'_> {
             let (client, node) = self.who(record);
             let at = Self::when(record);
             (asked != answer).then(|| Finding {
+                rule: "Echo",
                 text: format!("{client} asked {node} to echo {asked}, and got {answer} at {at}."),
                 operations: vec![id],
                 about: None,
@@ -111,6 +119,7 @@ impl Court<'_> {
                 format!("{node} gave it to {client} at {}", Self::when(record))
             };
             findings.push(Finding {
+                rule: "Uniqueness",
                 text: format!(
                     "The id {answer} was given twice: {}, and {}.",
                     told(self.history.record(first)),
@@ -144,6 +153,7 @@ impl Court<'_> {
             let at = Self::when(record);
             let Value::List(shown) = value else {
                 findings.push(Finding {
+                    rule: INTEGRITY,
                     text: format!("{client} read {node} at {at}, and got {value}, which is no list."),
                     operations: vec![id],
                     about: None,
@@ -157,6 +167,7 @@ impl Court<'_> {
             for (value, times) in &seen {
                 if !added.contains_key(value) {
                     findings.push(Finding {
+                        rule: INTEGRITY,
                         text: format!(
                             "{client} reads {node} at {at}, and finds {value}, which nobody added."
                         ),
@@ -165,6 +176,7 @@ impl Court<'_> {
                     });
                 } else if *times > 1 {
                     findings.push(Finding {
+                        rule: INTEGRITY,
                         text: format!("{client} reads {node} at {at}, and finds {value} {times} times."),
                         operations: vec![id],
                         about: Some((*value).clone()),
@@ -177,6 +189,7 @@ impl Court<'_> {
                 }
                 let (other, told) = self.who(added);
                 findings.push(Finding {
+rule: DURABILITY,
                     text: format!(
                         "{client} reads {node} for the last time at {at}, and {value} is missing. {other} had told {told}, \
                          which acknowledged it at {}.",
@@ -210,6 +223,7 @@ impl Court<'_> {
             }
             let (client, node) = self.who(record);
             Some(Finding {
+                rule: "Convergence",
                 text: format!(
                     "{client} reads {node} for the last time at {}, and gets {value}. {}",
                     Self::when(record),

@@ -10,6 +10,7 @@
 //! | What do clients ask, and what do answers mean? | `workload.rs`; of logs with offsets: `consumer.rs` |
 //! | Which services can nodes use? | `service.rs` |
 //! | What do clients do in a test, and what goes wrong? | `test.rs` |
+//! | How does a test become a story, and a story a test? | `story.rs` |
 //! | When is an answer wrong? | `judge.rs`; of `lin-kv` and of transactions: the crate `checker` |
 //! | Which messages led there? | `ways.rs` |
 //! | How is a history written for `check`? | `written.rs` |
@@ -23,6 +24,7 @@ mod message;
 mod node;
 mod process;
 mod service;
+mod story;
 mod test;
 mod topology;
 mod ways;
@@ -39,6 +41,7 @@ pub use backstage::{Backstage, Setting};
 pub use judge::{Finding, is_unread, judge};
 pub use live::Tape;
 pub use node::{Message, Program, Timer};
+pub use story::{as_story, as_test, last_reads};
 pub use test::{NOTICE, Nemesis, Test, variant};
 pub use topology::Topology;
 pub use ways::ways;

@@ -10,7 +10,7 @@
 use anachron_history::{History, Record};
 use anachron_node::Random;
 use anachron_scenario::{
-    AfterTimeout, Afterwards, ClientPlan, Cluster, FaultPlan, Link, Model, NodeChoice, PlannedFault, Retry,
+    AfterTimeout, Afterwards, ClientPlan, Cluster, FaultPlan, Link, NodeChoice, PlannedFault, Retry,
     Scenario, ScriptedOperation, Strategy, Variant,
 };
 use anachron_sim::Distribution;
@@ -96,7 +96,7 @@ const STREAM: u64 = 0x74 << 56;
 const AT_ONCE: VirtualDuration = VirtualDuration::millis(20);
 
 /// How long nodes have, once all faults are over, to agree; then each client reads for a last time.
-const QUIET: VirtualDuration = VirtualDuration::secs(10);
+pub(crate) const QUIET: VirtualDuration = VirtualDuration::secs(10);
 
 /// Clients begin when nodes have been introduced to each other.
 const BEGIN: VirtualTime = VirtualTime(100_000_000);
@@ -116,12 +116,6 @@ impl Test {
         }
     }
 
-    /// Whether nodes have time to agree, and are then read for a last time.
-    pub fn reads_last(&self) -> bool {
-        use Workload::{Broadcast, GCounter, GSet, Kafka, PnCounter};
-        matches!(self.workload, Broadcast | GSet | GCounter | Kafka | PnCounter)
-    }
-
     /// When the last reads begin.
     pub fn last_reads(&self) -> VirtualTime {
         BEGIN + self.time + QUIET
@@ -139,7 +133,7 @@ impl Test {
             scripts[client].push(ScriptedOperation { at: time, key, operation, node: None });
             time += VirtualDuration(1 + random.below(pause.0.saturating_mul(2)));
         }
-        if self.reads_last() {
+        if self.workload.reads_last() {
             for script in &mut scripts {
                 let read = if self.workload == Workload::Kafka { Operation::Drain } else { Operation::Read };
                 script.push(ScriptedOperation {
@@ -151,9 +145,9 @@ impl Test {
             }
         }
         let clients = scripts.into_iter().enumerate().map(|(number, script)| self.client(number, script));
-        let end = if self.reads_last() { self.last_reads() } else { BEGIN + self.time };
+        let end = if self.workload.reads_last() { self.last_reads() } else { BEGIN + self.time };
         let seconds = self.time.0 / 1_000_000_000;
-        let mut scenario = Scenario::new(self.model(), self.nodes.len(), "program");
+        let mut scenario = Scenario::new(self.workload.model(), self.nodes.len(), "program");
         scenario.id = format!("test-{}", self.workload);
         scenario.title = format!("{} on {} nodes for {seconds} s", self.workload, self.nodes.len());
         "Clients ask the nodes of a program for what its workload promises.".clone_into(&mut scenario.story);
@@ -175,7 +169,7 @@ impl Test {
     pub fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
         let after =
             |time: VirtualTime, record: &Record| record.call.0 >= i64::try_from(time.0).unwrap_or(i64::MAX);
-        if !self.reads_last() {
+        if !self.workload.reads_last() {
             return None;
         }
         let quiet = VirtualTime(self.last_reads().0 - QUIET.0 / 2);
@@ -244,16 +238,6 @@ impl Test {
             max_nodes_down: few,
             max_nodes_crashed: u16::MAX,
         })
-    }
-
-    fn model(&self) -> Model {
-        match self.workload {
-            Workload::LinKv => Model::CasRegister,
-            Workload::Echo | Workload::Broadcast | Workload::GSet => Model::Set,
-            Workload::UniqueIds | Workload::Kafka => Model::Queue,
-            Workload::GCounter | Workload::PnCounter => Model::Counter,
-            Workload::TxnListAppend | Workload::TxnRwRegister => Model::Transactions,
-        }
     }
 }
 
@@ -331,14 +315,20 @@ impl<'t> Questions<'t> {
     }
 
     /// Sends a message, polls, or now and then begins anew from what is committed.
-    fn of_logs(&self, below: &mut impl FnMut(usize) -> usize) -> Operation {
+    fn of_logs(&mut self, below: &mut impl FnMut(usize) -> usize) -> Operation {
         if below(32) == 0 {
             return Operation::Peek;
         }
         if below(2) == 0 {
             return Operation::Dequeue;
         }
-        let log = below(self.test.keys).to_string();
+        let place = below(self.in_use.len());
+        let (number, written) = &mut self.in_use[place];
+        let log = number.to_string();
+        written.push(self.value);
+        if written.len() >= self.test.writes {
+            self.replace(place);
+        }
         Operation::Enqueue(Value::from_iter([Value::from(&*log), (FIRST_MESSAGE + self.value).into()]))
     }
 

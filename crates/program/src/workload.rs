@@ -117,6 +117,27 @@ impl Workload {
         })
     }
 
+    /// The kind of object that its clients work on, in the words of stories.
+    pub fn model(self) -> Model {
+        match self {
+            Self::LinKv => Model::CasRegister,
+            Self::Echo | Self::Broadcast | Self::GSet => Model::Set,
+            Self::UniqueIds | Self::Kafka => Model::Queue,
+            Self::GCounter | Self::PnCounter => Model::Counter,
+            Self::TxnListAppend | Self::TxnRwRegister => Model::Transactions,
+        }
+    }
+
+    /// True if it has a [judge](crate::judge()) of its own. The others have the checker of linearizability or of transactions.
+    pub fn has_own_judge(self) -> bool {
+        !matches!(self, Self::LinKv | Self::TxnListAppend | Self::TxnRwRegister)
+    }
+
+    /// Whether nodes have time to agree, and are then read for a last time.
+    pub fn reads_last(self) -> bool {
+        matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter | Self::Kafka)
+    }
+
     /// What an answer to this operation on an object that began with this value tells the client.
     ///
     /// # Errors

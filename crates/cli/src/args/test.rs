@@ -21,6 +21,23 @@ Examples:
 
 The flags are Maelstrom's: replace the word `maelstrom`. docs/own-node.md has a complete node.";
 
+/// The flags that say how a test is drawn.
+const DRAWN: [&str; 13] = [
+    "node_count",
+    "nodes",
+    "concurrency",
+    "time_limit",
+    "rate",
+    "latency",
+    "latency_dist",
+    "loss",
+    "nemesis",
+    "nemesis_interval",
+    "key_count",
+    "max_txn_length",
+    "max_writes_per_key",
+];
+
 /// `test`
 #[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
 #[derive(Args, Debug)]
@@ -34,6 +51,9 @@ pub(crate) struct TestArgs {
     /// What clients ask, and what the answers are held against
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv", value_parser = named(Workload::ALL.map(|one| (one.name(), one))))]
     pub workload: Workload,
+    /// Take nodes, clients and faults from a story, such as one that `--shrink` has written
+    #[arg(long, value_name = "STORY", conflicts_with_all = DRAWN)]
+    pub story: Option<OsString>,
     /// How many nodes: n0, n1, …
     #[arg(long, value_name = "N", value_parser = parse_nodes)]
     pub node_count: Option<u16>,
@@ -75,7 +95,7 @@ pub(crate) struct TestArgs {
     /// How many steps a transaction has at most
     #[arg(long, value_name = "N", default_value = "4", value_parser = parse_few, help_heading = "Workload")]
     pub max_txn_length: u16,
-    /// How often an object of transactions is written, until another one takes its place
+    /// How often a log or an object of transactions is written, until another one takes its place
     #[arg(long, value_name = "N", default_value = "16", value_parser = parse_few, help_heading = "Workload")]
     pub max_writes_per_key: u16,
     /// The isolation that transactions have to keep
@@ -85,9 +105,9 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "PART", value_parser = parse_availability, help_heading = "Workload")]
     pub availability: Option<f64>,
 
-    /// The seed of everything that is chance
-    #[arg(long, value_name = "N", default_value_t = 0, conflicts_with = "seeds")]
-    pub seed: u64,
+    /// The seed of everything that is chance [default: 0, or the story's]
+    #[arg(long, value_name = "N", conflicts_with = "seeds")]
+    pub seed: Option<u64>,
     /// Try many seeds, and stop at the first that fails: `200`, or `1000..2000`
     #[arg(long, visible_alias = "test-count", value_name = "SEEDS", value_parser = parse_many)]
     pub seeds: Option<Seeds>,
@@ -101,7 +121,7 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "FILE")]
     pub history: Option<PathBuf>,
     /// If the test fails: look for the fewest operations, faults and nodes with which it fails in the same way, and write them to a
-    /// file, as a story that `anachron run FILE --bin PROGRAM` runs
+    /// file, as a story
     #[arg(long, value_name = "FILE")]
     pub shrink: Option<PathBuf>,
     /// Write what each node wrote to its standard error into this folder: `n1.log`

@@ -6,7 +6,8 @@ use std::time::Instant;
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::judge::cores;
-use anachron_experiment::shrink::{Settings, ShrinkError, Shrunk, Size, shrink_with};
+use anachron_experiment::shrink::{OwnJudge, Settings, ShrinkError, Shrunk, Size, shrink_by, shrink_with};
+use anachron_program::{Workload, as_story};
 use anachron_report::jsonl;
 use anachron_report::number::{count, took};
 use anachron_scenario::{Scenario, Variant};
@@ -35,6 +36,7 @@ pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, Fai
         most_runs: args.most_runs,
         budget: args.budget,
         options: program::options(&args.played, output.style),
+        own: None,
     };
     smaller.write(args.out.as_deref().zip(target), output)
 }
@@ -49,6 +51,8 @@ pub(super) struct Smaller<'a> {
     pub(super) budget: Budget,
     /// How a command names the program that runs it, if one does.
     pub(super) options: [String; 2],
+    /// The workload of the program's test, if it has a judge of its own, and that judge.
+    pub(super) own: Option<(Workload, OwnJudge<'a>)>,
 }
 
 impl Smaller<'_> {
@@ -62,7 +66,11 @@ impl Smaller<'_> {
         let start = Instant::now();
         let progress = Progress::start(&format!("making {} smaller", scenario.id), output.style);
         let observe = |_, size: Size| progress.say(&size.to_string());
-        let found = shrink_with(means, scenario, variant, seed, settings, &INTERRUPTED, &observe);
+        let found = match self.own {
+            None => shrink_with(means, scenario, variant, seed, settings, &INTERRUPTED, &observe),
+            Some((workload, judge)) => shrink_by(judge, means, scenario, settings, &INTERRUPTED, &observe)
+                .map(|shrunk| Shrunk { scenario: as_story(workload, shrunk.scenario), ..shrunk }),
+        };
         drop(progress);
         let mut shrunk = found.map_err(|error| match error {
             ShrinkError::Sound => Failure::Told(Exit::Nothing, format!("seed {seed}: {error}")),
@@ -107,7 +115,9 @@ impl Smaller<'_> {
                 target.sum_up(|file| file.write_all(text.as_bytes()))?;
                 let [option, arguments] = &self.options;
                 let file = source::quoted_file(path, output.style);
-                output.as_it_is(&format!("anachron run {file}{option}{arguments}\n"))?;
+                let command =
+                    self.own.map_or("run".to_owned(), |(workload, _)| format!("test -w {workload} --story"));
+                output.as_it_is(&format!("anachron {command} {file}{option}{arguments}\n"))?;
             }
         }
         Ok(if *is_cut_short && interrupted() { Exit::Interrupted } else { Exit::Fine })

@@ -1,5 +1,7 @@
 //! `anachron test`: runs a user's own nodes in virtual time, and judges what their clients saw.
 
+mod plan;
+mod smaller;
 mod tried;
 
 use std::collections::BTreeMap;
@@ -15,31 +17,29 @@ use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, Judgement};
 use anachron_experiment::Trial;
 use anachron_page::{Page, Told, node_names};
-use anachron_program::{Nemesis, Tape, Test, Workload, simulate, variant, write};
+use anachron_program::{Nemesis, Tape, variant, write};
 use anachron_report::number::{count, took};
 use anachron_report::{Style, Window, jsonl, text, timeline, verdict};
 use anachron_scenario::Scenario;
-use anachron_trace::{EVENTS_MAX, Event, Happening, Recorder, Room};
-use anachron_vocabulary::{NodeId, VirtualDuration};
-use anachron_world::Distribution;
+use anachron_trace::{EVENTS_MAX, Event, Happening, Room};
+use anachron_vocabulary::NodeId;
 use serde_json::json;
 
 use super::paragraph;
 use super::proof::Proof;
-use super::shrink::Smaller;
-use crate::args::{Concurrency, Played, Seeds, TestArgs};
+use crate::args::{Seeds, TestArgs};
 use crate::exit::{Exit, Failure};
 use crate::interrupt::{INTERRUPTED, interrupted};
-use crate::output::Output;
+use crate::output::{Output, note};
 use crate::program::{self, Named};
 use crate::progress::Progress;
 use crate::source::quoted;
 use crate::target::{Outputs, Target, shown, takes_files};
+use plan::Plan;
 use tried::{Tried, Verdict};
 
 /// Runs one seed, or many until one fails.
 pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure> {
-    let test = plan(args);
     program::name(Named {
         file: program::find(&args.bin)?,
         arguments: args.arguments.clone(),
@@ -53,17 +53,12 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure
              the other faults strike them, too",
         ));
     }
-    let lab = Lab { args, test };
-    if args.shrink.is_some() && !lab.is_judged_as_a_whole() {
-        return Err(Failure::usage(format!(
-            "--shrink: runs of lin-kv and of transactions can be made smaller, and these are of {}",
-            args.workload
-        )));
-    }
-    let files = Files::open(args)?;
+    let lab = Lab { args, plan: Plan::of(args, output.style)? };
+    let mut files = Files::open(args)?;
+    let smallest = files.smallest.take();
     let start = Instant::now();
     let (tried, runs) = match args.seeds {
-        None => (lab.tried(args.seed)?, 1),
+        None => (lab.tried(args.seed.unwrap_or(lab.plan.seed()))?, 1),
         Some(seeds) => lab.first_failure(seeds, output)?,
     };
     if interrupted() {
@@ -72,41 +67,23 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure
     lab.tell(&tried, runs, start, output)?;
     output.finish()?;
     files.write(&lab, &tried)?;
-    if let Some(path) = args.shrink.as_ref().filter(|_| tried.exit() != Exit::Fine) {
-        lab.shrink(tried.seed, path, output)?;
+    if let Some(out) = args.shrink.as_deref().zip(smallest) {
+        if tried.is_wrong() {
+            lab.shrink(&tried, out, output)?;
+        } else {
+            note("--shrink: no answer is wrong and no rule is broken, so there is nothing to make smaller");
+        }
     }
     Ok(tried.exit())
 }
 
 /// A test of a program, ready to run under any seed.
-pub(super) struct Lab<'a> {
-    pub(super) args: &'a TestArgs,
-    pub(super) test: Test,
+struct Lab<'a> {
+    args: &'a TestArgs,
+    plan: Plan,
 }
 
 impl Lab<'_> {
-    /// True if the checker of linearizability or of transactions is the judge, for which a run can be made smaller.
-    fn is_judged_as_a_whole(&self) -> bool {
-        matches!(self.args.workload, Workload::LinKv | Workload::TxnListAppend | Workload::TxnRwRegister)
-    }
-
-    /// Writes the smallest story that fails like this seed.
-    fn shrink(&self, seed: u64, path: &Path, output: &mut Output) -> Result<(), Failure> {
-        let scenario = self.test.scenario(seed);
-        let played = Played { bin: Some(self.args.bin.clone()), arguments: self.args.arguments.clone() };
-        let target = Outputs::apart_from(&[&self.args.bin]).open(path)?;
-        let smaller = Smaller {
-            scenario: &scenario,
-            variant: &scenario.variants[0],
-            seed,
-            most_runs: None,
-            budget: self.args.budget,
-            options: program::options(&played, output.style),
-        };
-        smaller.write(Some((path, target)), output)?;
-        Ok(())
-    }
-
     /// Runs seeds on all processors. Returns the first that fails, or the last of all, and how many ran.
     fn first_failure(&self, seeds: Seeds, output: &Output) -> Result<(Tried, u64), Failure> {
         let Seeds { first, end } = seeds;
@@ -165,12 +142,12 @@ impl Lab<'_> {
 
     fn tell(&self, tried: &Tried, runs: u64, start: Instant, output: &mut Output) -> Result<(), Failure> {
         let style = output.style;
-        let Test { workload, nodes, clients, .. } = &self.test;
+        let (workload, nodes) = (self.args.workload, &tried.scenario.cluster.nodes);
         let parts = [
             workload.to_string(),
             count(nodes.len() as u64, "node"),
-            count(*clients as u64, "client"),
-            format!("{} s", self.args.time_limit),
+            count(tried.scenario.clients.len() as u64, "client"),
+            format!("{} s", Duration::from_millis(self.plan.time().0.div_ceil(1_000_000)).as_secs_f64()),
             format!("seed {}", tried.seed),
         ];
         output.text(&verdict::footer(&parts, style))?;
@@ -178,7 +155,7 @@ impl Lab<'_> {
         if let Verdict::NotLinearizable = tried.verdict {
             self.tell_why(tried, output)?;
         }
-        output.text(&tried.text(self, style))?;
+        output.text(&tried.text(self, &tried.ways()?, style))?;
         output.text(&verdict::footer(&[tried.numbers(), format!("run {}", tried.run.fingerprint)], style))?;
         let how = if runs == 1 { "computed".to_owned() } else { count(runs, "run") };
         output.text(&verdict::footer(&[format!("{how} in {}", took(start.elapsed()))], style))?;
@@ -213,7 +190,7 @@ impl Lab<'_> {
         if self.args.log_stderr {
             for (node, line) in tried.backstage.logs() {
                 let line = text::sentence(&line, output.style);
-                output.as_it_is(&format!("{}  {line}\n", self.test.nodes[node.index()]))?;
+                output.as_it_is(&format!("{}  {line}\n", tried.scenario.cluster.nodes[node.index()]))?;
             }
         }
         Ok(())
@@ -222,12 +199,9 @@ impl Lab<'_> {
     /// The messages of a run: `120 ms  n1 → n2  {"type":"gossip"}`.
     fn messages(&self, tried: &Tried) -> Result<Vec<String>, Failure> {
         let scenario = &tried.scenario;
-        let setting = program::setting(scenario).map_err(Failure::internal)?;
-        let mut recorder = Recorder::default();
-        simulate(&tried::experiment(scenario)?.world(tried.seed), &setting, &mut recorder, &INTERRUPTED);
         let mut said = BTreeMap::new();
         let mut lines = Vec::new();
-        for Event { time, what, .. } in &recorder.events {
+        for Event { time, what, .. } in &tried.events()? {
             match what {
                 Happening::Sent { message, from, to, label, .. } => {
                     let [from, to] = [from, to].map(|end| scenario.endpoint_name(*end));
@@ -314,7 +288,7 @@ impl Again {
         let (mut scenario, seed) = (tried.scenario.clone(), tried.seed);
         let experiment = tried::experiment(&scenario)?;
         let mut limits = lab.args.budget.limits();
-        if !lab.is_judged_as_a_whole() {
+        if lab.args.workload.has_own_judge() {
             // Its judge is another one.
             limits.time = Some(Duration::ZERO);
         }
@@ -348,16 +322,22 @@ impl Again {
 struct Files {
     history: Option<Target>,
     report: Option<Target>,
+    smallest: Option<Target>,
 }
 
 impl Files {
     fn open(args: &TestArgs) -> Result<Self, Failure> {
-        let mut outputs = Outputs::apart_from(&[&args.bin]);
+        let inputs: Vec<&Path> = args.story.iter().map(Path::new).chain([&*args.bin]).collect();
+        let mut outputs = Outputs::apart_from(&inputs);
         let mut open = |path: Option<&Path>| path.map(|path| outputs.open(path)).transpose();
         if let Some(folder) = &args.logs {
             takes_files(folder)?;
         }
-        Ok(Self { history: open(args.history.as_deref())?, report: open(args.report.as_deref())? })
+        Ok(Self {
+            history: open(args.history.as_deref())?,
+            report: open(args.report.as_deref())?,
+            smallest: open(args.shrink.as_deref())?,
+        })
     }
 
     fn write(self, lab: &Lab<'_>, tried: &Tried) -> Result<(), Failure> {
@@ -368,7 +348,7 @@ impl Files {
             fs::create_dir_all(folder)
                 .map_err(|error| Failure::usage(format!("can't write {}: {error}", shown(folder))))?;
             let logs = tried.backstage.logs();
-            for (number, name) in lab.test.nodes.iter().enumerate() {
+            for (number, name) in tried.scenario.cluster.nodes.iter().enumerate() {
                 let node = NodeId::from_index(number);
                 let lines = logs.iter().filter(|(of, _)| *of == node).map(|(_, line)| line);
                 let target = Target::open(&folder.join(format!("{name}.log")), &[])?;
@@ -390,54 +370,5 @@ impl Files {
         view.ruling = ruling;
         let page = Page { title: again.scenario.title.clone(), views: vec![view], open: 0, source: None };
         target.write(|file| page.write(file))
-    }
-}
-
-/// The test that the command line describes.
-fn plan(args: &TestArgs) -> Test {
-    let nodes: Vec<String> = match args.node_count {
-        // As Maelstrom has it.
-        Some(count) => (0..count).map(|number| format!("n{number}")).collect(),
-        None if args.nodes.is_empty() => (1..=5).map(|number| format!("n{number}")).collect(),
-        None => args.nodes.clone(),
-    };
-    let clients = match args.concurrency {
-        Concurrency::Clients(clients) => usize::from(clients),
-        Concurrency::ANode(each) => usize::from(each) * nodes.len(),
-    };
-    let is_lin_kv = args.workload == Workload::LinKv;
-    Test {
-        workload: args.workload,
-        nodes,
-        clients,
-        pause: (args.rate > 0.0).then(|| seconds(1.0 / args.rate)),
-        time: seconds(args.time_limit),
-        latency: latency(args),
-        loss: args.loss,
-        nemeses: args.nemesis.clone(),
-        nemesis_interval: seconds(args.nemesis_interval),
-        keys: args.key_count.map_or(if is_lin_kv { 2 } else { 10 }, usize::from),
-        steps: args.max_txn_length.into(),
-        writes: args.max_writes_per_key.into(),
-    }
-}
-
-#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the flags are within bounds
-fn seconds(seconds: f64) -> VirtualDuration {
-    VirtualDuration((seconds * 1e9) as u64)
-}
-
-/// How long a message takes. A machine needs a little time of its own: without it, no two requests would ever be under way at once.
-fn latency(args: &TestArgs) -> Distribution {
-    let mean = seconds(args.latency / 1e3);
-    let of_the_machine =
-        Distribution::Uniform { low: VirtualDuration::micros(50), high: VirtualDuration::micros(500) };
-    if mean == VirtualDuration::ZERO {
-        return of_the_machine;
-    }
-    match &*args.latency_dist {
-        "uniform" => Distribution::Uniform { low: VirtualDuration::ZERO, high: mean.saturating_mul(2) },
-        "exponential" => Distribution::Exponential { mean },
-        _ => Distribution::Shifted { by: mean, rest: Box::new(of_the_machine) },
     }
 }

@@ -125,6 +125,46 @@ fn a_failing_test_becomes_a_small_story_for_the_same_program() {
 }
 
 #[test]
+fn a_workload_with_a_judge_of_its_own_is_made_smaller_too() {
+    let folder = Folder::new();
+    let (gossip, logs) = (GOSSIP.to_string_lossy(), source("logs.py"));
+    let logs = logs.to_string_lossy();
+    for (flags, program, rule, after, said) in [
+        (
+            "broadcast --topology line",
+            vec![&*gossip, "deaf"],
+            "Durability",
+            "2 operations, 0 faults",
+            "is missing",
+        ),
+        (
+            "kafka --node-count 2",
+            vec![&**PYTHON, &logs, "forgets"],
+            "Monotonicity",
+            "3 operations, 0 faults",
+            "is told nothing",
+        ),
+    ] {
+        let call =
+            format!("test -w {flags} --time-limit 4 --rate 50 --nemesis partition --shrink small.json --bin");
+        let Some(ran) = run(program.iter().fold(folder.anachron(&call), |call, word| call.arg(word))) else {
+            return;
+        };
+        let ran = ran.ends_with(1).notes(rule).notes(&format!("after   {after}"));
+        let again = ran.line("anachron test ").strip_prefix("anachron ").expect("a command");
+        folder.anachron(again).run().ends_with(1).says(said);
+    }
+    let story =
+        |flags: &str| folder.anachron(&format!("test --story small.json {flags} --bin")).arg(&gossip).run();
+    story("-w broadcast").ends_with(2).notes("name its workload with -w");
+    story("-w kafka --rate 5").ends_with(2).notes("cannot be used with");
+    story("-w kafka --history small.json").ends_with(2);
+    let right = folder.anachron("test -w echo --time-limit 1 --shrink none.json --bin").arg(&gossip).run();
+    right.ends_with(0).notes("nothing to make smaller");
+    assert!(!folder.path().join("none.json").exists());
+}
+
+#[test]
 fn a_test_in_real_time_is_judged_and_drawn_and_says_that_it_cannot_be_replayed() {
     let folder = Folder::new();
     let test = |flags: &str, mistake: &str| {

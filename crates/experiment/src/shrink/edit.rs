@@ -160,8 +160,9 @@ pub(super) fn without_node(scenario: &Scenario, gone: NodeId, quorums: Quorums) 
     smaller.cluster.nodes.remove(gone.index());
     smaller.cluster.clocks.remove(gone.index());
     smaller.cluster.disks.remove(gone.index());
-    let is_numbered = before.iter().enumerate().all(|(at, name)| *name == format!("n{}", at + 1));
-    if is_numbered {
+    let is_numbered_from =
+        |first| before.iter().zip(first..).all(|(name, at): (_, usize)| *name == format!("n{at}"));
+    if is_numbered_from(1) || is_numbered_from(0) {
         smaller.cluster.nodes = before[..count - 1].to_vec();
     }
     for client in &mut smaller.clients {

@@ -13,6 +13,7 @@
 
 mod edit;
 mod failure;
+mod own;
 mod passes;
 mod search;
 mod story;
@@ -26,6 +27,7 @@ use anachron_checker::Decision;
 use anachron_scenario::{Scenario, Variant};
 
 pub use failure::Failure;
+pub use own::{Broken, OwnJudge, shrink_by};
 pub(crate) use story::{asked, labelled};
 pub use written_out::written_out;
 
@@ -231,6 +233,7 @@ pub fn shrink_with(
     let search = |best: Scenario, runs: u64| Search {
         best,
         failure,
+        judge: None,
         is_cured,
         runs,
         most_runs: settings.most_runs.min(runs + ATTEMPT),

@@ -6,6 +6,7 @@ use anachron_scenario::{Afterwards, ClientPlan, Cluster, Scenario};
 use anachron_sim::{ClockSettings, Fault, UnsyncedTail, Workload};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
 
+use super::Size;
 use super::edit::{self, Quorums};
 use super::search::Search;
 use crate::Experiment;
@@ -35,6 +36,7 @@ pub(super) fn all(search: &mut Search<'_>) {
     let mut other_seeds = FEW;
     while !search.is_over() {
         let before = search.best.clone();
+        end_early(search);
         fewer_things(search, other_seeds);
         if search.best != before || small_by_chance(search, 5_000) {
             continue;
@@ -52,6 +54,18 @@ pub(super) fn all(search: &mut Search<'_>) {
     }
 }
 
+/// Only leaves things out, until nothing can go. `core` are the operations that show the failure.
+pub(super) fn leaving_out(search: &mut Search<'_>, core: &[(usize, usize)]) {
+    keep_only(search, core);
+    while !search.is_over() {
+        let before = Size::of(&search.best);
+        fewer_things(search, FEW);
+        if Size::of(&search.best) == before {
+            break;
+        }
+    }
+}
+
 /// As small as most cases get.
 fn is_small(scenario: &Scenario) -> bool {
     edit::operations(scenario) <= 4 && scenario.faults.len() <= 2
@@ -59,7 +73,6 @@ fn is_small(scenario: &Scenario) -> bool {
 
 /// Leaves out faults, actions of the operator, clients, operations and nodes.
 fn fewer_things(search: &mut Search<'_>, other_seeds: u64) {
-    end_early(search);
     let without_faults = |scenario: &Scenario, gone| Some(edit::without_faults(scenario, gone));
     remove(search, other_seeds, |scenario| scenario.faults.len(), without_faults);
     let without_actions = |scenario: &Scenario, gone| Some(edit::without_actions(scenario, gone));
@@ -165,15 +178,21 @@ fn without_operations(scenario: &Scenario, gone: Range<usize>) -> Option<Scenari
         places.extend(operations.iter().enumerate().map(|(place, operation)| (operation.at, client, place)));
     }
     places.sort_unstable();
-    let gone = places.get(gone)?;
-    edit::with_operations(scenario, &|client, place| {
-        !gone.iter().any(|&(_, of, at)| (of, at) == (client, place))
-    })
+    let mut gone: Vec<(usize, usize)> =
+        places.get(gone)?.iter().map(|&(_, client, place)| (client, place)).collect();
+    anachron_sorted::by_key(&mut gone, |&gone| gone);
+    edit::with_operations(scenario, &|client, place| gone.binary_search(&(client, place)).is_err())
 }
 
 /// Keeps only the operations that prove the violation; any fault may still be needed for it.
 fn only_the_core(search: &mut Search<'_>) {
-    let Some((core, _)) = what_shows(search) else { return };
+    if let Some((core, _)) = what_shows(search) {
+        keep_only(search, &core);
+    }
+}
+
+/// Tries these operations alone, each named by its client and its place in the script.
+fn keep_only(search: &mut Search<'_>, core: &[(usize, usize)]) {
     if !core.is_empty() {
         search.first(1, MANY, &|best, _| {
             edit::with_operations(best, &|client, place| core.contains(&(client, place)))

@@ -11,7 +11,7 @@ use std::thread;
 use anachron_scenario::{Scenario, Variant};
 use anachron_sim::Ending;
 
-use super::{Failure, Means, Settings, Size};
+use super::{Failure, Means, OwnJudge, Settings, Size};
 use crate::judge::Limits;
 use crate::soundness::Trouble;
 use crate::{Experiment, Trial};
@@ -22,6 +22,8 @@ pub(super) struct Search<'a> {
     pub best: Scenario,
     /// How it fails.
     pub failure: Failure,
+    /// What tells whether a run fails, if the checker and the watch don't.
+    pub judge: Option<OwnJudge<'a>>,
     /// True if a known bug is the cause: without it, the same run is sound.
     pub is_cured: bool,
     /// How many runs were needed so far. Runs that other threads made for nothing are not counted.
@@ -137,6 +139,11 @@ impl Search<'_> {
     }
 
     fn fails(&self, candidate: &Candidate, seed: u64) -> bool {
+        if let Some(judge) = self.judge {
+            return judge(&candidate.scenario, seed)
+                .iter()
+                .any(|broken| Some(broken.rule) == self.failure.breaks);
+        }
         let trial = |experiment: &Experiment| self.trial(experiment, seed);
         // A run in which no client hears anything shows nothing to the judge.
         let fails = trial(&candidate.experiment).is_some_and(|trial| {

@@ -60,11 +60,24 @@ pub(super) fn told(
             story = longer;
         }
     }
-    let source = format!("Made smaller from seed {} of `{}`.", story.variants[0].seed, original.id);
+    let source = made_from(original, &story);
     let mut story = labelled(strategies, story, failure, is_cured, settings.limits);
     story.id = format!("{}-smallest", original.id);
     story.source = format!("{}{source}", story.source);
     story
+}
+
+/// The same of a scenario that fails before a judge of the caller's own: only that one knows what clients saw.
+pub(super) fn told_plainly(original: &Scenario, mut story: Scenario, failure: Failure) -> Scenario {
+    story.id = format!("{}-smallest", original.id);
+    story.title = failure.title();
+    (story.story, story.notice) = (plot(&story), failure.sentence());
+    story.source = made_from(original, &story);
+    story
+}
+
+fn made_from(original: &Scenario, story: &Scenario) -> String {
+    format!("Made smaller from seed {} of `{}`.", story.variants[0].seed, original.id)
 }
 
 /// A failing story with one variant, in words that hold for it whatever it was made from. Where a known bug is the cause, a second

@@ -18,7 +18,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use anachron_history::Record;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
-use super::{Court, Finding, answered};
+use super::{Court, DURABILITY, Finding, INTEGRITY, answered};
+
+// The rules that only logs have.
+const ONE_ORDER: &str = "Total order";
+const NO_GAPS: &str = "Gap freedom";
+const COMMITS_GROW: &str = "Monotonicity of commits";
 
 /// A message that was sent to a log.
 struct Sent<'h> {
@@ -149,25 +154,32 @@ impl<'c, 'h> Logs<'c, 'h> {
             let log = &**log;
             let known = self.known[log][&offset];
             let place = *places.entry((log, message)).or_insert(offset);
-            let source = self.source(id);
-            let text = if !sent.contains(&(log, message)) {
-                format!("In the log {log} is {message}, as {source}. Nobody sent that there.")
+            let source = || self.source(id);
+            let (rule, text) = if !sent.contains(&(log, message)) {
+                (
+                    INTEGRITY,
+                    format!("In the log {log} is {message}, as {}. Nobody sent that there.", source()),
+                )
             } else if known.message != message {
-                format!(
-                    "Offset {offset} of the log {log} has two messages: {}, as {}, and {message}, as {source}.",
+                let text = format!(
+                    "Offset {offset} of the log {log} has two messages: {}, as {}, and {message}, as {}.",
                     known.message,
-                    self.source(known.by)
-                )
+                    self.source(known.by),
+                    source()
+                );
+                (ONE_ORDER, text)
             } else if place != offset {
-                format!(
-                    "The message {message} is in the log {log} twice: at offset {place} and at offset {offset}, as {source}."
-                )
+                let text = format!(
+                    "The message {message} is in the log {log} twice: at offset {place} and at offset {offset}, as {}.",
+                    source()
+                );
+                (INTEGRITY, text)
             } else {
                 continue;
             };
             if told.insert((log, offset)) {
                 let operations = if known.by == id { vec![id] } else { vec![known.by, id] };
-                findings.push(Finding { text, operations, about: Some(message.clone()) });
+                findings.push(Finding { rule, text, operations, about: Some(message.clone()) });
             }
         }
         findings
@@ -185,6 +197,7 @@ impl<'c, 'h> Logs<'c, 'h> {
             }
             let (client, node) = self.court.who(sent.record);
             findings.push(Finding {
+rule: ONE_ORDER,
                 text: format!(
                     "{client} sent {} to the log {} and then {}, and {node} gave them the offsets {first} and {second}: the later \
                      message stands first.",
@@ -212,6 +225,7 @@ impl<'c, 'h> Logs<'c, 'h> {
             (&turn[1], format!("is shown offset {} behind offset {}", turn[1].0, turn[0].0))
         };
         Some(Finding {
+            rule: ONE_ORDER,
             text: format!("{asks}, and {why}."),
             operations: vec![*id],
             about: Some(offset.1.clone()),
@@ -228,6 +242,7 @@ impl<'c, 'h> Logs<'c, 'h> {
         let next = offsets.range(offset..).next().unwrap_or(&last);
         let (client, node) = self.court.who(record);
         Some(Finding {
+            rule: NO_GAPS,
             text: format!(
                 "{client} polls {node} at {} from offset {from} of the log {log} on, and is shown offset {next} but not {offset}. \
                  There is {}, as {}.",
@@ -258,6 +273,7 @@ impl<'c, 'h> Logs<'c, 'h> {
                 let (client, node) = self.court.who(record);
                 let (other, told) = self.court.who(sent.record);
                 findings.push(Finding {
+rule: DURABILITY,
                     text: format!(
                         "{client} reads all of the log {} from {node} at {}, and {} is missing. {other} had sent it to {told}, which \
                          gave it offset {} at {}.",
@@ -289,26 +305,28 @@ impl<'c, 'h> Logs<'c, 'h> {
             self.court.history.iter().filter(|(_, record)| record.operation == Operation::Peek)
         {
             let Some(listed) = answered(record) else { continue };
-            let listed: BTreeMap<String, i64> = list(listed)
+            let listed: BTreeMap<String, Option<i64>> = list(listed)
                 .iter()
                 .filter_map(pair)
-                .filter_map(|(log, offset)| Some((name(log), integer(offset)?)))
+                .map(|(log, offset)| (name(log), integer(offset)))
                 .collect();
             // The latest of its own, of each log.
             let mut own: BTreeMap<&str, (&Shown<'_>, i64)> = BTreeMap::new();
             for (shown, offset) in &commits {
-                if shown.record.client == record.client && shown.record.precedes(record) {
+                let is_own = shown.record.client == record.client && shown.record.precedes(record);
+                if is_own && listed.contains_key(&shown.log) {
                     own.insert(&shown.log, (shown, *offset));
                 }
             }
             for (log, (commit, offset)) in own {
-                let found = listed.get(log).copied();
+                let found = listed[log];
                 if found.is_some_and(|found| found >= offset) || self.is_lowered(commit, found, &commits) {
                     continue;
                 }
                 let (client, node) = self.court.who(record);
                 let found = found.map_or("nothing".to_owned(), |found| format!("offset {found}"));
                 findings.push(Finding {
+rule: COMMITS_GROW,
                     text: format!(
                         "{client} asks {node} at {} what is committed of the log {log}, and is told {found}. It had committed offset \
                          {offset} at {}, and nobody a lower one since.",

@@ -1,7 +1,6 @@
 //! One seed of a test: run, judged, and told.
 
 use std::fmt::Write as _;
-use std::sync::Arc;
 
 use anachron_checker::Decision;
 use anachron_checker::explain::circled;
@@ -9,14 +8,13 @@ use anachron_checker::levels::State;
 use anachron_experiment::judge::judge as linearizable;
 use anachron_experiment::watch::{Breach, Watch};
 use anachron_experiment::{Ending, Experiment};
-use anachron_history::History;
 use anachron_page::Ruling;
-use anachron_program::{Backstage, Finding, Setting, Tape, Workload, is_unread, judge, simulate, ways};
+use anachron_program::{Backstage, Finding, Tape, Workload, is_unread, judge, simulate, ways};
 use anachron_report::number::{count, thousands};
 use anachron_report::{Style, text};
-use anachron_scenario::Scenario;
-use anachron_sim::{Run, World};
-use anachron_trace::{Endpoint, Recorder};
+use anachron_scenario::{NodeChoice, Scenario};
+use anachron_sim::Run;
+use anachron_trace::{Endpoint, Event, Recorder};
 use anachron_vocabulary::{ClientId, Outcome, VirtualDuration, VirtualTime};
 
 use super::super::isolation::Isolation;
@@ -46,8 +44,8 @@ pub(super) struct Tried {
 /// What the judge of the workload says.
 pub(super) enum Verdict {
     Fine,
-    /// Shown by these answers; with the messages that led there.
-    Wrong(Vec<(Finding, Vec<String>)>),
+    /// Shown by these answers.
+    Wrong(Vec<Finding>),
     NotLinearizable,
     Undecided,
     /// No operation was answered.
@@ -85,7 +83,7 @@ pub(super) fn experiment(scenario: &Scenario) -> Result<Experiment, Failure> {
 impl Lab<'_> {
     /// Runs and judges one seed.
     pub(super) fn tried(&self, seed: u64) -> Result<Tried, Failure> {
-        let mut scenario = self.test.scenario(seed);
+        let mut scenario = self.plan.scenario(seed);
         let mut experiment = experiment(&scenario)?;
         let mut world = experiment.world(seed);
         let setting = program::setting(&scenario).map_err(Failure::internal)?;
@@ -93,7 +91,7 @@ impl Lab<'_> {
         record_anew();
         let mut watch = Watch::of(scenario.cluster.nodes.clone());
         let (mut run, mut backstage) = simulate(&world, &setting, &mut watch, &INTERRUPTED);
-        if let Some(shorter) = self.test.without_backlog(&scenario, &run.history) {
+        if let Some(shorter) = self.plan.without_backlog(&scenario, &run.history) {
             scenario = shorter;
             experiment = self::experiment(&scenario)?;
             world = experiment.world(seed);
@@ -115,7 +113,7 @@ impl Lab<'_> {
         } else if answered == 0 {
             Verdict::Nothing
         } else {
-            self.verdict(&experiment, &world, &setting, &scenario, history)
+            self.verdict(&experiment, &scenario, &run)
         };
         Ok(Tried {
             seed,
@@ -129,31 +127,18 @@ impl Lab<'_> {
         })
     }
 
-    fn verdict(
-        &self,
-        experiment: &Experiment,
-        world: &World,
-        setting: &Arc<Setting>,
-        scenario: &Scenario,
-        history: &History,
-    ) -> Verdict {
-        let limits = self.args.budget.limits();
-        let node = |client: ClientId| self.test.nodes[client.index() % self.test.nodes.len()].clone();
-        if let Some(findings) = judge(self.args.workload, history, self.test.last_reads(), &node) {
-            if findings.is_empty() {
-                let is_unread = self.test.reads_last() && is_unread(history, self.test.last_reads());
-                return if is_unread { Verdict::Unread } else { Verdict::Fine };
-            }
-            // A second run of the same seed records each message.
-            let mut recorder = Recorder::default();
-            simulate(world, setting, &mut recorder, &INTERRUPTED);
-            let name = |end: Endpoint| scenario.endpoint_name(end).to_owned();
-            let with_ways = |(number, finding): (usize, Finding)| {
-                let about = finding.about.as_ref().filter(|_| number < TOLD);
-                let ways = about.map_or_else(Vec::new, |value| ways(&recorder.events, value, &name));
-                (finding, ways)
-            };
-            return Verdict::Wrong(findings.into_iter().enumerate().map(with_ways).collect());
+    fn verdict(&self, experiment: &Experiment, scenario: &Scenario, run: &Run) -> Verdict {
+        let (workload, limits, history) = (self.args.workload, self.args.budget.limits(), &run.history);
+        let node = |client: ClientId| match scenario.clients[client.index()].choice {
+            NodeChoice::Fixed(node) => scenario.cluster.nodes[node.index()].clone(),
+            _ => "a node".to_owned(),
+        };
+        let last = self.plan.last_reads();
+        match judge(workload, history, last, &node) {
+            Some(findings) if !findings.is_empty() => return Verdict::Wrong(findings),
+            Some(_) if workload.reads_last() && is_unread(history, last) => return Verdict::Unread,
+            Some(_) => return Verdict::Fine,
+            None => {}
         }
         let is_transactional = self.args.workload != Workload::LinKv;
         if is_transactional && let Some(isolation) = Isolation::of(history, &experiment.options, limits) {
@@ -172,6 +157,30 @@ impl Lab<'_> {
 }
 
 impl Tried {
+    /// All that happened. A second run of the same seed records it.
+    pub(super) fn events(&self) -> Result<Vec<Event>, Failure> {
+        let setting = program::setting(&self.scenario).map_err(Failure::internal)?;
+        let mut recorder = Recorder::default();
+        simulate(&experiment(&self.scenario)?.world(self.seed), &setting, &mut recorder, &INTERRUPTED);
+        Ok(recorder.events)
+    }
+
+    /// The messages that led to each of the findings that are told at length.
+    pub(super) fn ways(&self) -> Result<Vec<Vec<String>>, Failure> {
+        let Verdict::Wrong(findings) = &self.verdict else { return Ok(Vec::new()) };
+        let events = self.events()?;
+        let name = |end: Endpoint| self.scenario.endpoint_name(end).to_owned();
+        let of = |finding: &Finding| {
+            finding.about.as_ref().map_or_else(Vec::new, |value| ways(&events, value, &name))
+        };
+        Ok(findings.iter().take(TOLD).map(of).collect())
+    }
+
+    /// True if an answer is wrong, or the program did what none may do.
+    pub(super) fn is_wrong(&self) -> bool {
+        self.exit() == Exit::Violation || !self.broken.is_empty()
+    }
+
     pub(super) fn exit(&self) -> Exit {
         match self.verdict {
             Verdict::Wrong(_) | Verdict::NotLinearizable => Exit::Violation,
@@ -200,7 +209,7 @@ impl Tried {
                 operations: Vec::new(),
             });
         };
-        let (first, _) = &findings[0];
+        let first = &findings[0];
         let numbers: Vec<String> = (1..=first.operations.len()).map(circled).collect();
         let mut all: Vec<String> = sentences(self.findings().into_iter().take(TOLD_ON_A_PAGE).collect());
         all[0] = format!("{} {}", numbers.join(" "), all[0]);
@@ -217,11 +226,11 @@ impl Tried {
     /// The findings as programs read them.
     pub(super) fn findings(&self) -> Vec<&str> {
         let Verdict::Wrong(findings) = &self.verdict else { return Vec::new() };
-        findings.iter().map(|(finding, _)| &*finding.text).collect()
+        findings.iter().map(|finding| &*finding.text).collect()
     }
 
-    /// The verdict for people.
-    pub(super) fn text(&self, lab: &Lab<'_>, style: Style) -> String {
+    /// The verdict for people, with its [`ways`](Self::ways).
+    pub(super) fn text(&self, lab: &Lab<'_>, ways: &[Vec<String>], style: Style) -> String {
         let (right, wrong) = if style.ascii { ("OK", "X") } else { ("✓", "✗") };
         let mut out = String::new();
         for breach in &self.broken {
@@ -248,7 +257,7 @@ impl Tried {
                 style,
             )),
             Verdict::Wrong(findings) => {
-                for (finding, ways) in findings.iter().take(TOLD) {
+                for (finding, ways) in findings.iter().zip(ways) {
                     out.push_str(&paragraph(&format!("{wrong} "), &finding.text, style));
                     for way in ways.iter().take(MESSAGES_TOLD) {
                         writeln!(out, "    {}", text::sentence(way, style)).expect("as above");

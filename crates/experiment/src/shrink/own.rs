@@ -1,0 +1,73 @@
+//! Makes a run smaller that fails before a judge of the caller's own: one that asks for less than linearizability, or for something else.
+//!
+//! ```text
+//! 1,012 operations, 6 faults, 5 nodes: a broadcast is lost   →   2 operations, 1 fault, 2 nodes
+//! ```
+//!
+//! Things are only left out. Times and settings stay, for the judge may go by them.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anachron_scenario::Scenario;
+use anachron_trace::Blind;
+
+use super::search::Search;
+use super::{Failure, Means, Settings, ShrinkError, Shrunk, Size, passes, story, written_out};
+use crate::{ENGINE, Experiment};
+
+/// A rule that a run breaks.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Broken {
+    /// Its name: `Durability`.
+    pub rule: &'static str,
+    /// The operations that show it, each by its client and its place among that client's.
+    pub operations: Vec<(usize, usize)>,
+}
+
+/// Runs the only variant of a scenario under a seed, and says which rules that run breaks.
+pub type OwnJudge<'a> = &'a (dyn Fn(&Scenario, u64) -> Vec<Broken> + Sync);
+
+/// As [`shrink_with`](super::shrink_with), of the run of a scenario's first variant. A smaller one counts if it breaks the rule that
+/// `judge` names first.
+///
+/// # Errors
+/// When the variant can't be run, or breaks no rule.
+pub fn shrink_by(
+    judge: OwnJudge<'_>,
+    means: Means,
+    scenario: &Scenario,
+    settings: Settings,
+    interrupted: &AtomicBool,
+    observe: &(dyn Fn(u64, Size) + Sync),
+) -> Result<Shrunk, ShrinkError> {
+    let variant = &scenario.variants[0];
+    let experiment =
+        Experiment::with_strategies(means.strategies, scenario, variant).map_err(ShrinkError::Experiment)?;
+    let run = experiment.strategy.run_until(&experiment.world(variant.seed), &mut Blind, interrupted);
+    let best = written_out::of_run(scenario, variant, &experiment, variant.seed, &run);
+    let broken = judge(&best, variant.seed);
+    if interrupted.load(Ordering::Relaxed) {
+        return Err(ShrinkError::Interrupted);
+    }
+    let Broken { rule, operations } = broken.first().ok_or(ShrinkError::Sound)?;
+    let failure = Failure { anomaly: None, breaks: Some(rule), trouble: None };
+    let before = Size::of(&best);
+    let mut search = Search {
+        best,
+        failure,
+        judge: Some(judge),
+        is_cured: false,
+        runs: 2,
+        most_runs: settings.most_runs,
+        most_steps: u64::MAX,
+        settings,
+        means,
+        interrupted,
+        observe,
+    };
+    passes::leaving_out(&mut search, operations);
+    let (after, runs, is_cut_short) = (Size::of(&search.best), search.runs, search.is_over());
+    let mut smallest = story::told_plainly(scenario, search.best, failure);
+    smallest.engine = Some(ENGINE);
+    Ok(Shrunk { scenario: smallest, failure, before, after, runs, is_cut_short })
+}
