@@ -206,7 +206,7 @@ test("a right answer that a slider only passes is not kept; one at which it rest
   const { page, troubles } = await open("course/1-linearizability.html");
   // The page's clock stands still, but for what this test adds.
   const setClock = (milliseconds) => page.evaluate((now) => void (performance.now = () => now), milliseconds);
-  const stored = () => page.evaluate(() => Object.values(localStorage).join());
+  const stored = () => page.evaluate(() => Object.values(globalThis.localStorage).join());
   const exercise = page.locator('[id="exercise-1.1"]');
   await exercise.scrollIntoViewIfNeeded();
   await exercise.getByRole("button", { name: "Q reads db1" }).click();
