@@ -291,7 +291,8 @@ fn without_times(line: &str) -> String {
     while at < words.len() {
         let number = words[at];
         if is_number(number) && words.get(at + 1).is_some_and(|unit| is_unit(unit)) {
-            while out.last().is_some_and(|word| word.is_empty()) {
+            // `1 min 5 s` is one time.
+            while out.last().is_some_and(|word| ["", "<time>"].contains(word)) {
                 out.pop();
             }
             out.push(if words[at + 1].ends_with(',') { "<time>," } else { "<time>" });
