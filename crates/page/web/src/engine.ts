@@ -23,7 +23,11 @@ interface Job {
 /** What the worker says: the compiled engine once, then an answer to each request. */
 export type Said = { module: WebAssembly.Module } | { answer: string } | { refusal: string };
 
+/** What one run of a page asks the engine with. */
+export type Line = Pick<Engine, "ask" | "drop" | "cancel">;
+
 export class Engine {
+  private lines = 0;
   private worker: Worker | undefined;
   private waiting: Job[] = [];
   private running: Job | undefined;
@@ -32,6 +36,17 @@ export class Engine {
   private module: WebAssembly.Module | undefined;
 
   constructor(private readonly load: () => Promise<Packed>) {}
+
+  /** A line with purposes of its own: what is dropped on it takes no question of another run away. */
+  line(): Line {
+    const number = ++this.lines;
+    const own = (purpose: string): string => `${purpose} of ${number}`;
+    return {
+      ask: (purpose, ...rest) => this.ask(own(purpose), ...rest),
+      drop: (purpose) => this.drop(own(purpose)),
+      cancel: (purpose) => this.cancel(own(purpose)),
+    };
+  }
 
   /** Asks, behind whatever waits already. `undefined` if the question was dropped. */
   async ask<T>(purpose: string, request: object, urgent = false, patience = PATIENCE): Promise<T | undefined> {

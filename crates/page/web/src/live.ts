@@ -1,7 +1,7 @@
 // What the reader changed, and what becomes of it: every change is a run, and the old one is not forgotten.
 
 import { at, type Report, type Verdict, type View } from "./data";
-import { Refusal, type Engine } from "./engine";
+import { Refusal, type Line } from "./engine";
 import type { Edits, Handle, Script } from "./script";
 
 export interface Glance {
@@ -35,7 +35,7 @@ export class Live {
 
   constructor(
     private readonly report: Report,
-    readonly engine: Engine,
+    readonly engine: Line,
     readonly script: Script,
     private readonly redraw: () => void,
   ) {}
@@ -142,7 +142,7 @@ export class Live {
 
   /** Runs with these changes: the variant that is looked at first, the others behind it. */
   async set(variant: number, edits: Edits): Promise<void> {
-    [this.edits, this.held, this.refusal] = [edits, undefined, ""];
+    [this.edits, this.held, this.refusal, this.weighing] = [edits, undefined, "", undefined];
     for (const purpose of ["held", "kept", "strip", "needs"]) this.engine.drop(purpose);
     this.engine.cancel("search");
     const turn = ++this.turn;

@@ -54,7 +54,7 @@ export class Studio {
     engine: Engine,
     source: NonNullable<Report["source"]>,
   ) {
-    this.live = new Live(report, engine, script(source), () => host.redraw());
+    this.live = new Live(report, engine.line(), script(source), () => host.redraw());
     this.search = new Search(this.live, host);
     const still = (on: boolean): void => {
       this.axis = on ? host.drawn()?.axis : undefined;

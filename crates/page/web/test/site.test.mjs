@@ -70,6 +70,22 @@ test("the runs of a chapter are live", async () => {
   await page.close();
 });
 
+test("runs that come into sight together each get the marks of their faults", async () => {
+  const marks = async (height) => {
+    const { page } = await open("course/2-single-leader.html");
+    await page.setViewportSize({ width: 1440, height });
+    const run = page.locator(".run").nth(1);
+    await run.scrollIntoViewIfNeeded();
+    await run.locator(".dot.idle").waitFor();
+    const names = await run.locator(".fault").evaluateAll((faults) => faults.map((fault) => fault.getAttribute("aria-label")));
+    await page.close();
+    return names;
+  };
+  const alone = await marks(500);
+  assert.equal(alone.filter((name) => /without it|no difference/.test(name)).length, 3);
+  assert.deepEqual(await marks(12_000), alone);
+});
+
 test("a run within a text asks for a guess before it says why", async () => {
   const { page, troubles } = await open("course/4-version-vectors-and-lamport-clocks.html");
   const run = page.locator(".run").first();
@@ -222,6 +238,20 @@ test("a right answer that a slider only passes is not kept; one at which it rest
   assert.doesNotMatch(await stored(), /1\.1=/);
   await solveAndLeave(1000);
   assert.match(await stored(), /1\.1=3@33-37/);
+  assert.deepEqual(troubles, []);
+  await page.close();
+});
+
+test("arrow keys move an operation past another one of its client", async () => {
+  const { page, troubles } = await open("course/5-why-clocks-are-not-enough.html");
+  const exercise = page.locator('[id="exercise-5.2"]');
+  await exercise.scrollIntoViewIfNeeded();
+  await exercise.getByRole("button", { name: "reader reads 5" }).click();
+  await exercise.getByRole("slider").fill("54");
+  await exercise.getByText("begins at 54 ms").waitFor();
+  await exercise.getByRole("slider").press("ArrowRight");
+  await exercise.getByText("begins at 66 ms").waitFor();
+  await exercise.getByText("✓ solved").waitFor();
   assert.deepEqual(troubles, []);
   await page.close();
 });

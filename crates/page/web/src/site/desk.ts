@@ -155,27 +155,29 @@ export class Desk {
     return move?.operation === this.held ? move : { call: operation.call, end: operation.return ?? operation.call };
   }
 
-  /** Moves the held operation, or its end, to a time in milliseconds. */
-  private move(exercise: Move, time: number): void {
+  /** Moves the held operation, or its end, to a time in milliseconds. With `hops` it goes on over what is in its way. */
+  private move(exercise: Move, time: number, hops = false): void {
     const operation = at(exercise.operations, this.held - 1);
     const [call, end] = [operation.call, operation.return ?? operation.call];
     const most = horizon(exercise);
     const keepIn = (least: number, greatest: number): number => Math.max(least, Math.min(greatest, Math.round(time)));
     const length = end - call;
-    const whole = this.free(exercise, keepIn(0, most - length), length);
+    const whole = this.free(exercise, keepIn(0, most - length), length, hops);
     const next = exercise.edge === "return" ? { call, end: keepIn(call, most) } : exercise.edge === "call" ? { call: keepIn(0, end), end } : { call: whole, end: whole + length };
     const isBack = next.call === call && next.end === end;
     void this.try(isBack ? "0" : `${this.held}@${next.call}-${next.end}`);
   }
 
-  /** The nearest time at which the client of the held operation does nothing else. */
-  private free(exercise: Move, time: number, length: number): number {
+  /** The nearest time at which the client of the held operation does nothing else. With `hops`, the nearest one further on. */
+  private free(exercise: Move, time: number, length: number, hops: boolean): number {
     const { client } = at(exercise.operations, this.held - 1);
     const others = exercise.operations.filter((other, index) => other.client === client && index + 1 !== this.held);
     const fits = (start: number): boolean => start >= 0 && start + length <= horizon(exercise) && others.every((other) => start + length < other.call || start > (other.return ?? Infinity));
     const edges = others.flatMap((other) => [other.call - length - 1, (other.return ?? Infinity) + 1]);
     const near = (start: number): number => Math.abs(start - time);
-    return [time, ...edges].filter(fits).sort((one, other) => near(one) - near(other))[0] ?? time;
+    const places = [time, ...edges].filter(fits).sort((one, other) => near(one) - near(other));
+    const from = this.now(exercise).call;
+    return places.find((start) => !hops || (start - from) * (time - from) > 0) ?? places[0] ?? time;
   }
 
   private hold(operation: number): void {
@@ -249,9 +251,12 @@ export class Desk {
       if (button?.dataset.hold !== undefined) this.hold(Number(button.dataset.hold));
       if (button?.dataset.card !== undefined) this.shift(Number(button.dataset.card), Number(button.dataset.by));
     });
+    // A key takes one step at a time, and would never get past another operation of the same client.
+    let isKey = false;
+    for (const way of ["keydown", "pointerdown"] as const) controls.addEventListener(way, () => (isKey = way === "keydown"));
     controls.addEventListener("input", ({ target }) => {
       if (!(target instanceof HTMLInputElement)) return;
-      if (exercise.kind === "move") this.move(exercise, Number(target.value));
+      if (exercise.kind === "move") this.move(exercise, Number(target.value), isKey);
       else {
         const shown = target.closest(".slider")?.querySelector("b");
         if (shown !== null && shown !== undefined) shown.textContent = `${target.value}${target.dataset.unit ?? ""}`;
