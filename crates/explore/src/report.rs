@@ -37,7 +37,7 @@ pub struct Report {
     pub progress: Progress,
     /// What was reached, whatever messages were still on their way.
     pub reached: Reached,
-    /// Steps from one state of the world to another.
+    /// Steps from one state of the world to another, also those that were skipped because their result is known.
     pub steps: u64,
     /// How often it began, the first time included: it begins again when a message mattered that had been dropped.
     pub passes: u32,

@@ -66,8 +66,8 @@ impl Found {
 /// The followers of so many states are looked up together.
 const BATCH: u32 = 32;
 
-/// So many states are looked at between two questions whether to go on.
-const ASKS_EVERY: u32 = 1 << 14;
+/// So many states are looked at between two questions whether to go on. No batch is open then.
+const ASKS_EVERY: u32 = 512 * BATCH;
 
 /// After its first mistake a pass goes on until it has seen so many times the states.
 const TOLERANCE: u32 = 4;
@@ -82,6 +82,11 @@ impl<'a> Search<'a> {
         drops_spent: bool,
     ) -> Self {
         Self { world: World::new(nodes, judge, plan, drops_spent), best: Progress::default() }
+    }
+
+    /// Takes every step, also one whose result is found on another way. The states are the same.
+    pub fn take_all_steps(&mut self) {
+        self.world.may_sleep = false;
     }
 
     /// Searches until all states are seen, something wrong is found, or `goes_on` says no. It is asked now and then.

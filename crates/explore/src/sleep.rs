@@ -1,7 +1,7 @@
 //! Skips deliveries whose result is known to be found on another way: a sleep set (Godefroid 1996).
 //!
 //! ```text
-//! m1 for n1 and m2 for n2 are on their way   → after m1 both orders are open; after m2, m1 is not delivered next
+//! m1 for n1 and m2 for n2 are on their way   → after m1, m2 is delivered; after m2, m1 sleeps
 //! ```
 //!
 //! Only steps are left out, no state. States are found in the same order as without it, so a way to a violation is as short.

@@ -32,6 +32,8 @@ pub(crate) struct World<'a> {
     by_client: Vec<Vec<u16>>,
     /// What messages can still do, unless all are kept.
     pub(crate) spent: Option<Spent>,
+    /// True if deliveries [sleep](crate::sleep) where their result is found on another way.
+    pub(crate) may_sleep: bool,
     /// The number of the state that is looked at.
     number: u32,
     /// Its fingerprint, unless links keep their order.
@@ -106,6 +108,7 @@ impl<'a> World<'a> {
             plan,
             by_client: (0..clients).map(calls_of).collect(),
             spent: drops_spent.then(Spent::default),
+            may_sleep: drops_spent && !plan.links_keep_order,
             number: 0,
             looked_at: 0,
             next: Vec::new(),

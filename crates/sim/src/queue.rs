@@ -243,6 +243,8 @@ impl Order {
     #[inline]
     fn put_near(&mut self, id: u32, time: u64) {
         self.links[id as usize].beside[FRONT] = NEAR;
+        debug_assert!(self.count < NEAR_MAX);
+        // The remainder is the count itself, and spares every access below its check of bounds.
         let mut at = self.count % NEAR_MAX;
         while at > 0 && self.near[at - 1].time <= time {
             self.near[at] = self.near[at - 1];

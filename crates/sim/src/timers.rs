@@ -45,7 +45,7 @@ pub(crate) enum Come {
 }
 
 impl Timers {
-    /// A slot that no timer needs.
+    /// A slot that no timer needs: a new one if all are in use.
     pub(crate) fn free(&mut self) -> Slot {
         let is_free = |timer: &Timer| timer.deadline.is_none() && timer.queued.is_none();
         Slot::new(self.timers.iter().position(is_free).unwrap_or_else(|| {

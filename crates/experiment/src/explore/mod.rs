@@ -35,6 +35,7 @@ pub use anachron_explore::{Clocks, Moment, Outcome, Progress, Report, Wrong};
 
 /// What may happen, and how much memory there is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[allow(clippy::struct_excessive_bools)] // each is a switch of its own
 pub struct Settings {
     /// So many timers go off, on all nodes together. `None`: none, or one if no client is answered without.
     pub timeouts: Option<u8>,
@@ -48,6 +49,8 @@ pub struct Settings {
     pub only_clients: bool,
     /// True if spent messages, whose delivery would change nothing, are kept, and no step sleeps: for tests, and to see how much that costs.
     pub keeps_spent: bool,
+    /// True if no step sleeps, although spent messages are dropped: for tests.
+    pub takes_all_steps: bool,
     /// What judging a run may take, once a way to a violation is told as a story.
     pub limits: Limits,
 }
@@ -171,6 +174,9 @@ fn explore_within(
     let asked = calls.iter().map(|called| (called.request.key, called.request.operation.clone())).collect();
     let mut judge = Judge::new(&check_options(scenario), asked);
     let mut search = Search::new(&mut *nodes, &mut judge, &plan, !settings.keeps_spent);
+    if settings.takes_all_steps {
+        search.take_all_steps();
+    }
     let report = search.run(goes_on);
     let first = search.sent_at_first();
     drop(search);

@@ -102,6 +102,26 @@ fn dropping_spent_messages_loses_nothing() {
     }
 }
 
+/// Sleep sets leave out steps, and no state: also with crashes, and on the way to a violation.
+#[test]
+fn sleeping_steps_lose_no_state() {
+    for (name, options, clients, _) in WORLDS {
+        let scenario = small_world(&format!(r#"{{ "name": "{name}", "options": {options} }}"#), clients);
+        for crashes in [0, 1] {
+            let [all, fewer] = [true, false].map(|takes_all_steps| {
+                let settings = Settings { crashes, takes_all_steps, ..Settings::default() };
+                let report = explored(&scenario, settings).report;
+                (report.outcome, report.progress.states)
+            });
+            assert_eq!(all, fewer, "{name} with {crashes} crashes");
+            // A crash makes a world some hundred times as large.
+            if all.1 > 2_000 {
+                break;
+            }
+        }
+    }
+}
+
 /// Known bugs that a campaign of hundreds of seeds misses.
 #[test]
 fn bugs_that_campaigns_miss_are_found() {

@@ -44,7 +44,7 @@ impl World<'_> {
             fingerprint = self.fingerprint(&next[start..]);
         }
         // Time passes for all nodes. And on a link that keeps order, a message that was dropped may have stood before another.
-        let may_sleep = self.spent.is_some() && !event.is_later && !self.plan.links_keep_order;
+        let may_sleep = self.may_sleep && !event.is_later;
         let asleep = if may_sleep { Asleep::after(event.node, tried_before) } else { Asleep::default() };
         self.follow.push(Follows { end: next.len(), before: self.number, asleep, way, fingerprint });
         self.next = next;
