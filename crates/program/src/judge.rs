@@ -13,6 +13,7 @@
 //! | `kafka` | see `judge/logs.rs` |
 
 mod logs;
+mod sums;
 
 use std::collections::BTreeMap;
 
@@ -20,6 +21,7 @@ use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
 use crate::Workload;
+use sums::Sums;
 
 /// A wrong answer, in words.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -189,7 +191,7 @@ impl Court<'_> {
                 }
                 let (other, told) = self.who(added);
                 findings.push(Finding {
-rule: DURABILITY,
+                    rule: DURABILITY,
                     text: format!(
                         "{client} reads {node} for the last time at {at}, and {value} is missing. {other} had told {told}, \
                          which acknowledged it at {}.",
@@ -204,13 +206,13 @@ rule: DURABILITY,
     }
 
     fn counters(&self) -> Vec<Finding> {
-        let mut certain = 0_i64;
+        let mut certain = 0_i128;
         // Additions that may have happened, and may not.
         let mut doubtful = Vec::new();
         for record in &self.history.records {
             if let Operation::Increment(delta) = record.operation {
                 match record.outcome {
-                    Outcome::Ok(_) => certain += delta,
+                    Outcome::Ok(_) => certain += i128::from(delta),
                     Outcome::Unknown => doubtful.push(delta),
                     Outcome::Failed => {}
                 }
@@ -234,49 +236,6 @@ rule: DURABILITY,
             })
         };
         self.last_reads().filter_map(wrong).collect()
-    }
-}
-
-/// All sums that additions can give when each of some may have happened or not.
-struct Sums {
-    least: i64,
-    /// Whether the sum `least + index` is possible.
-    possible: Vec<bool>,
-}
-
-impl Sums {
-    fn of(certain: i64, doubtful: &[i64]) -> Self {
-        let below: i64 = doubtful.iter().filter(|delta| **delta < 0).sum();
-        let above: i64 = doubtful.iter().filter(|delta| **delta > 0).sum();
-        let width = usize::try_from(above - below).expect("an upper bound is not below the lower one") + 1;
-        let mut possible = vec![false; width];
-        possible[usize::try_from(-below).expect("as before")] = true;
-        for &delta in doubtful {
-            let before = possible.clone();
-            for (index, _) in (0_i64..).zip(&before).filter(|(_, is_possible)| **is_possible) {
-                let sum = usize::try_from(index + delta).expect("within both bounds");
-                possible[sum] = true;
-            }
-        }
-        Self { least: certain + below, possible }
-    }
-
-    fn contain(&self, sum: i64) -> bool {
-        usize::try_from(sum - self.least).is_ok_and(|index| self.possible.get(index) == Some(&true))
-    }
-
-    fn told(&self, doubtful: usize) -> String {
-        let sums = (0..).zip(&self.possible).filter(|(_, is_possible)| **is_possible);
-        let sums: Vec<i64> = sums.map(|(index, _): (i64, _)| self.least + index).collect();
-        match &*sums {
-            [only] => format!("All additions together are {only}."),
-            sums => {
-                let (first, last) = (sums[0], sums[sums.len() - 1]);
-                format!(
-                    "The additions give a sum from {first} to {last}: of {doubtful} nobody knows whether they took effect."
-                )
-            }
-        }
     }
 }
 

@@ -9,12 +9,15 @@
 //! | go on from what is committed | `"f": "dequeue", "key": "committed"` |
 //! | read all logs | `"f": "dequeue", "key": "all"` |
 
-use anachron_scenario::{Scenario, ScriptedOperation};
+use std::collections::BTreeSet;
+
+use anachron_history::History;
+use anachron_scenario::{AfterTimeout, ClientPlan, Scenario, ScriptedOperation};
 use anachron_vocabulary::{Key, Operation, Value, VirtualTime};
-use anachron_world::{Fault, ScheduledFault, Workload as Asked};
+use anachron_world::{Fault, Workload as Asked};
 
 use crate::Workload;
-use crate::test::QUIET;
+use crate::test::{QUIET, QUIET_AT_LEAST, acknowledged_change, is_change};
 
 /// What a client of logs reads, and the key that says so in a story.
 const READS: [(Operation, &str); 3] =
@@ -49,7 +52,7 @@ pub fn as_story(workload: Workload, mut scenario: Scenario) -> Scenario {
 /// The scenario of a test that plays this story.
 ///
 /// # Errors
-/// Says what the story asks that the workload doesn't know.
+/// Says what the story asks that the workload doesn't know, or that would mislead its judge.
 pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, String> {
     if story.model != workload.model() && Workload::of(story.model) != Some(workload) {
         return Err(format!(
@@ -58,19 +61,61 @@ pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, Stri
             workload.model()
         ));
     }
+    if workload.has_own_judge() {
+        story.clients.iter().try_for_each(|client| fits_the_judge(workload, client))?;
+    }
     let keys = story.keys.clone();
+    if workload == Workload::Kafka {
+        story.keys = vec![workload.name().to_owned()];
+        return as_logs(&keys, story);
+    }
+    let mut first_key = None;
+    for ScriptedOperation { key, operation, .. } in scripted(&mut story) {
+        let (first, key) = (&keys[first_key.get_or_insert(*key).index()], &keys[key.index()]);
+        if workload.ask(operation, key).is_none() {
+            let asked = operation.name();
+            return Err(format!(
+                "{workload} has no request for `{asked}`; name the story's workload with -w"
+            ));
+        }
+        if workload.reads_last() && first != key {
+            return Err(format!("{workload} has one object, and the story has `{first}` and `{key}`"));
+        }
+        if workload == Workload::GCounter && matches!(operation, Operation::Increment(..0)) {
+            return Err(
+                "a g-counter only grows, and the story takes something away; try -w pn-counter".to_owned()
+            );
+        }
+    }
+    Ok(story)
+}
+
+/// Says why the judge of a workload could not go by what this client sees.
+fn fits_the_judge(workload: Workload, client: &ClientPlan) -> Result<(), String> {
+    let name = &client.name;
+    if let Asked::Generated(_) = client.workload {
+        return Err(format!("{name} draws what it asks; for {workload} a story lists the operations"));
+    }
+    let asks_twice = client.retry.attempts > 1 && client.retry.after_timeout != AfterTimeout::GiveUp;
+    if asks_twice && matches!(workload, Workload::GCounter | Workload::PnCounter | Workload::Kafka) {
+        return Err(format!(
+            "{name} asks again after a time-out, and a node of {workload} need not notice that; give it `\"attempts\": 1`"
+        ));
+    }
+    Ok(())
+}
+
+/// The story with the operations of logs in the place of those of queues. `keys` are the names that it has for them.
+fn as_logs(keys: &[String], mut story: Scenario) -> Result<Scenario, String> {
+    let mut sent = BTreeSet::new();
     for scripted in scripted(&mut story) {
         let key = &*keys[scripted.key.index()];
-        if workload != Workload::Kafka {
-            if workload.ask(&scripted.operation, key).is_none() && workload.has_own_judge() {
-                let asked = scripted.operation.name();
+        scripted.operation = if let Operation::Enqueue(message) = &scripted.operation {
+            if !sent.insert((key, message.clone())) {
                 return Err(format!(
-                    "{workload} has no request for `{asked}`; name the story's workload with -w"
+                    "{message} is sent to the log `{key}` twice; the judge tells messages apart by their values"
                 ));
             }
-            continue;
-        }
-        scripted.operation = if let Operation::Enqueue(message) = &scripted.operation {
             Operation::Enqueue(Value::from_iter([Value::from(key), message.clone()]))
         } else {
             let read = READS.iter().find(|(_, known)| *known == key).map(|(read, _)| read.clone());
@@ -80,32 +125,23 @@ pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, Stri
         };
         scripted.key = Key(0);
     }
-    if workload == Workload::Kafka {
-        story.keys = vec![workload.name().to_owned()];
-    }
     Ok(story)
 }
 
-/// From when on the reads of a story have to show everything: 10 s after its last change and its last fault. Never, if a fault lasts
-/// to the end or clients draw what they ask.
-pub fn last_reads(story: &Scenario) -> VirtualTime {
-    const NEVER: VirtualTime = VirtualTime(u64::MAX);
-    let changes = |scripted: &&ScriptedOperation| {
-        matches!(scripted.operation, Operation::Add(_) | Operation::Increment(_) | Operation::Enqueue(_))
-    };
-    let last_changes = story.clients.iter().map(|client| match &client.workload {
-        Asked::Script(script) => {
-            script.iter().filter(changes).map(|scripted| scripted.at).max().unwrap_or_default()
-        }
-        Asked::Generated(_) => NEVER,
+/// From when on the reads of a story have to show everything: 10 s after its last change is due and its last fault is over. Where nodes
+/// are slow it is later: they get 5 s after the last change that they acknowledge. `None` if a fault lasts to the end.
+pub fn last_reads(story: &Scenario, history: &History) -> Option<VirtualTime> {
+    let scripts = story.clients.iter().flat_map(|client| match &client.workload {
+        Asked::Script(script) => script.as_slice(),
+        Asked::Generated(_) => &[],
     });
-    let end = |fault: &ScheduledFault| match fault.fault {
-        Fault::ClockStep { .. } => fault.at,
-        _ => fault.until.unwrap_or(NEVER),
-    };
-    let ends = story.faults.iter().map(end).chain(story.fault_plan.iter().map(|plan| plan.until));
-    let last = last_changes.chain(ends).max().unwrap_or_default();
-    VirtualTime(last.0.saturating_add(QUIET.0))
+    let due = scripts.filter(|scripted| is_change(&scripted.operation)).map(|scripted| scripted.at);
+    let mut last = due.chain(story.fault_plan.iter().map(|plan| plan.until)).max().unwrap_or_default();
+    for fault in &story.faults {
+        last = last.max(if let Fault::ClockStep { .. } = fault.fault { fault.at } else { fault.until? });
+    }
+    let acknowledged = history.records.iter().filter_map(acknowledged_change).max().unwrap_or_default();
+    Some(VirtualTime(last.0.saturating_add(QUIET.0).max(acknowledged.0.saturating_add(QUIET_AT_LEAST.0))))
 }
 
 fn scripted(scenario: &mut Scenario) -> impl Iterator<Item = &mut ScriptedOperation> {
@@ -117,8 +153,10 @@ fn scripted(scenario: &mut Scenario) -> impl Iterator<Item = &mut ScriptedOperat
 
 #[cfg(test)]
 mod tests {
+    use anachron_history::{Record, Timestamp};
     use anachron_sim::Distribution;
-    use anachron_vocabulary::{NodeId, Ratio, VirtualDuration};
+    use anachron_vocabulary::{ClientId, NodeId, Outcome, Ratio, Reply, VirtualDuration};
+    use anachron_world::ScheduledFault;
 
     use super::*;
     use crate::Test;
@@ -159,20 +197,54 @@ mod tests {
     }
 
     #[test]
-    fn reads_are_the_last_ones_when_all_has_been_quiet_for_ten_seconds() {
+    fn a_story_that_would_mislead_the_judge_is_refused() {
+        let refusal = |workload, change: &dyn Fn(&mut Scenario)| {
+            let mut story = as_story(workload, test(workload).scenario(3));
+            change(&mut story);
+            as_test(workload, story).expect_err("it does not fit")
+        };
+        let all = |operation: Operation| {
+            move |story: &mut Scenario| scripted(story).for_each(|one| one.operation = operation.clone())
+        };
+        assert!(refusal(Workload::GCounter, &all(Operation::Increment(-1))).contains("only grows"));
+        assert!(refusal(Workload::Kafka, &all(Operation::Enqueue(1.into()))).contains("twice"));
+        assert!(refusal(Workload::LinKv, &all(Operation::Dequeue)).contains("no request for `dequeue`"));
+        let retries = |story: &mut Scenario| {
+            let retry = &mut story.clients[1].retry;
+            (retry.attempts, retry.after_timeout) = (3, AfterTimeout::NewRequest);
+        };
+        assert!(refusal(Workload::PnCounter, &retries).contains("c2 asks again"));
+        let two_objects = |story: &mut Scenario| {
+            story.keys.push("other".to_owned());
+            scripted(story).last().expect("an operation").key = Key(1);
+        };
+        assert!(refusal(Workload::GSet, &two_objects).contains("`g-set` and `other`"));
+    }
+
+    #[test]
+    fn reads_are_the_last_ones_when_all_has_been_quiet() {
+        const SECOND: u64 = 1_000_000_000;
         let test = test(Workload::GSet);
-        let mut story = test.scenario(3);
-        let seconds = |story: &Scenario| last_reads(story).0 / 1_000_000_000;
-        assert!(last_reads(&story) <= test.last_reads() && seconds(&story) >= 11);
-        let (at, until) = (VirtualTime::ZERO, Some(VirtualTime::ZERO + VirtualDuration::secs(5)));
+        let (mut story, mut history) = (test.scenario(3), History::default());
+        let last = last_reads(&story, &history).expect("there is no fault");
+        assert!((VirtualTime(11 * SECOND)..=test.last_reads()).contains(&last));
         story.faults.push(ScheduledFault {
-            at,
-            until,
+            at: VirtualTime::ZERO,
+            until: Some(VirtualTime(5 * SECOND)),
             fault: Fault::Pause { node: NodeId(0) },
             label: String::new(),
         });
-        assert_eq!(seconds(&story), 15);
+        assert_eq!(last_reads(&story, &history), Some(VirtualTime(15 * SECOND)));
+        history.records.push(Record {
+            client: ClientId(0),
+            key: Key(0),
+            operation: Operation::Add(1.into()),
+            call: Timestamp(0),
+            end: Some(Timestamp(30_000_000_000)),
+            outcome: Outcome::Ok(Reply::Done),
+        });
+        assert_eq!(last_reads(&story, &history), Some(VirtualTime(35 * SECOND)));
         story.faults[0].until = None;
-        assert_eq!(last_reads(&story).0, u64::MAX);
+        assert_eq!(last_reads(&story, &history), None);
     }
 }

@@ -14,7 +14,9 @@ use anachron_scenario::{
     Scenario, ScriptedOperation, Strategy, Variant,
 };
 use anachron_sim::Distribution;
-use anachron_vocabulary::{Key, NodeId, Operation, Ratio, Step, Value, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{
+    Key, NodeId, Operation, Outcome, Ratio, Step, Value, VirtualDuration, VirtualTime,
+};
 use anachron_world::{FaultKind, Workload as Asked};
 
 use crate::Workload;
@@ -98,6 +100,21 @@ const AT_ONCE: VirtualDuration = VirtualDuration::millis(20);
 /// How long nodes have, once all faults are over, to agree; then each client reads for a last time.
 pub(crate) const QUIET: VirtualDuration = VirtualDuration::secs(10);
 
+/// How long slow nodes have for that, after the last change that they acknowledge.
+pub(crate) const QUIET_AT_LEAST: VirtualDuration = VirtualDuration::secs(5);
+
+/// True for what last reads have to show.
+pub(crate) fn is_change(operation: &Operation) -> bool {
+    matches!(operation, Operation::Add(_) | Operation::Increment(_) | Operation::Enqueue(_))
+}
+
+/// When a change was acknowledged, if the record is one of that.
+pub(crate) fn acknowledged_change(record: &Record) -> Option<VirtualTime> {
+    let end =
+        record.end.filter(|_| is_change(&record.operation) && matches!(record.outcome, Outcome::Ok(_)))?;
+    u64::try_from(end.0).ok().map(VirtualTime)
+}
+
 /// Clients begin when nodes have been introduced to each other.
 const BEGIN: VirtualTime = VirtualTime(100_000_000);
 
@@ -172,8 +189,8 @@ impl Test {
         if !self.workload.reads_last() {
             return None;
         }
-        let quiet = VirtualTime(self.last_reads().0 - QUIET.0 / 2);
-        let mut is_late = false;
+        let quiet = VirtualTime(self.last_reads().0 - QUIET_AT_LEAST.0);
+        let mut is_late = history.records.iter().filter_map(acknowledged_change).any(|end| end > quiet);
         let mut shorter = scenario.clone();
         for (number, client) in shorter.clients.iter_mut().enumerate() {
             let Asked::Script(script) = &mut client.workload else { continue };

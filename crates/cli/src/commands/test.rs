@@ -17,7 +17,7 @@ use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, Judgement};
 use anachron_experiment::Trial;
 use anachron_page::{Page, Told, node_names};
-use anachron_program::{Nemesis, Tape, variant, write};
+use anachron_program::{Tape, variant, write};
 use anachron_report::number::{count, took};
 use anachron_report::{Style, Window, jsonl, text, timeline, verdict};
 use anachron_scenario::Scenario;
@@ -47,13 +47,13 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure
         topology: args.topology,
         tape: args.live.then(Tape::default),
     });
-    if args.live && args.nemesis.iter().any(|nemesis| matches!(nemesis, Nemesis::Clock | Nemesis::Pause)) {
+    let lab = Lab { args, plan: Plan::of(args, output.style)? };
+    if args.live && lab.plan.needs_virtual_time() {
         return Err(Failure::usage(
             "--live: programs in real time have the machine's clocks, and can't be stopped for a while; \
              the other faults strike them, too",
         ));
     }
-    let lab = Lab { args, plan: Plan::of(args, output.style)? };
     let mut files = Files::open(args)?;
     let smallest = files.smallest.take();
     let start = Instant::now();

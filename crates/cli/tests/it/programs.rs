@@ -164,6 +164,37 @@ fn a_workload_with_a_judge_of_its_own_is_made_smaller_too() {
     assert!(!folder.path().join("none.json").exists());
 }
 
+/// A node that needs a second for each addition. With `miscounts` the 19th comes out too large.
+const SLOW_COUNTER: &str = r#"
+import json, sys, time
+total = additions = 0
+for line in sys.stdin:
+    heard = json.loads(line)
+    asked = heard["body"]
+    if asked["type"] == "add":
+        time.sleep(1)
+        additions += 1
+        total += asked["delta"] + ("miscounts" in sys.argv and additions == 19)
+    said = {"type": asked["type"] + "_ok", "in_reply_to": asked["msg_id"], "value": total}
+    print(json.dumps({"src": heard["dest"], "dest": heard["src"], "body": said}), flush=True)
+"#;
+
+#[test]
+fn a_slow_program_that_is_right_passes_the_smallest_story_of_a_wrong_one() {
+    let folder = Folder::new();
+    folder.file("slow.py", SLOW_COUNTER);
+    let test = |flags: &str, mistake: &str| {
+        let call = folder.anachron(&format!("test -w g-counter {flags} --bin")).arg(&PYTHON);
+        run(call.arg("--").arg("slow.py").arg(mistake))
+    };
+    let drawn = "--node-count 1 --concurrency 2 --time-limit 24 --rate 10 --shrink small.json";
+    let Some(wrong) = test(drawn, "miscounts") else { return };
+    wrong.ends_with(1).notes("Convergence");
+    let again = |mistake| test("--story small.json", mistake).expect("it ran before");
+    again("miscounts").ends_with(1).says("All additions together");
+    again("right").ends_with(0);
+}
+
 #[test]
 fn a_test_in_real_time_is_judged_and_drawn_and_says_that_it_cannot_be_replayed() {
     let folder = Folder::new();

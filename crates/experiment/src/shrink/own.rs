@@ -4,7 +4,7 @@
 //! 1,012 operations, 6 faults, 5 nodes: a broadcast is lost   →   2 operations, 1 fault, 2 nodes
 //! ```
 //!
-//! Things are only left out. Times and settings stay, for the judge may go by them.
+//! Things are only left out. What stays keeps its time and its settings: the judge may give nodes a while to agree.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -197,7 +197,7 @@ impl<'c, 'h> Logs<'c, 'h> {
             }
             let (client, node) = self.court.who(sent.record);
             findings.push(Finding {
-rule: ONE_ORDER,
+                rule: ONE_ORDER,
                 text: format!(
                     "{client} sent {} to the log {} and then {}, and {node} gave them the offsets {first} and {second}: the later \
                      message stands first.",
@@ -273,7 +273,7 @@ rule: ONE_ORDER,
                 let (client, node) = self.court.who(record);
                 let (other, told) = self.court.who(sent.record);
                 findings.push(Finding {
-rule: DURABILITY,
+                    rule: DURABILITY,
                     text: format!(
                         "{client} reads all of the log {} from {node} at {}, and {} is missing. {other} had sent it to {told}, which \
                          gave it offset {} at {}.",
@@ -326,7 +326,7 @@ rule: DURABILITY,
                 let (client, node) = self.court.who(record);
                 let found = found.map_or("nothing".to_owned(), |found| format!("offset {found}"));
                 findings.push(Finding {
-rule: COMMITS_GROW,
+                    rule: COMMITS_GROW,
                     text: format!(
                         "{client} asks {node} at {} what is committed of the log {log}, and is told {found}. It had committed offset \
                          {offset} at {}, and nobody a lower one since.",

@@ -1,11 +1,11 @@
 //! What a test's clients ask and what goes wrong: drawn from a seed as the flags say, or taken from a story.
 
 use anachron_history::History;
-use anachron_program::{Test, Workload, as_test, last_reads, variant};
+use anachron_program::{Nemesis, Test, Workload, as_test, last_reads, variant};
 use anachron_report::Style;
 use anachron_scenario::Scenario;
 use anachron_vocabulary::{VirtualDuration, VirtualTime};
-use anachron_world::Distribution;
+use anachron_world::{Distribution, Fault, FaultKind};
 
 use crate::args::{Concurrency, TestArgs};
 use crate::exit::Failure;
@@ -52,11 +52,35 @@ impl Plan {
         }
     }
 
-    /// From when on reads have to show everything.
-    pub(super) fn last_reads(&self) -> VirtualTime {
+    /// From when on the reads of a run have to show everything. `None` if a fault lasts to its end.
+    pub(super) fn last_reads(&self, history: &History) -> Option<VirtualTime> {
         match self {
-            Self::Drawn(test) => test.last_reads(),
-            Self::Story(story) => last_reads(story),
+            Self::Drawn(test) => Some(test.last_reads()),
+            Self::Story(story) => last_reads(story, history),
+        }
+    }
+
+    /// True if a node is stopped for a while, or its clock is changed.
+    pub(super) fn needs_virtual_time(&self) -> bool {
+        use FaultKind::{ClockDrift, ClockFreeze, ClockStep, Pause};
+        match self {
+            Self::Drawn(test) => {
+                test.nemeses.iter().any(|nemesis| matches!(nemesis, Nemesis::Clock | Nemesis::Pause))
+            }
+            Self::Story(story) => {
+                let mut planned = story.fault_plan.iter().flat_map(|plan| &plan.kinds);
+                planned
+                    .any(|planned| matches!(planned.kind, Pause | ClockStep(_) | ClockDrift(_) | ClockFreeze))
+                    || story.faults.iter().any(|scheduled| {
+                        matches!(
+                            scheduled.fault,
+                            Fault::Pause { .. }
+                                | Fault::ClockStep { .. }
+                                | Fault::ClockDrift { .. }
+                                | Fault::ClockFreeze { .. }
+                        )
+                    })
+            }
         }
     }
 

@@ -8,6 +8,7 @@ use anachron_checker::levels::State;
 use anachron_experiment::judge::judge as linearizable;
 use anachron_experiment::watch::{Breach, Watch};
 use anachron_experiment::{Ending, Experiment};
+use anachron_history::Record;
 use anachron_page::Ruling;
 use anachron_program::{Backstage, Finding, Tape, Workload, is_unread, judge, simulate, ways};
 use anachron_report::number::{count, thousands};
@@ -133,7 +134,7 @@ impl Lab<'_> {
             NodeChoice::Fixed(node) => scenario.cluster.nodes[node.index()].clone(),
             _ => "a node".to_owned(),
         };
-        let last = self.plan.last_reads();
+        let last = self.plan.last_reads(history).unwrap_or(VirtualTime(u64::MAX));
         match judge(workload, history, last, &node) {
             Some(findings) if !findings.is_empty() => return Verdict::Wrong(findings),
             Some(_) if workload.reads_last() && is_unread(history, last) => return Verdict::Unread,
@@ -251,11 +252,10 @@ impl Tried {
                 "No operation was answered, so there is nothing to judge.",
                 style,
             )),
-            Verdict::Unread => out.push_str(&paragraph(
-                "? ",
-                "No node answered the last reads, so it is not known whether anything is lost.",
-                style,
-            )),
+            Verdict::Unread => {
+                let said = format!("{}, so it is not known whether anything is lost.", self.why_unread(lab));
+                out.push_str(&paragraph("? ", &said, style));
+            }
             Verdict::Wrong(findings) => {
                 for (finding, ways) in findings.iter().zip(ways) {
                     out.push_str(&paragraph(&format!("{wrong} "), &finding.text, style));
@@ -278,6 +278,16 @@ impl Tried {
         out
     }
 
+    fn why_unread(&self, lab: &Lab<'_>) -> String {
+        let history = &self.run.history;
+        let Some(last) = lab.plan.last_reads(history) else { return "A fault lasts to the end".to_owned() };
+        let is_late = |record: &Record| u64::try_from(record.call.0).is_ok_and(|call| call >= last.0);
+        if history.records.iter().any(is_late) {
+            return "No node answered the last reads".to_owned();
+        }
+        format!("Nodes have until {last} to agree, and no read begins after that")
+    }
+
     /// How many operations there were, what they cost, and how long they took.
     pub(super) fn numbers(&self) -> String {
         let records = &self.run.history.records;
@@ -294,12 +304,11 @@ impl Tried {
         #[allow(clippy::cast_precision_loss)] // for people
         let each = self.messages as f64 / records.len().max(1) as f64;
         if times.is_empty() {
-            return format!("{} operations, none answered", thousands(records.len() as u64));
+            return format!("{}, none answered", count(records.len() as u64, "operation"));
         }
         format!(
-            "{} operations, {} answered; {each:.1} messages between nodes an operation; answers after {} (median), {} (95 %), \
-             {} (slowest)",
-            thousands(records.len() as u64),
+            "{}, {} answered; {each:.1} messages between nodes an operation; answers after {} (median), {} (95 %), {} (slowest)",
+            count(records.len() as u64, "operation"),
             thousands(times.len() as u64),
             quantile(50),
             quantile(95),
