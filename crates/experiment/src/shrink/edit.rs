@@ -279,6 +279,17 @@ pub(super) fn at_times(scenario: &Scenario, of: &dyn Fn(VirtualTime) -> VirtualT
     (!too_late).then_some(moved)
 }
 
+/// Without all that begins before `from`, and with the rest so much earlier that `from` is at `to`.
+pub(super) fn begun(scenario: &Scenario, from: VirtualTime, to: VirtualTime) -> Option<Scenario> {
+    let earlier = from.0.saturating_sub(to.0);
+    let is_kept = |client: usize, place: usize| script(&scenario.clients[client])[place].at >= from;
+    let mut rest = with_operations(scenario, &is_kept)?;
+    rest.faults.retain(|fault| fault.at >= from);
+    rest.operator.retain(|action| action.at >= from);
+    rest.duration.0 = rest.duration.0.checked_sub(earlier)?;
+    at_times(&rest, &|time| VirtualTime(time.0 - earlier))
+}
+
 /// Ended here: what comes later is left out, and faults that last longer go on to the end.
 pub(super) fn ended(scenario: &Scenario, end: VirtualTime) -> Option<Scenario> {
     if end.0 >= scenario.duration.0 || end == VirtualTime::ZERO {
@@ -297,4 +308,32 @@ pub(super) fn ended(scenario: &Scenario, end: VirtualTime) -> Option<Scenario> {
         }
     }
     (operations(&shorter) > 0).then(|| without_idle_clients(&shorter))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stretch_of_a_story_is_moved_to_its_beginning() {
+        let story = Scenario::parse(
+            r#"{ "id": "long", "title": "Long", "story": "Long.", "notice": "Long.", "source": "A test.", "model": "register",
+                 "cluster": { "nodes": ["n1", "n2"] }, "duration": "9s",
+                 "clients": [
+                   { "name": "early", "operations": [{ "at": "1s", "f": "read", "key": "x" }] },
+                   { "name": "late", "operations": [{ "at": "2s", "f": "read", "key": "x" }, { "at": "7s", "f": "read", "key": "x" }] }
+                 ],
+                 "faults": [
+                   { "at": "3s", "until": "8s", "partition": [["n1"], ["n2"]] },
+                   { "at": "6500ms", "until": "7500ms", "partition": [["n1"], ["n2"]] }
+                 ],
+                 "variants": [{ "name": "abd", "title": "ABD", "strategy": { "name": "abd" }, "expect": { "verdict": "linearizable" } }] }"#,
+        );
+        let story = story.unwrap_or_else(|errors| panic!("{errors}"));
+        let at = |millis| VirtualTime::ZERO + VirtualDuration::millis(millis);
+        let rest = begun(&story, at(6_000), at(100)).expect("an operation is left");
+        assert_eq!(times(&rest), [600, 1_100, 1_600].map(at));
+        assert_eq!((rest.clients.len(), rest.duration), (1, VirtualDuration::millis(3_100)));
+        assert_eq!(begun(&story, at(8_000), at(100)), None);
+    }
 }

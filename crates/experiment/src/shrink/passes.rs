@@ -22,6 +22,11 @@ const MOST_DRAWN: usize = 5;
 
 const MILLISECOND: u64 = 1_000_000;
 
+/// In less time than this few programs get as far as to elect a leader.
+const SHORTEST_STRETCH: u64 = 500 * MILLISECOND;
+/// Where a stretch begins: nodes have been introduced to each other by then.
+const NODES_ARE_UP: VirtualTime = VirtualTime(100 * MILLISECOND);
+
 /// Goes on until nothing can go.
 pub(super) fn all(search: &mut Search<'_>) {
     if search.failure.is_of_the_run() {
@@ -32,6 +37,12 @@ pub(super) fn all(search: &mut Search<'_>) {
         });
     }
     only_the_core(search);
+    if search.means.is_slow {
+        end_early(search);
+        while only_a_stretch(search) {
+            end_early(search);
+        }
+    }
     small_by_chance(search, 3_000);
     let mut other_seeds = FEW;
     while !search.is_over() {
@@ -84,6 +95,27 @@ fn fewer_things(search: &mut Search<'_>, other_seeds: u64) {
     remove(search, other_seeds, edit::operations, without_operations);
     fewer_nodes(search);
     smaller_options(search);
+}
+
+/// Tries stretches of a long run alone, the latest first, each under several seeds. What fails by luck is lost with whatever is left out
+/// before it. But a second of a short run has that luck as often as one of a long run, and all later runs take less time.
+fn only_a_stretch(search: &mut Search<'_>) -> bool {
+    if is_small(&search.best) || !search.failure.is_of_the_run() {
+        return false;
+    }
+    let whole = search.best.duration.0;
+    let mut lengths =
+        [8, 4, 2].into_iter().map(|parts| whole / parts).filter(|length| *length >= SHORTEST_STRETCH);
+    lengths.any(|length| {
+        // Each covers half of the one before.
+        let starts: Vec<u64> =
+            (0..).map_while(|number| (whole - length).checked_sub(number * length / 2)).collect();
+        let stretch = |best: &Scenario, number: usize| {
+            let (from, end) = (VirtualTime(starts[number]), VirtualTime(starts[number] + length));
+            edit::begun(&edit::ended(best, end).unwrap_or_else(|| best.clone()), from, NODES_ARE_UP)
+        };
+        search.first(starts.len(), MANY, &stretch).is_some()
+    })
 }
 
 /// Tries small worlds made of a few parts of the failing one, drawn anew each time: a rare failure needs parts that no range has
