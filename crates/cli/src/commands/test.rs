@@ -68,10 +68,10 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure
     output.finish()?;
     files.write(&lab, &tried)?;
     if let Some(out) = args.shrink.as_deref().zip(smallest) {
-        if tried.is_wrong() {
-            lab.shrink(&tried, out, output)?;
-        } else {
+        if !tried.is_wrong() {
             note("--shrink: no answer is wrong and no rule is broken, so there is nothing to make smaller");
+        } else if lab.shrink(&tried, out, output)? == Exit::Interrupted {
+            return Ok(Exit::Interrupted);
         }
     }
     Ok(tried.exit())

@@ -12,7 +12,7 @@ use super::Lab;
 use super::plan::Plan;
 use super::tried::{Tried, Verdict};
 use crate::args::Played;
-use crate::exit::Failure;
+use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::program;
 use crate::target::Target;
@@ -24,7 +24,7 @@ impl Lab<'_> {
         tried: &Tried,
         out: (&Path, Target),
         output: &mut Output,
-    ) -> Result<(), Failure> {
+    ) -> Result<Exit, Failure> {
         let args = self.args;
         let played = Played { bin: Some(args.bin.clone()), arguments: args.arguments.clone() };
         let [mut options, arguments] = program::options(&played, output.style);
@@ -47,8 +47,7 @@ impl Lab<'_> {
             options: [options, arguments],
             own: args.workload.has_own_judge().then_some((args.workload, judge)),
         };
-        smaller.write(Some(out), output)?;
-        Ok(())
+        smaller.write(Some(out), output)
     }
 }
 
