@@ -6,8 +6,9 @@
 //! part.settle(path)?;                         // readers see the old file, then the new one, and nothing between
 //! ```
 //!
-//! Linux gives such a file no name until it is whole, so that even SIGKILL leaves nothing behind. Elsewhere, and on file
-//! systems that can't do that, it has a name of its own, which goes when the part is dropped.
+//! Linux gives such a file no name until it is whole, so that even SIGKILL leaves no half of it behind. Only to replace an
+//! old file it needs a name of its own, from one system call to the next: a kill between them leaves both files, each whole. Elsewhere,
+//! and on file systems that can't do without a name, it has one all the time, which goes when the part is dropped.
 
 use std::fs::{self, File, Metadata, TryLockError};
 use std::hash::{BuildHasher as _, RandomState};

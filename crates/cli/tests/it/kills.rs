@@ -204,7 +204,12 @@ fn random_kills_lose_nothing() {
             assert_eq!(written(&folder, &inputs), whole.written, "{said}: it goes on to other bytes");
             continue;
         }
+        // No system call puts a file without a name in the place of an old one, so a kill may come between two.
+        let may_have_two = has_old && name == "KILL";
         for (name, bytes) in now.iter().filter(|(name, _)| !inputs.contains_key(*name)) {
+            if may_have_two && name.contains(".anachron-") && whole.written.values().any(|new| new == bytes) {
+                continue;
+            }
             let expected = whole.written.get(name).unwrap_or_else(|| panic!("{said}: {name} is left behind"));
             let is_old = has_old && bytes == b"old";
             assert!(is_old || bytes == expected, "{said}: {name} is neither old nor new");
