@@ -69,7 +69,7 @@ pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, Stri
         story.keys = vec![workload.name().to_owned()];
         return as_logs(&keys, story);
     }
-    let mut first_key = None;
+    let (mut first_key, mut room) = (None, i64::MAX);
     for ScriptedOperation { key, operation, .. } in scripted(&mut story) {
         let (first, key) = (&keys[first_key.get_or_insert(*key).index()], &keys[key.index()]);
         if workload.ask(operation, key).is_none() {
@@ -80,6 +80,12 @@ pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, Stri
         }
         if workload.reads_last() && first != key {
             return Err(format!("{workload} has one object, and the story has `{first}` and `{key}`"));
+        }
+        if let Operation::Increment(delta) = operation {
+            room = room.saturating_sub_unsigned(delta.unsigned_abs());
+            if room < 0 {
+                return Err("its additions together take more than 64 bits".to_owned());
+            }
         }
         if workload == Workload::GCounter && matches!(operation, Operation::Increment(..0)) {
             return Err(
@@ -207,6 +213,7 @@ mod tests {
             move |story: &mut Scenario| scripted(story).for_each(|one| one.operation = operation.clone())
         };
         assert!(refusal(Workload::GCounter, &all(Operation::Increment(-1))).contains("only grows"));
+        assert!(refusal(Workload::PnCounter, &all(Operation::Increment(i64::MAX))).contains("64 bits"));
         assert!(refusal(Workload::Kafka, &all(Operation::Enqueue(1.into()))).contains("twice"));
         assert!(refusal(Workload::LinKv, &all(Operation::Dequeue)).contains("no request for `dequeue`"));
         let retries = |story: &mut Scenario| {
