@@ -65,7 +65,7 @@ test("the runs of a chapter are live", async () => {
   await run.scrollIntoViewIfNeeded();
   await run.locator(".dot.idle").waitFor();
   await run.locator(".fault").first().press("Enter");
-  await run.locator("text=An order explains every answer").waitFor();
+  await run.getByText(/An order explains every answer/).waitFor();
   assert.deepEqual(troubles, []);
   await page.close();
 });
