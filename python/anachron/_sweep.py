@@ -126,7 +126,7 @@ class Sweep(Shown):
 
     def __init__(self, file: Path, folder: tempfile.TemporaryDirectory[str] | None = None) -> None:
         self.file = file
-        """All results, as JSON Lines (docs/sweeps.md). Without a folder of your own it is removed with this object."""
+        """All results, as JSON Lines (docs/guides/measure-and-plot.md). Without a folder of your own it is removed with this object."""
         self._folder = folder
 
     @cached_property

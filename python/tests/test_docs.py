@@ -44,7 +44,7 @@ def test_the_whole_test_of_a_real_store_finds_stale_reads(root: Path, tmp_path: 
     pytest.importorskip("redis")
     if shutil.which("redis-server") is None:
         pytest.skip("redis-server is missing; `apt-get install redis-server` brings it")
-    text = (root / "docs/real-stores.md").read_text(encoding="utf-8")
+    text = (root / "docs/guides/test-a-database.md").read_text(encoding="utf-8")
     test = re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0]
     assert len(test.splitlines()) < 60
     (tmp_path / "test_replica.py").write_text(test, encoding="utf-8")
@@ -60,7 +60,7 @@ def test_the_whole_test_of_a_real_store_finds_stale_reads(root: Path, tmp_path: 
 
 def test_the_standby_of_postgresql_follows(root: Path, lab: an.Lab) -> None:
     pytest.importorskip("psycopg")
-    text = (root / "docs/real-stores.md").read_text(encoding="utf-8")
+    text = (root / "docs/guides/test-a-database.md").read_text(encoding="utf-8")
     (code,) = (block for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL) if "initdb" in block)
     names: dict[str, Any] = {}
     exec(code, names)

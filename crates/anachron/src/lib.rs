@@ -16,7 +16,7 @@
 //! - [`smallest`] makes a failing run smaller.
 //! - A [`Scenario`] is read from a file's text by [`Scenario::parse`], and written by [`Scenario::to_json`].
 //!
-//! The same engine, scenario, variant and seed give the same run on any machine. `docs/library.md` has three programs.
+//! The same engine, scenario, variant and seed give the same run on any machine. `docs/reference/rust.md` has three programs.
 //! Each part has a crate of its own below this one (`anachron-checker` judges histories and needs no simulator).
 
 #![warn(missing_docs)]

@@ -1,4 +1,4 @@
-//! The programs of `docs/library.md` are the crate's examples, and run.
+//! The programs of `docs/reference/rust.md` are the crate's examples, and run.
 
 #![allow(clippy::disallowed_methods)] // a test reads the page that it is about
 
@@ -15,13 +15,13 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 #[test]
 fn the_page_shows_the_examples() {
-    let page = fs::read_to_string(format!("{ROOT}/docs/library.md")).expect("the page");
+    let page = fs::read_to_string(format!("{ROOT}/docs/reference/rust.md")).expect("the page");
     for name in ["run-a-story", "measure-a-sweep", "find-the-smallest-case"] {
         let text =
             fs::read_to_string(format!("{ROOT}/crates/anachron/examples/{name}.rs")).expect("an example");
         let (_, program) = text.split_once("\n\n").expect("a line on what it does, and the program");
         let program = program.replace("pub(crate) fn main", "fn main");
-        assert!(page.contains(&program), "{name} stands in docs/library.md as it is");
+        assert!(page.contains(&program), "{name} stands in docs/reference/rust.md as it is");
     }
 }
 

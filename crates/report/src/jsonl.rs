@@ -1,7 +1,7 @@
 //! JSON Lines: one object a line, the same fields in the same order every time.
 //!
 //! Why it exists: programs read results too. Every object has `v` (the version of this format, 1) and `kind`; later
-//! versions may add fields, so readers ignore what they don't know. `docs/output.md` lists the
+//! versions may add fields, so readers ignore what they don't know. `docs/reference/output.md` lists the
 //! fields. A value that is not a JSON number, string, boolean or null is kept as its text.
 //!
 //! What it promises: each function returns one line without a line feed, and nothing in it that a terminal obeys or

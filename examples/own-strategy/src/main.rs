@@ -1,7 +1,7 @@
 //! A replication strategy of one's own, run, judged, reported and swept by Anachron as a library.
 //!
 //! `primary_backup` is the strategy; it knows the contract of replicas and nothing else. `table` makes it known by name.
-//! What is left here is what `anachron run` and `anachron sweep` do, in short. `docs/own-strategy.md` walks through it.
+//! What is left here is what `anachron run` and `anachron sweep` do, in short. `docs/guides/add-a-strategy.md` walks through it.
 //!
 //! `cargo run -p own-strategy -- run examples/own-strategy/two-hosts.json`
 //! `cargo run --release -p own-strategy -- sweep examples/own-strategy/storm.json 1000`

@@ -69,7 +69,7 @@ fn the_page_says_what_the_example_does() {
     let read = |path: &str| {
         std::fs::read_to_string(format!("{root}/{path}")).unwrap_or_else(|error| panic!("{path}: {error}"))
     };
-    let page = read("docs/own-strategy.md");
+    let page = read("docs/guides/add-a-strategy.md");
     let mut pieces = page.split("```");
     let mut before = pieces.next().expect("a page has a beginning");
     let mut blocks = 0;

@@ -96,11 +96,11 @@ fn every_operation_of_a_model_can_be_read() {
 
 #[test]
 fn every_model_is_described() {
-    let docs = include_str!("../../../../docs/models.md");
+    let docs = include_str!("../../../../docs/reference/models.md");
     let rows: Vec<&str> = docs.lines().filter(|line| line.starts_with("| `")).collect();
     for model in Model::ALL {
         let name = format!("`{model}`");
         let is_told = rows.iter().any(|row| row.split('|').nth(1).is_some_and(|names| names.contains(&name)));
-        assert!(is_told, "docs/models.md has a row for {model}");
+        assert!(is_told, "docs/reference/models.md has a row for {model}");
     }
 }

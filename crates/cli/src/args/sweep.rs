@@ -53,7 +53,7 @@ pub(crate) struct SweepArgs {
     /// Measure this, too: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --measures`)
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub measure: Vec<String>,
-    /// Measure something of your own: `slow = took > 50ms where f = read` (docs/sweeps.md); may be given more than once
+    /// Measure something of your own: `slow = took > 50ms where f = read` (docs/guides/measure-and-plot.md); may be given more than once
     #[arg(long, value_name = "NAME=VALUE", value_parser = Own::parse)]
     pub define: Vec<Own>,
     /// Draw what is measured [default: violations], as SVG, PDF or PNG: curves over a field that is varied, a heatmap over

@@ -19,7 +19,7 @@ Examples:
   anachron test -w lin-kv --bin ./node --seed 17 --report run.html
   anachron test -w echo --bin python3 -- node.py
 
-The flags are Maelstrom's: replace the word `maelstrom`. docs/own-node.md has a complete node.";
+The flags are Maelstrom's: replace the word `maelstrom`. docs/guides/test-a-node-program.md has a complete node.";
 
 /// The flags that say how a test is drawn.
 const DRAWN: [&str; 13] = [

@@ -53,7 +53,8 @@ pub(crate) const CHAPTERS: &[(&str, &str)] = texts! {
 
 /// The other pages of `docs/` that the site has.
 const TEXTS: &[(&str, &str)] = texts! {
-    "course/README.md" "course/glossary.md" "teaching.md" "writing-a-story.md" "models.md"
+    "course/README.md" "course/glossary.md" "guides/teach-a-course.md" "guides/write-a-scenario.md"
+    "reference/models.md"
 };
 
 /// What the chapters' commands read: each can be downloaded.
@@ -218,7 +219,10 @@ fn written(shelf: &Shelf) -> Result<Files, Failure> {
 fn address(name: &str) -> String {
     match name {
         "course/README.md" => "course/index.html".to_owned(),
-        other => other.replace(".md", ".html"),
+        // Published sites link to these addresses.
+        "guides/teach-a-course.md" => "teaching.html".to_owned(),
+        "guides/write-a-scenario.md" => "writing-a-story.html".to_owned(),
+        other => other.trim_start_matches("reference/").replace(".md", ".html"),
     }
 }
 

@@ -28,7 +28,7 @@ fn pages() -> Vec<PathBuf> {
         .map(|entry| entry.expect("a file beside the pages").path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "md"))
         .collect();
-    pages.push(root().join("docs/sweeps.md"));
+    pages.push(root().join("docs/guides/measure-and-plot.md"));
     pages.sort();
     pages
 }

@@ -84,12 +84,12 @@ fn every_measure_is_documented_printed_and_has_a_column() {
     let printed = folder.anachron(call).run().ends_with(1).stdout;
     let file = folder.read("all.csv");
     let columns: Vec<&str> = file.lines().next().expect("a header").split(',').collect();
-    let docs = include_str!("../../../../docs/sweeps.md");
+    let docs = include_str!("../../../../docs/guides/measure-and-plot.md");
     for MeasureDoc { name, .. } in MEASURES {
         let is_of_it =
             |word: &str| word.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
         let starts = |text: &str| text.lines().any(|line| line.split(' ').next().is_some_and(is_of_it));
-        assert!(starts(docs), "docs/sweeps.md tells of {name}: cargo xtask bless");
+        assert!(starts(docs), "docs/guides/measure-and-plot.md tells of {name}: cargo xtask bless");
         assert!(starts(&printed), "{name} is printed");
         assert!(columns.iter().any(|column| is_of_it(column)), "{name} has a column");
         let alone = format!("sweep campaign-raft-local --seeds 0..2 --measure {name}");

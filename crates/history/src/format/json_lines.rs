@@ -1,4 +1,4 @@
-//! Native histories: JSON Lines, one operation a line. `docs/histories.md` has the format.
+//! Native histories: JSON Lines, one operation a line. `docs/reference/history-formats.md` has the format.
 //!
 //! ```json
 //! {"client":0,"key":"x","f":"write","arg":1,"ret":null,"call":120,"return":180}

@@ -253,7 +253,7 @@ mod tests {
         let led = |link: &str| target(&link.into(), "course/2-single-leader.md", &shelf);
         assert_eq!(led("7-consensus.md#raft").as_deref(), Some("../course/7-consensus.html#raft"));
         assert_eq!(led("README.md").as_deref(), Some("../course/index.html"));
-        assert_eq!(led("../writing-a-story.md").as_deref(), Some("../writing-a-story.html"));
+        assert_eq!(led("../guides/write-a-scenario.md").as_deref(), Some("../writing-a-story.html"));
         assert_eq!(led("../catalogue.md#lamport-1-5-1").as_deref(), Some("../stories/lamport-1-5-1.html"));
         assert_eq!(led("../../scenarios/").as_deref(), Some("../stories/index.html"));
         assert_eq!(led("../../crates/sim/src/lib.rs"), None);
@@ -263,7 +263,7 @@ mod tests {
     #[test]
     fn headings_can_be_linked_to_and_stories_are() {
         let text = "# What a time-out means\n\nSee `lamport-1-5-1` and `x < 1`.\n";
-        let Rendered { title, body } = rendered(text, "models.md");
+        let Rendered { title, body } = rendered(text, "reference/models.md");
         assert_eq!(title, "What a time-out means");
         assert!(
             body.contains("<h1 id=\"what-a-time-out-means\">") && body.contains("stories/lamport-1-5-1.html")
