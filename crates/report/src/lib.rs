@@ -30,6 +30,7 @@ pub mod text;
 mod timeline;
 pub mod verdict;
 mod words;
+mod xml;
 
 pub use crate::words::{moment, with_node_names};
 pub use account::{Account, Part, words};

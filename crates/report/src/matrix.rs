@@ -9,9 +9,9 @@
 use std::io;
 
 use quick_xml::Writer;
-use quick_xml::events::BytesText;
 
 use crate::text::wrap;
+use crate::xml;
 
 /// What is drawn.
 #[derive(Clone, Debug)]
@@ -298,13 +298,13 @@ impl Drawing<'_> {
     }
 
     fn text(&mut self, name: &str, attributes: Attributes<'_>, said: &str) -> io::Result<()> {
-        let element = self.writer.create_element(name).with_attributes(attributes.iter().copied());
-        element.write_text_content(BytesText::new(said))?;
+        let element = self.writer.create_element(name).with_attributes(xml::attributes(attributes));
+        element.write_text_content(xml::text(said))?;
         Ok(())
     }
 
     fn empty(&mut self, name: &str, attributes: Attributes<'_>) -> io::Result<()> {
-        self.writer.create_element(name).with_attributes(attributes.iter().copied()).write_empty()?;
+        self.writer.create_element(name).with_attributes(xml::attributes(attributes)).write_empty()?;
         Ok(())
     }
 
@@ -315,7 +315,7 @@ impl Drawing<'_> {
         inside: impl FnOnce(&mut Drawing<'_>) -> io::Result<()>,
     ) -> io::Result<()> {
         let matrix = self.matrix;
-        let element = self.writer.create_element(name).with_attributes(attributes.iter().copied());
+        let element = self.writer.create_element(name).with_attributes(xml::attributes(attributes));
         element.write_inner_content(|writer| inside(&mut Drawing { matrix, writer }))?;
         Ok(())
     }

@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 
 use quick_xml::Writer;
-use quick_xml::events::{BytesEnd, BytesStart, BytesText, Event};
+use quick_xml::events::{BytesEnd, BytesStart, Event};
+
+use crate::xml;
 
 pub(super) type Attributes<'a> = &'a [(&'a str, &'a str)];
 
@@ -43,7 +45,7 @@ const WRITTEN: &str = "memory takes everything";
 
 impl Drawing {
     pub(super) fn begin(&mut self, name: &str, attributes: Attributes<'_>) {
-        let start = BytesStart::new(name).with_attributes(attributes.iter().copied());
+        let start = BytesStart::new(name).with_attributes(xml::attributes(attributes));
         self.0.write_event(Event::Start(start)).expect(WRITTEN);
     }
 
@@ -52,12 +54,16 @@ impl Drawing {
     }
 
     pub(super) fn empty(&mut self, name: &str, attributes: Attributes<'_>) {
-        self.0.create_element(name).with_attributes(attributes.iter().copied()).write_empty().expect(WRITTEN);
+        self.0
+            .create_element(name)
+            .with_attributes(xml::attributes(attributes))
+            .write_empty()
+            .expect(WRITTEN);
     }
 
     pub(super) fn text(&mut self, name: &str, attributes: Attributes<'_>, said: &str) {
-        let element = self.0.create_element(name).with_attributes(attributes.iter().copied());
-        element.write_text_content(BytesText::new(said)).expect(WRITTEN);
+        let element = self.0.create_element(name).with_attributes(xml::attributes(attributes));
+        element.write_text_content(xml::text(said)).expect(WRITTEN);
     }
 
     /// Text at a place; `anchor` is `start`, `middle` or `end`.

@@ -12,3 +12,4 @@ mod certificates;
 mod golden;
 mod lines;
 mod timelines;
+mod xml;
