@@ -77,6 +77,14 @@ impl Failure {
         Self::Told(Exit::Internal, message.to_string())
     }
 
+    /// Appends a `hint:` line that says what to do next.
+    pub(crate) fn with_hint(self, hint: impl Display) -> Self {
+        match self {
+            Self::Told(exit, message) => Self::Told(exit, format!("{message}\nhint: {hint}")),
+            Self::NobodyReads => self,
+        }
+    }
+
     /// Input that the system won't let us read.
     pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Self {
         // A line feed in a name must not look like a line of ours.

@@ -43,7 +43,7 @@ pub struct Report {
     pub passes: u32,
     /// What was met of single nodes.
     pub nodes: Counts,
-    /// True if any client was ever answered.
+    /// Whether an operation succeeded in at least one state.
     pub answered: bool,
     /// What was found.
     pub outcome: Outcome,
@@ -63,7 +63,8 @@ pub struct Reached {
 /// How a search ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// Nothing is wrong in any state.
+    /// No reachable state has a violation. [`Search`](crate::Search) also returns this if no operation succeeded: check
+    /// [`Report::answered`].
     Sound,
     /// The shortest way to something wrong.
     Wrong(Vec<Moment>, Wrong),

@@ -8,7 +8,7 @@
 //! The engine answers once it is done, so the page asks for few states first, and then for more: that is how it knows how far the
 //! search is.
 
-use anachron_experiment::explore::{Exploration, Outcome, Progress, Settings, explore};
+use anachron_experiment::explore::{Exploration, ExploreError, Outcome, Progress, Settings, explore};
 use anachron_experiment::judge::Limits;
 use anachron_experiment::strategy::STRATEGIES;
 use anachron_report::number::count;
@@ -33,8 +33,18 @@ pub(crate) fn orders(
     // The page tells what clients see. An invariant that is broken without their noticing is no answer to its question.
     let settings = Settings { only_clients: true, limits, ..Settings::default() };
     let goes_on = &mut |far: Progress| far.states < states && far.bytes < MEMORY;
-    let found =
-        explore(&STRATEGIES, scenario, variant, settings, goes_on).map_err(|error| error.to_string())?;
+    let found = match explore(&STRATEGIES, scenario, variant, settings, goes_on) {
+        Ok(found) => found,
+        Err(ExploreError::Vacuous { timeouts, report, .. }) => {
+            let Progress { states, depth, .. } = report.progress;
+            let said =
+                format!("Inconclusive: no operation succeeds in any interleaving. {}", bounds(timeouts));
+            return Ok(
+                json!({ "states": states, "depth": depth, "over": true, "said": said, "report": null }),
+            );
+        }
+        Err(error) => return Err(error.to_string()),
+    };
     let Progress { states, depth, .. } = found.report.progress;
     let report = found.story.as_ref().map(|story| apart::report(story, limits)).transpose()?;
     let is_over = found.report.outcome != Outcome::Stopped;
@@ -47,24 +57,32 @@ fn said(found: &Exploration) -> String {
     let Progress { states, depth, .. } = report.progress;
     let (states, depth) = (count(states as u64, "state"), count(depth as u64, "step"));
     match &report.outcome {
-        Outcome::Sound if !report.answered => {
-            format!("No, but nobody is answered in any order: {states} were tried.")
-        }
         Outcome::Sound => {
             let operations = count(*operations as u64, "operation");
-            let timeouts = match timeouts {
-                0 => "No time-out".to_owned(),
-                _ => format!("At most {}", count((*timeouts).into(), "time-out")),
-            };
             format!(
-                "No. Every order of {operations} and their messages was tried, {states} in all. {timeouts} and no crash was allowed."
+                "No. Every order of {operations} and their messages was tried, {states} in all. {}",
+                bounds(*timeouts)
             )
         }
-        Outcome::Stopped => format!("No order of the first {depth} fails. To try them all takes a terminal."),
+        Outcome::Stopped => {
+            format!("Undecided: no violation within {depth}. Run `anachron explore` to search further.")
+        }
         Outcome::Wrong(moments, _) => {
             let way = count(moments.len() as u64, "step");
             let told = if story.is_some() { String::new() } else { format!(" {}.", steps.join(". ")) };
             format!("Yes: this order fails after {way}, and no shorter one does.{told}")
         }
     }
+}
+
+/// States the bounds of the search and how to widen them.
+fn bounds(timeouts: u8) -> String {
+    let allowed = match timeouts {
+        0 => "no timeouts".to_owned(),
+        _ => format!("at most {}", count(timeouts.into(), "timeout")),
+    };
+    let more = timeouts + 1;
+    format!(
+        "The search allowed {allowed} and no crashes; widen it with `anachron explore --timeouts {more} --crashes 1`."
+    )
 }

@@ -1,4 +1,4 @@
-//! `anachron explore`: every order of a story's operations, deliveries, time-outs and crashes.
+//! `anachron explore`: bounded model checking of a scenario.
 
 use std::io::Write as _;
 use std::path::PathBuf;
@@ -6,12 +6,13 @@ use std::time::Instant;
 
 use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::explore::{
-    Clocks, Exploration, Outcome, Progress as Far, Report, Settings, Wrong, explore as all_orders,
+    Clocks, Exploration, ExploreError, Outcome, Progress as SearchProgress, Report, Settings, Wrong,
+    explore as model_check,
 };
 use anachron_experiment::memory::{free_memory, most_memory};
 use anachron_experiment::strategy::STRATEGIES;
-use anachron_report::jsonl;
 use anachron_report::number::{count, took};
+use anachron_report::{jsonl, text};
 use anachron_scenario::Variant;
 use serde_json::json;
 
@@ -24,7 +25,7 @@ use crate::progress::Progress;
 use crate::source::{self, Source};
 use crate::target::Outputs;
 
-/// Tries all orders, and says whether any is wrong.
+/// Explores every interleaving within the bounds, and prints the result.
 pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, Failure> {
     let source = source::load(&args.story, output.style)?.changed(&args.set, &args.weaken)?;
     let variant = source::variant(&source.scenario, args.variant.as_deref(), output.style)?;
@@ -47,80 +48,128 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, F
     let memory = args.memory.unwrap_or_else(|| free_memory().min(most_memory()) / 2);
     let start = Instant::now();
     let progress = Progress::start(&format!("exploring {}", source.scenario.id), output.style);
-    let goes_on = &mut |far: Far| {
-        let Far { states, depth, bytes } = far;
+    let goes_on = &mut |SearchProgress { states, depth, bytes }| {
         progress.say(&format!("{}, {}", count(states as u64, "state"), count(depth as u64, "step")));
         bytes < memory && start.elapsed() < args.time && !interrupted()
     };
-    let found = all_orders(&STRATEGIES, &source.scenario, variant, settings, goes_on);
+    let found = model_check(&STRATEGIES, &source.scenario, variant, settings, goes_on);
     drop(progress);
-    let mut found = found.map_err(|error| Failure::usage(format!("{}: {error}", source.name)))?;
+    let mut found = match found {
+        Ok(found) => found,
+        Err(ExploreError::Vacuous { operations, timeouts, clocks, report, .. }) => {
+            let (report, steps) = (*report, Vec::new());
+            Exploration { operations, timeouts, clocks, report, steps, story: None, failure: None }
+        }
+        Err(error) => {
+            let failure = Failure::usage(format!("{}: {error}", source.name));
+            return Err(
+                failure.with_hint(format!("use `anachron sweep {}` to test it with many seeds", source.name))
+            );
+        }
+    };
     if let Some(story) = &mut found.story {
         named_after(story, &path);
     }
-    let Exploration { report, .. } = &found;
-    let title = format!("{}: {}", variant.name, variant.title);
-    output.line(&format!("{title}\n{}", world(&source, variant, &found, args.crashes)))?;
-    let seen = format!("{} in {}", count(report.progress.states as u64, "state"), took(start.elapsed()));
-    let exit = match &report.outcome {
-        Outcome::Sound if !report.answered => {
-            output.line(&format!("no client is answered in any of {seen}; allow more with --timeouts"))?;
-            Exit::Nothing
-        }
-        Outcome::Sound => {
-            output.line(&format!("{} no violation in all {seen}", mark(output, true)))?;
-            Exit::Fine
-        }
-        Outcome::Stopped => {
-            let depth = count(report.progress.depth as u64, "step");
-            output.line(&format!("no violation within {depth}; not all states were seen: {seen}"))?;
-            if interrupted() { Exit::Interrupted } else { Exit::Undecided }
-        }
-        Outcome::Wrong(moments, wrong) => {
-            let what = match (&found.failure, wrong) {
-                (Some(failure), _) => failure.to_string(),
-                (None, Wrong::Answers) => "answers that no order explains".to_owned(),
-                (None, Wrong::Invariant { name, .. }) => format!("{name} is broken"),
-            };
-            let steps = count(moments.len() as u64, "step");
-            output.line(&format!("{} {what} after {steps}: {seen}", mark(output, false)))?;
-            for (step, number) in found.steps.iter().zip(1..) {
-                output.line(&format!("{number:>4}. {step}"))?;
-            }
-            if *wrong == Wrong::Answers { Exit::Violation } else { Exit::Unsound }
-        }
-    };
-    output.object(|| object(&source, variant, &found))?;
+    output.line(&text::sentence(&format!("{}: {}", variant.name, variant.title), output.style))?;
+    output.line(&format!(
+        "{}, {}, {}",
+        count(source.scenario.clients_under(variant).len() as u64, "client"),
+        count(found.operations as u64, "operation"),
+        count(source.scenario.cluster.nodes.len() as u64, "node")
+    ))?;
+    let exit = print_outcome(&found, args, output)?;
+    output.object(|| object(&source, variant, &found, args))?;
     if let Some(story) = &found.story {
         let text = story.to_json().map_err(Failure::internal)?;
         let target = target.map_or_else(|| outputs.open(&path), Ok)?;
         target.sum_up(|file| file.write_all(text.as_bytes()))?;
-        output.line(&format!("anachron run {}", source::quoted_file(&path, output.style)))?;
+        output.line(&format!("Replay: anachron run {}", source::quoted_file(&path, output.style)))?;
     } else if exit == Exit::Violation || exit == Exit::Unsound {
-        note("no run takes these very steps, so there is no story of them");
+        note("no scenario was written: the simulator cannot replay these exact steps");
     }
+    // The time goes to stderr so that stdout is reproducible.
+    output.finish()?;
+    note(&format!("{} in {}", count(found.report.progress.states as u64, "state"), took(start.elapsed())));
     Ok(exit)
 }
 
-/// `2 clients, 4 operations, 3 nodes; at most 2 time-outs, 1 crash`
-fn world(source: &Source, variant: &Variant, found: &Exploration, crashes: u8) -> String {
-    let clients = source.scenario.clients_under(variant);
-    let timeouts = (found.timeouts > 0).then(|| count(found.timeouts.into(), "time-out"));
-    let crashes = match crashes {
-        0 => None,
-        1 => Some("1 crash".to_owned()),
-        _ => Some(format!("{crashes} crashes")),
-    };
-    let bounds: Vec<String> = timeouts.into_iter().chain(crashes).collect();
-    let bounds =
-        if bounds.is_empty() { "no faults".to_owned() } else { format!("at most {}", bounds.join(" and ")) };
-    let (clients, nodes) = (clients.len() as u64, source.scenario.cluster.nodes.len() as u64);
-    format!(
-        "{}, {}, {}; {bounds}",
-        count(clients, "client"),
-        count(found.operations as u64, "operation"),
-        count(nodes, "node")
-    )
+/// Prints the verdict with its bounds, followed by the counterexample or by the ways to search further.
+fn print_outcome(found: &Exploration, args: &ExploreArgs, output: &mut Output) -> Result<Exit, Failure> {
+    let report = &found.report;
+    let states = count(report.progress.states as u64, "state");
+    let bounds = format!(
+        "{}, {}",
+        at_most(found.timeouts, "timeout", "timeouts"),
+        at_most(args.crashes, "crash", "crashes")
+    );
+    let (timeouts, crashes) = (found.timeouts + 1, args.crashes + 1);
+    match &report.outcome {
+        Outcome::Sound if !report.answered => {
+            output.line(&format!("? no successful operations in {states} ({bounds})"))?;
+            output.line("  No client received a result, so nothing was checked.")?;
+            output.line(&format!(
+                "hint: allow more timers to fire, for example with `--timeouts {timeouts}`"
+            ))?;
+            Ok(Exit::Nothing)
+        }
+        Outcome::Sound => {
+            output.line(&format!("{} no violation in all {states} ({bounds})", mark(output, true)))?;
+            for assumption in assumptions(found, args) {
+                output.line(&format!("  {assumption}"))?;
+            }
+            output.line(&format!(
+                "hint: widen the search with `--timeouts {timeouts}` or `--crashes {crashes}`"
+            ))?;
+            Ok(Exit::Fine)
+        }
+        Outcome::Stopped => {
+            let depth = count(report.progress.depth as u64, "step");
+            output.line(&format!("? undecided: no violation within {depth} ({bounds})"))?;
+            output.line(&format!("  The search is incomplete: it stopped after {states}."))?;
+            if interrupted() {
+                return Ok(Exit::Interrupted);
+            }
+            output.line("hint: raise `--budget` or `--memory`, or use fewer operations or faults")?;
+            Ok(Exit::Undecided)
+        }
+        Outcome::Wrong(steps, wrong) => {
+            let violation = match (&found.failure, wrong) {
+                (Some(failure), _) => failure.to_string(),
+                (None, Wrong::Answers) => "linearizability violation".to_owned(),
+                (None, Wrong::Invariant { name, .. }) => format!("violation of {name}"),
+            };
+            let length = count(steps.len() as u64, "step");
+            output.line(&format!("{} {violation} after {length} ({bounds})", mark(output, false)))?;
+            for (step, number) in found.steps.iter().zip(1..) {
+                output.line(&format!("{number:>4}. {}", text::sentence(step, output.style)))?;
+            }
+            Ok(if *wrong == Wrong::Answers { Exit::Violation } else { Exit::Unsound })
+        }
+    }
+}
+
+fn at_most(bound: u8, singular: &str, plural: &str) -> String {
+    match bound {
+        0 => format!("no {plural}"),
+        1 => format!("at most 1 {singular}"),
+        _ => format!("at most {bound} {plural}"),
+    }
+}
+
+/// Lists what a pass assumes in addition to the bounds on timeouts and crashes.
+fn assumptions(found: &Exploration, args: &ExploreArgs) -> Vec<&'static str> {
+    let mut all = vec![if args.in_order {
+        "No message loss, reordering or duplication; omit `--in-order` to allow loss and reordering."
+    } else {
+        "Messages may be delayed, reordered or lost, but not duplicated."
+    }];
+    if found.clocks == Clocks::Shared {
+        all.push("No clock drift; allow it with `--clocks own`.");
+    }
+    if args.only_clients {
+        all.push("Invariants were not checked; omit `--only-clients` to check them.");
+    }
+    all
 }
 
 fn mark(output: &Output, is_fine: bool) -> &'static str {
@@ -132,10 +181,11 @@ fn mark(output: &Output, is_fine: bool) -> &'static str {
     }
 }
 
-/// The same for programs.
-fn object(source: &Source, variant: &Variant, found: &Exploration) -> String {
+/// Returns the result as a JSON line.
+fn object(source: &Source, variant: &Variant, found: &Exploration, args: &ExploreArgs) -> String {
     let Report { progress, reached, steps, nodes, outcome, .. } = &found.report;
     let (verdict, length, breaks) = match outcome {
+        Outcome::Sound if !found.report.answered => ("nothing-observed", None, None),
         Outcome::Sound => ("sound", None, None),
         Outcome::Stopped => ("stopped", None, None),
         Outcome::Wrong(moments, Wrong::Answers) => ("wrong-answers", Some(moments.len()), None),
@@ -153,6 +203,12 @@ fn object(source: &Source, variant: &Variant, found: &Exploration) -> String {
             "states": progress.states, "depth": progress.depth, "ends": reached.ends, "steps": steps,
             "node_states": reached.nodes, "messages": nodes.messages, "answered": found.report.answered,
             "length": length, "anomaly": anomaly, "breaks": breaks, "way": found.steps, "story": story,
+            "bounds": {
+                "timeouts": found.timeouts, "crashes": args.crashes,
+                "clocks": if found.clocks == Clocks::Shared { "shared" } else { "own" },
+                "message_loss": !args.in_order, "message_reordering": !args.in_order, "message_duplication": false,
+                "invariants": !args.only_clients,
+            },
         }),
     )
 }

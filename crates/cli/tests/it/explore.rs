@@ -22,7 +22,7 @@ fn all_orders_of_a_story() {
 #[test]
 fn a_search_without_time_says_how_far_it_came() {
     let ran = anachron("explore two-votes-one-term --timeouts 3 --budget 50ms").run().ends_with(3);
-    assert!(ran.stdout.contains("not all states were seen"), "{}", ran.stdout);
+    assert!(ran.stdout.contains("The search is incomplete"), "{}", ran.stdout);
     let [object] =
         &anachron("explore two-votes-one-term --timeouts 3 --budget 50ms --output jsonl").run().objects()[..]
     else {
@@ -50,4 +50,28 @@ fn a_strategy_with_a_known_bug_is_not_told_as_the_sound_one() {
     folder.anachron(&format!("explore {weak}")).run().ends_with(1).says(named);
     folder.anachron(&format!("sweep {weak} --seeds 0..2")).run().ends_with(0).says(named);
     folder.anachron(&format!("run {weak}")).run().ends_with(0).says("The store has a known bug");
+}
+
+#[test]
+fn a_pass_states_its_bounds() {
+    let call = format!("explore {STORY} --variant abd");
+    anachron(&call).run().ends_with(0).says("(no timeouts, no crashes)").says("`--timeouts 1`");
+    let object = &anachron(&format!("{call} --in-order --output jsonl")).run().objects()[0];
+    assert_eq!(
+        (&object["bounds"]["timeouts"], &object["bounds"]["message_loss"]),
+        (&0.into(), &false.into())
+    );
+}
+
+#[test]
+fn a_model_without_responses_does_not_pass() {
+    // Without an initial leader or a timeout, Raft never holds an election.
+    let scenario = include_str!("../../../../docs/sweeps/rare.json")
+        .replace("single-leader", "raft")
+        .replace(r#""reads": "any""#, "");
+    let folder = Folder::new();
+    let call = "explore idle.json --timeouts 0";
+    folder.file("idle.json", scenario).anachron(call).run().ends_with(5).says("no successful operations");
+    let ran = folder.anachron(&format!("{call} --output jsonl")).run().ends_with(5);
+    assert_eq!(ran.objects()[0]["outcome"], "nothing-observed");
 }

@@ -1,12 +1,12 @@
-//! Tries every order of a story's operations, deliveries, time-outs and crashes, in a small world.
+//! Bounded model checking: explores every interleaving of a scenario's operations, messages, timeouts and crashes.
 //!
 //! ```text
 //! ABD, 6 operations            → no violation in all 76,912 states
-//! ABD without write-back       → the shortest way to a stale read, as a story that `anachron run` replays
+//! ABD without write-back       → a shortest counterexample, as a scenario that `anachron run` replays
 //! ```
 //!
-//! The story says who asks what, whom, and under which strategy. Its times and faults don't count: each client's operations keep their
-//! order, and what may go wrong is said by [`Settings`].
+//! The scenario supplies the nodes, the strategy and each client's sequence of operations. Its timing and faults are ignored:
+//! [`Settings`] bounds the faults instead.
 
 mod judge;
 mod staged;
@@ -33,76 +33,96 @@ use told::told;
 
 pub use anachron_explore::{Clocks, Moment, Outcome, Progress, Report, Wrong};
 
-/// What may happen, and how much memory there is.
+/// The bounds and options of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[allow(clippy::struct_excessive_bools)] // each is a switch of its own
+#[allow(clippy::struct_excessive_bools)] // independent switches
 pub struct Settings {
-    /// So many timers go off, on all nodes together. `None`: none, or one if no client is answered without.
+    /// The maximum number of timers that fire, across all nodes. `None` means 0, or 1 if no operation succeeds with 0.
     pub timeouts: Option<u8>,
-    /// So many crashes.
+    /// The maximum number of crashes.
     pub crashes: u8,
-    /// How the nodes' clocks run; `None`: as the strategy needs it, with its options.
+    /// The clock model. `None` selects the one that the strategy assumes.
     pub clocks: Option<Clocks>,
-    /// True if messages on one link arrive in the order in which they were sent.
+    /// Whether each link delivers messages in the order sent.
     pub links_keep_order: bool,
-    /// True if the search ends only where clients see something wrong, whatever invariant is broken before.
+    /// Whether to ignore invariant violations and stop only at an anomaly that clients observe.
     pub only_clients: bool,
-    /// True if spent messages, whose delivery would change nothing, are kept, and no step sleeps: for tests, and to see how much that costs.
+    /// Whether to disable both state-space reductions: discarding messages that have no effect, and sleep sets.
     pub keeps_spent: bool,
-    /// True if no step sleeps, although spent messages are dropped: for tests.
+    /// Whether to disable sleep sets only.
     pub takes_all_steps: bool,
-    /// What judging a run may take, once a way to a violation is told as a story.
+    /// The checker's limits when it replays a counterexample.
     pub limits: Limits,
 }
 
-/// Why a story can't be explored.
+/// The reason why a search has no result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum ExploreError {
-    /// It can't be run.
+    /// The variant cannot be run.
     Experiment(ExperimentError),
-    /// This client's operations are drawn, and there is no end to what could be drawn.
+    /// The named client generates random operations.
     Drawn(String),
-    /// This client decides by what it reads.
+    /// The named client runs transactions.
     Interactive(String),
-    /// The strategy only runs whole worlds.
+    /// The named strategy cannot be stepped one node at a time.
     NoNodes(String),
+    /// The search finished, but no operation succeeded in any state, so the absence of violations means nothing.
+    ///
+    /// The usual cause is that [`Settings::timeouts`] is too low for the nodes to elect a leader.
+    #[non_exhaustive]
+    Vacuous {
+        /// The number of client operations in the scenario.
+        operations: usize,
+        /// The bound on timeouts that was used.
+        timeouts: u8,
+        /// The clock model that was used.
+        clocks: Clocks,
+        /// The statistics of the search.
+        report: Box<Report>,
+    },
 }
 
 impl fmt::Display for ExploreError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Experiment(error) => error.fmt(f),
-            Self::Drawn(client) => write!(
-                f,
-                "client {client}'s operations are drawn from the seed; only a story that lists its operations can be explored"
-            ),
-            Self::Interactive(client) => {
-                write!(f, "client {client} runs transactions, and these can't be explored")
+            Self::Drawn(client) => {
+                write!(
+                    f,
+                    "model checking requires a fixed list of operations, but client {client} has a random workload"
+                )
             }
-            Self::NoNodes(strategy) => write!(f, "the strategy `{strategy}` does not offer its nodes"),
+            Self::Interactive(client) => {
+                write!(f, "model checking does not support transactions, which client {client} uses")
+            }
+            Self::NoNodes(strategy) => write!(f, "strategy `{strategy}` does not support model checking"),
+            Self::Vacuous { timeouts, .. } => write!(
+                f,
+                "no operation succeeds in any interleaving with a timeout bound of {timeouts}, so nothing was checked"
+            ),
         }
     }
 }
 
 impl std::error::Error for ExploreError {}
 
-/// What came out.
+/// The result of a search.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Exploration {
-    /// How many operations the clients call.
+    /// The number of client operations in the scenario.
     pub operations: usize,
-    /// So many timers could go off.
+    /// The bound on timeouts that was used.
     pub timeouts: u8,
-    /// How the nodes' clocks ran.
+    /// The clock model that was used.
     pub clocks: Clocks,
-    /// How far the search came, and what it found.
+    /// The outcome and statistics.
     pub report: Report,
-    /// The way to what is wrong, one step a line.
+    /// A description of each step of the counterexample.
     pub steps: Vec<String>,
-    /// The same as a story, with one variant. It is missing if no run takes these very steps.
+    /// The counterexample as a scenario with one variant, if the simulator can replay these exact steps.
     pub story: Option<Scenario>,
-    /// How that story fails.
+    /// How that scenario fails.
     pub failure: Option<Failure>,
 }
 
@@ -113,11 +133,14 @@ struct Called {
     nodes: Vec<NodeId>,
 }
 
-/// Explores a variant of a scenario whose strategy is one of a table: [`STRATEGIES`](crate::strategy::STRATEGIES), or one's own.
-/// `goes_on` is asked now and then whether there is still time and memory.
+/// Model-checks one variant of a scenario.
+///
+/// `strategies` is [`STRATEGIES`](crate::strategy::STRATEGIES) or a custom table. `goes_on` is called periodically, and stops the
+/// search by returning `false`. A result of [`Outcome::Sound`] implies that at least one operation succeeded.
 ///
 /// # Errors
-/// When the variant can't be run, or its clients do what has no end.
+/// Fails if the variant cannot be run or its workload is unsupported, and with [`ExploreError::Vacuous`] if no operation succeeds
+/// within the bounds.
 pub fn explore(
     strategies: &'static [StrategyEntry],
     scenario: &Scenario,
@@ -126,12 +149,12 @@ pub fn explore(
     goes_on: &mut dyn FnMut(Progress) -> bool,
 ) -> Result<Exploration, ExploreError> {
     let with = |timeouts| Settings { timeouts: Some(timeouts), ..settings };
-    let found = explore_within(strategies, scenario, variant, with(settings.timeouts.unwrap_or(0)), goes_on)?;
-    let is_idle = found.report.outcome == Outcome::Sound && !found.report.answered;
-    if settings.timeouts.is_none() && is_idle {
-        return explore_within(strategies, scenario, variant, with(1), goes_on);
+    match explore_within(strategies, scenario, variant, with(settings.timeouts.unwrap_or(0)), goes_on) {
+        Err(ExploreError::Vacuous { .. }) if settings.timeouts.is_none() => {
+            explore_within(strategies, scenario, variant, with(1), goes_on)
+        }
+        result => result,
     }
-    Ok(found)
 }
 
 fn explore_within(
@@ -181,6 +204,9 @@ fn explore_within(
     let first = search.sent_at_first();
     drop(search);
     let operations = calls.len();
+    if report.outcome == Outcome::Sound && !report.answered {
+        return Err(ExploreError::Vacuous { operations, timeouts, clocks, report: Box::new(report) });
+    }
     let Outcome::Wrong(moments, wrong) = &report.outcome else {
         return Ok(Exploration {
             operations,
@@ -255,7 +281,7 @@ fn calls(scenario: &Scenario, variant: &Variant) -> Result<Vec<Called>, ExploreE
     Ok(calls)
 }
 
-/// Tells what happened.
+/// Describes the steps of a counterexample.
 struct Words<'a> {
     scenario: &'a Scenario,
     calls: &'a [Called],
@@ -263,32 +289,32 @@ struct Words<'a> {
 }
 
 impl Words<'_> {
-    /// `A calls write 1 at n1, which sends Store to n2 and n3`
+    /// For example, `A calls write 1 at n1; A receives ok`.
     fn moment(&self, moment: &Moment) -> String {
         let node = self.scenario.node_name(moment.node);
         let mut text = match moment.input {
-            Input::Boot => format!("{node} starts again"),
+            Input::Boot => format!("{node} restarts"),
             Input::Crash => format!("{node} crashes"),
-            Input::Sync => format!("{node}'s disk has written"),
-            Input::Timer => format!("{node}'s next timer goes off"),
+            Input::Sync => format!("{node} syncs its disk"),
+            Input::Timer => format!("a timer fires on {node}"),
             Input::Message(message) => {
                 let (from, _) = self.nodes.ends(message);
-                format!("{node} hears {} from {}", self.nodes.kind(message), self.scenario.node_name(from))
+                format!("{node} receives {} from {}", self.nodes.kind(message), self.scenario.node_name(from))
             }
             Input::Request(call) => format!("{} at {node}", self.call(call)),
-            Input::Command(_) => format!("the operator tells {node} what to do"),
+            Input::Command(_) => format!("the operator sends a command to {node}"),
             Input::Wait(_) => "time passes".to_owned(),
         };
         for (call, answer) in &moment.answers {
             let client = &self.scenario.clients[self.calls[usize::from(*call)].client].name;
-            let told = match answer {
-                Answer::Ok(Reply::Done) => "its answer".to_owned(),
+            let response = match answer {
+                Answer::Ok(Reply::Done) => "ok".to_owned(),
                 Answer::Ok(Reply::Value(value)) => value.to_string(),
-                Answer::Ok(Reply::Answer(answer)) => if *answer { "yes" } else { "no" }.to_owned(),
-                Answer::Refused(why) => format!("a refusal ({why})"),
-                Answer::Unknown => "no clear answer".to_owned(),
+                Answer::Ok(Reply::Answer(answer)) => answer.to_string(),
+                Answer::Refused(why) => format!("an error ({why})"),
+                Answer::Unknown => "an unknown outcome".to_owned(),
             };
-            write!(text, "; {client} gets {told}").expect("a string takes everything");
+            write!(text, "; {client} receives {response}").expect("a string takes everything");
         }
         text
     }

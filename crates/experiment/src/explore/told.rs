@@ -32,8 +32,8 @@ pub(super) fn told(
     }
     let mut story = labelled(strategies, story, failure, true, limits);
     story.id = format!("{}-found", original.id);
-    story.source = format!("{}Found by trying all orders of `{}`.", story.source, original.id);
-    story.why = Some(format!("No shorter way leads there. {}.", steps.join(". ")));
+    story.source = format!("{}Found by model checking `{}`.", story.source, original.id);
+    story.why = Some(format!("A shortest counterexample: {}.", steps.join(", then ")));
     Some((story, failure))
 }
 
