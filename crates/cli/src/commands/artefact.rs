@@ -1,107 +1,109 @@
-//! `anachron artefact`: the figures of a paper, so that others can make them again.
+//! `anachron artefact`: packages a paper's experiments so that others can rerun them.
 //!
 //! ```text
-//! mine/artefact.json      the commands, with the checksum of every file that they read, write and print
-//!      README.md          what it is, and how it is run again
-//!      Containerfile      the same in a container
-//!      LICENSE-DATA       what others may do with the data
-//!      bin/anachron       this program
-//!      …                  stories and figures, where the commands have them
+//! paper/artefact.json      the commands, and a checksum of every file that they read, write or print
+//!       README.md          the figures, and how to reproduce them
+//!       Containerfile      a container that reproduces them
+//!       LICENSE-DATA       the licence of the data
+//!       bin/anachron       this executable
+//!       …                  scenarios and results, at the paths that the commands use
 //! ```
 //!
-//! The commands run in a temporary folder. Then every file gets into its place, whole, and last the one that makes the folder an artefact.
-//! `anachron reproduce FOLDER` runs it again: see `again.rs`.
+//! Artefacts and figure lists are untrusted input. [`policy`] decides which command lines may run, and [`sandbox`] confines
+//! their files and environment. [`again`] implements `anachron reproduce DIR`.
 
 pub(super) mod again;
+mod compare;
 mod figure;
+mod policy;
+mod sandbox;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use anachron_experiment::ENGINE;
-use anachron_report::jsonl;
 use anachron_report::number::count;
+use anachron_report::{jsonl, text};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::args::{ArtefactArgs, COMMIT};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, note};
-use crate::source::measured;
 use crate::target::{Target, shown};
-use figure::{Command, Files, checksums};
+use figure::{Command, Files, checksum, checksums};
+use sandbox::{Sandbox, read_inside};
 
-/// What the file is called that makes a folder an artefact.
-const CONTENT: &str = "artefact.json";
-/// Where the program lies in it.
+/// The manifest, whose presence makes a directory an artefact.
+const MANIFEST: &str = "artefact.json";
+/// The path of the bundled executable.
 const PROGRAM: &str = "bin/anachron";
+/// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
+const TEXT_FORMAT: u32 = 1;
 
-/// What is in an artefact.
+/// The content of the manifest.
 #[derive(Serialize, Deserialize)]
 struct Artefact {
     anachron: String,
     engine: u32,
+    #[serde(default)]
+    text_format: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
     commit: Option<String>,
-    /// What the commands read, by its path, with its checksum.
+    /// The files that the commands read.
     inputs: Files,
     figures: Vec<Figure>,
 }
 
-/// A command, and what came of it.
+/// A command and its results.
 #[derive(Serialize, Deserialize)]
 struct Figure {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     title: Option<String>,
     command: String,
     code: i32,
-    /// What it wrote and printed, by its path, with its checksum.
+    /// The files that the command wrote, including its standard output.
     files: Files,
 }
 
-/// Puts an artefact together.
+/// Creates an artefact from a figure list.
 pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit, Failure> {
     let text =
         fs::read_to_string(&args.figures).map_err(|error| Failure::unreadable(&args.figures, &error))?;
-    let commands =
-        Command::all(&text).map_err(|why| Failure::usage(format!("{}: {why}", shown(&args.figures))))?;
+    let commands = Command::parse_list(&text)
+        .map_err(|why| Failure::usage(format!("{}: {why}", shown(&args.figures))))?;
     if fs::read_dir(&args.folder).is_ok_and(|mut entries| entries.next().is_some()) || args.folder.is_file() {
-        let why = "is there already; name a new folder, or remove it first";
-        return Err(Failure::usage(format!("{} {why}", shown(&args.folder))));
+        return Err(Failure::usage(format!("`{}` already exists", shown(&args.folder)))
+            .with_hint("choose a new directory, or remove this one first"));
     }
-    let part = Part::new()?;
-    let mut inputs = Files::new();
-    for path in commands.iter().flat_map(Command::inputs) {
-        take_in(&path, &part.0, &mut inputs)?;
-    }
+    let sandbox = Sandbox::new(None)?;
+    let inputs = copy_inputs(&commands, &sandbox)?;
     let mut figures = Vec::new();
-    for (number, command) in commands.iter().enumerate() {
-        note(&format!("{} of {}: {}", number + 1, commands.len(), command.line));
-        let (code, files) = command.run(&part.0, number + 1)?;
+    for (command, number) in commands.iter().zip(1..) {
+        note(&format!("{number} of {}: {}", commands.len(), command.line));
+        let (code, files) = command.run(&sandbox, number)?;
         if code == Exit::Usage as i32 || code == Exit::Internal as i32 {
-            return Err(Failure::usage(format!("this figure can't be made: {}", command.line)));
+            return Err(Failure::usage(format!("figure {number} failed with exit code {code}"))
+                .with_hint(format!("fix this command in {}: {}", shown(&args.figures), command.line)));
         }
-        output.line(&format!(
-            "{}: {}",
-            command.name(),
-            files.keys().cloned().collect::<Vec<_>>().join(", ")
-        ))?;
+        let names = files.keys().cloned().collect::<Vec<_>>().join(", ");
+        output.line(&text::sentence(&format!("{}: {names}", command.name()), output.style))?;
         figures.push(Figure { title: command.title.clone(), command: command.line.clone(), code, files });
     }
     let artefact = Artefact {
         anachron: env!("CARGO_PKG_VERSION").to_owned(),
         engine: ENGINE,
+        text_format: TEXT_FORMAT,
         commit: COMMIT.map(str::to_owned),
         inputs,
         figures,
     };
-    describe(&part.0, &artefact, args)?;
-    settle(&part.0, args)?;
+    write_metadata(&sandbox, &artefact, args)?;
+    install(sandbox.path(), args)?;
     let folder = shown(&args.folder);
     output.line(&format!(
-        "Wrote {folder}: {}. `anachron reproduce {folder}` makes them again",
+        "Wrote {} to {folder}. Rerun with `anachron reproduce {folder}`.",
         count(artefact.figures.len() as u64, "figure")
     ))?;
     output
@@ -109,55 +111,32 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
     Ok(Exit::Fine)
 }
 
-/// A temporary folder, gone with this.
-struct Part(PathBuf);
-
-impl Part {
-    fn new() -> Result<Self, Failure> {
-        let part = std::env::temp_dir().join(format!("anachron-artefact-{}", std::process::id()));
-        // An earlier process with this number may have left one there.
-        let _ = fs::remove_dir_all(&part);
-        let made = fs::create_dir_all(&part);
-        made.map_err(|error| Failure::internal(format!("can't make {}: {error}", shown(&part))))?;
-        Ok(Self(part))
-    }
+fn current_exe() -> Result<PathBuf, Failure> {
+    std::env::current_exe()
+        .map_err(|error| Failure::internal(format!("cannot locate the `anachron` executable: {error}")))
 }
 
-impl Drop for Part {
-    fn drop(&mut self) {
-        // A temporary folder may stay: the system clears it.
-        let _ = fs::remove_dir_all(&self.0);
+/// Copies the commands' input files from the working directory into the sandbox.
+fn copy_inputs(commands: &[Command], sandbox: &Sandbox) -> Result<Files, Failure> {
+    let root = Path::new(".");
+    let mut inputs = Files::new();
+    for command in commands {
+        for name in command.inputs(root)? {
+            let bytes = read_inside(root, &name)?;
+            sandbox.write(&name, &bytes)?;
+            inputs.insert(name, checksum(&bytes));
+        }
     }
+    Ok(inputs)
 }
 
-/// Copies what a command reads, with the delays that a story takes from other files.
-fn take_in(path: &str, folder: &Path, inputs: &mut Files) -> Result<(), Failure> {
-    if inputs.contains_key(path) {
-        return Ok(());
-    }
-    let bytes = fs::read(path).map_err(|error| Failure::unreadable(Path::new(path), &error))?;
-    put(&folder.join(path), &bytes)?;
-    inputs.insert(path.to_owned(), figure::checksum(&bytes));
-    let text = String::from_utf8_lossy(&bytes);
-    for beside in measured::files(&text) {
-        take_in(&Path::new(path).with_file_name(beside).to_string_lossy(), folder, inputs)?;
-    }
-    Ok(())
-}
-
-fn put(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
-    let written = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, bytes));
-    written.map_err(|error| Failure::internal(format!("can't write {}: {error}", shown(path))))
-}
-
-/// Writes all that is there for people, and last what makes the folder an artefact.
-fn describe(folder: &Path, artefact: &Artefact, args: &ArtefactArgs) -> Result<(), Failure> {
-    let (mut program, mut container) = ("Anachron has to be there.", "");
+/// Writes the README, licence, container file and manifest.
+fn write_metadata(sandbox: &Sandbox, artefact: &Artefact, args: &ArtefactArgs) -> Result<(), Failure> {
+    let (mut program, mut container) = ("Install Anachron to rerun them.", "");
     if !args.without_program {
-        program = "`bin/anachron` is the program that made them.";
-        container =
-            "In a container: `docker build -t artefact -f Containerfile . && docker run --rm artefact`.\n\n";
-        put(&folder.join("Containerfile"), CONTAINER.as_bytes())?;
+        program = "`bin/anachron` is the executable that ran them.";
+        container = "To use a container: `docker build -t artefact -f Containerfile . && docker run --rm artefact`.\n\n";
+        sandbox.write("Containerfile", CONTAINER.as_bytes())?;
     }
     let commit = artefact.commit.as_ref().map_or(String::new(), |commit| format!(", commit {commit}"));
     let rows = artefact.figures.iter().map(|figure| {
@@ -171,53 +150,53 @@ fn describe(folder: &Path, artefact: &Artefact, args: &ArtefactArgs) -> Result<(
         .replace("PROGRAM", program)
         .replace("CONTAINER", container)
         .replace("ROWS", &rows.collect::<String>());
-    put(&folder.join("README.md"), readme.as_bytes())?;
-    put(&folder.join("LICENSE-DATA"), LICENCE.replace("LICENCE", &args.licence).as_bytes())?;
+    sandbox.write("README.md", readme.as_bytes())?;
+    sandbox.write("LICENSE-DATA", LICENCE.replace("LICENCE", &args.licence).as_bytes())?;
     let mut content = serde_json::to_string_pretty(artefact).expect("names and numbers are JSON");
     content.push('\n');
-    put(&folder.join(CONTENT), content.as_bytes())
+    sandbox.write(MANIFEST, content.as_bytes())
 }
 
-/// Puts every file into its place; last the one that makes the folder an artefact.
-fn settle(from: &Path, args: &ArtefactArgs) -> Result<(), Failure> {
+/// Copies the results to the destination. The manifest goes last, so an incomplete directory is never an artefact.
+fn install(from: &Path, args: &ArtefactArgs) -> Result<(), Failure> {
     let copy = |from: &Path, name: &str| -> Result<(), Failure> {
         let path = args.folder.join(name);
         let folder = path.parent().unwrap_or(&args.folder);
         let made = fs::create_dir_all(folder);
-        made.map_err(|error| Failure::usage(format!("can't make {}: {error}", shown(folder))))?;
+        made.map_err(|error| Failure::usage(format!("cannot create `{}`: {error}", shown(folder))))?;
         let bytes = fs::read(from).map_err(|error| Failure::unreadable(from, &error))?;
         Target::open(&path, &[])?.sum_up(|file| file.write_all(&bytes))
     };
     if !args.without_program {
-        let own = std::env::current_exe();
-        copy(&own.map_err(|error| Failure::internal(format!("can't find itself: {error}")))?, PROGRAM)?;
+        copy(&current_exe()?, PROGRAM)?;
         #[cfg(unix)]
         {
             use std::os::unix::fs::PermissionsExt as _;
             let path = args.folder.join(PROGRAM);
             let allowed = fs::set_permissions(&path, fs::Permissions::from_mode(0o755));
-            allowed.map_err(|error| Failure::internal(format!("can't write {}: {error}", shown(&path))))?;
+            allowed
+                .map_err(|error| Failure::internal(format!("cannot write `{}`: {error}", shown(&path))))?;
         }
     }
     let files = checksums(from)?;
-    let others = files.keys().map(String::as_str).filter(|name| *name != CONTENT);
-    others.chain([CONTENT]).try_for_each(|name| copy(&from.join(name), name))
+    let others = files.keys().map(String::as_str).filter(|name| *name != MANIFEST);
+    others.chain([MANIFEST]).try_for_each(|name| copy(&from.join(name), name))
 }
 
 const README: &str = "\
-# Figures, and how they were made
+# Experiments
 
-Made with Anachron VERSION (engine ENGINE). Each figure is a command. PROGRAM
+Created with Anachron VERSION (engine ENGINE). Each figure is the result of one command. PROGRAM
 
-    anachron reproduce .          makes every figure again, and says what differs
-    anachron reproduce . WORD     those with this word in their title or command
+    anachron reproduce .          rerun every figure and report any differences
+    anachron reproduce . WORD     rerun the figures whose title or command contains WORD
 
-CONTAINERRuns are deterministic: the same engine writes the same bytes on any machine.
+CONTAINERSimulations are deterministic: the same engine version gives the same results on any machine.
 
-| figure | command | files |
+| Figure | Command | Files |
 |-|-|-|
 ROWS
-`artefact.json` has the checksum of each file. `LICENSE-DATA` says what may be done with the data.
+`artefact.json` records a checksum of each file. See `LICENSE-DATA` for the licence.
 ";
 
 const CONTAINER: &str = "\
@@ -231,27 +210,5 @@ CMD [\"anachron\", \"reproduce\", \".\"]
 const LICENCE: &str = "\
 SPDX-License-Identifier: LICENCE
 
-The stories, the tables and the figures of this folder are under this licence: https://spdx.org/licenses/LICENCE.html
+The scenarios, tables and figures in this directory are available under this licence: https://spdx.org/licenses/LICENCE.html
 ";
-
-/// What has changed between two lists of files.
-fn difference(before: &Files, now: &Files) -> BTreeMap<String, &'static str> {
-    let mut all = BTreeMap::new();
-    for (name, sum) in now {
-        match before.get(name) {
-            None => drop(all.insert(name.clone(), "is new")),
-            Some(old) if old != sum => drop(all.insert(name.clone(), "differs")),
-            Some(_) => {}
-        }
-    }
-    let gone = before.keys().filter(|name| !now.contains_key(*name));
-    all.extend(gone.map(|name| (name.clone(), "is missing")));
-    all
-}
-
-/// The files of a folder that are not as they were.
-fn written(folder: &Path, before: &Files) -> Result<Files, Failure> {
-    let mut now = checksums(folder)?;
-    now.retain(|name, sum| before.get(name) != Some(sum));
-    Ok(now)
-}

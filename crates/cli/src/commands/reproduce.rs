@@ -41,7 +41,7 @@ pub(crate) fn reproduce(args: &ReproduceArgs, output: &mut Output) -> Result<Exi
     if let Some((folder, words)) = args.filter.split_first()
         && again::is_artefact(folder.as_ref())
     {
-        return again::again(folder.as_ref(), words, output);
+        return again::reproduce(folder.as_ref(), words, output);
     }
     let text = match &args.figures {
         Some(path) => std::fs::read_to_string(path).map_err(|error| Failure::unreadable(path, &error))?,

@@ -37,4 +37,6 @@ mod stored;
 mod streams;
 mod sweep;
 mod transactions;
+#[cfg(unix)]
+mod untrusted;
 mod words;

@@ -143,19 +143,19 @@ fn an_artefact_says_what_differs() {
     let folder = folder();
     folder.file("figures.txt", "# Rough reads\nanachron sweep rough.json --seeds 0..5 --measure latency.read.ok.mean --plot rough.svg\n");
     let made = folder.anachron("artefact paper figures.txt --without-program").run().ends_with(0);
-    made.says("Wrote paper: 1 figure");
-    folder.anachron("reproduce paper").run().ends_with(0).says("Rough reads: the same");
+    made.says("Wrote 1 figure to paper");
+    folder.anachron("reproduce paper").run().ends_with(0).says("Rough reads: reproduced");
     folder.anachron("reproduce paper other").run().ends_with(5);
-    folder.anachron("artefact paper figures.txt").run().ends_with(2).notes("is there already");
+    folder.anachron("artefact paper figures.txt").run().ends_with(2).notes("already exists");
     folder.file(
         "paper/rough.json",
         folder.read("paper/rough.json").replacen("{\"nodes\": 3", "{\"nodes\": 5", 1),
     );
     let again = folder.anachron("reproduce paper").run().ends_with(4);
     assert!(again.stdout.contains("output-1.txt differs in line "), "{}", again.stdout);
-    again.notes("rough.json is not as it was");
+    again.notes("`rough.json` has changed");
     folder.file("figures.txt", "anachron test --bin ./node");
-    folder.anachron("artefact other figures.txt").run().ends_with(2).notes("`test` makes no figure");
+    folder.anachron("artefact other figures.txt").run().ends_with(2).notes("`anachron test` is not allowed");
 }
 
 #[test]

@@ -1,113 +1,97 @@
-//! A figure of an artefact: a command line, and what it writes.
+//! The command behind a figure: parsing it, running it, and finding the files that it wrote.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::hash::Hasher as _;
-use std::path::{Component, Path};
+use std::path::Path;
+use std::process::Stdio;
 
 use anachron_trace::FingerprintHasher;
 
-use super::written;
+use super::policy::{Approved, approve};
+use super::sandbox::{Sandbox, referenced_files};
 use crate::exit::{Exit, Failure};
 use crate::interrupt::interrupted;
 use crate::target::shown;
 
-/// Files by their paths, each with its checksum.
+/// Checksums by relative path.
 pub(super) type Files = BTreeMap<String, String>;
 
-/// Behind these, a file is written.
-const WRITTEN: [&str; 7] = ["--plot", "--out", "--report", "--history", "--trace", "--junit", "--resume"];
-
-/// What an artefact may run. It may come from a stranger, so these run nothing but simulations.
-const ALLOWED: [&str; 11] = [
-    "run",
-    "sweep",
-    "compare",
-    "merge",
-    "check",
-    "campaign",
-    "matrix",
-    "explore",
-    "mutants",
-    "shrink",
-    "catalogue",
-];
-
-/// A command of the program, as it is typed.
+/// A command line that has passed the allow-list.
 pub(super) struct Command {
-    /// The comment above it.
+    /// The comment above the command.
     pub title: Option<String>,
     pub line: String,
-    /// Without the program's name.
-    words: Vec<String>,
+    /// The arguments, without the program name.
+    arguments: Vec<String>,
+    approved: Approved,
 }
 
 impl Command {
-    /// One a line. A line that begins with `#` is the title of the next.
-    pub(super) fn all(text: &str) -> Result<Vec<Self>, String> {
-        let mut all = Vec::new();
+    /// Parses a figure list: one command per line, optionally preceded by a `#` line with its title.
+    pub(super) fn parse_list(text: &str) -> Result<Vec<Self>, String> {
+        let mut commands = Vec::new();
         let mut title: Option<String> = None;
         for (number, line) in text.lines().map(str::trim).enumerate() {
-            if let Some(said) = line.strip_prefix('#') {
-                title = Some(said.trim().to_owned());
+            if let Some(comment) = line.strip_prefix('#') {
+                title = Some(comment.trim().to_owned());
             } else if !line.is_empty() {
                 let parsed = Self::parse(line).map_err(|why| format!("line {}: {why}", number + 1))?;
-                all.push(Self { title: title.take(), ..parsed });
+                commands.push(Self { title: title.take(), ..parsed });
             }
         }
-        if all.is_empty() { Err("there is no command in it".to_owned()) } else { Ok(all) }
+        if commands.is_empty() {
+            return Err("no commands found\nhint: write one `anachron` command per line".to_owned());
+        }
+        Ok(commands)
     }
 
     pub(super) fn parse(line: &str) -> Result<Self, String> {
-        let mut words = words(line)?.into_iter();
-        if words.next().as_deref() != Some("anachron") {
-            return Err("expected a command that begins with `anachron`".to_owned());
+        let mut words = words(line)?;
+        if words.first().is_none_or(|program| program != "anachron") {
+            return Err("expected a command that starts with `anachron`".to_owned());
         }
-        let words: Vec<String> = words.collect();
-        let command = words.iter().find(|word| !word.starts_with('-')).map_or("", |word| word);
-        if !ALLOWED.contains(&command) {
-            return Err(format!("`{command}` makes no figure; expected one of {}", ALLOWED.join(", ")));
-        }
-        // What a stranger's artefact writes stays in its folder.
-        let leaves = |word: &String| {
-            let path = Path::new(word.rsplit('=').next().unwrap_or(word));
-            path.is_absolute() || path.components().any(|part| part == Component::ParentDir)
-        };
-        match words.iter().find(|word| leaves(word)) {
-            Some(word) => Err(format!("`{word}` leads out of the folder; name files in it and below")),
-            None => Ok(Self { title: None, line: line.to_owned(), words }),
-        }
+        let approved = approve(&words)?;
+        Ok(Self { title: None, line: line.to_owned(), arguments: words.split_off(1), approved })
     }
 
-    /// What it is called in a list.
+    /// Returns the title, or the command line if there is none.
     pub(super) fn name(&self) -> &str {
         self.title.as_deref().unwrap_or(&self.line)
     }
 
-    /// The files that it reads.
-    pub(super) fn inputs(&self) -> Vec<String> {
-        let before = std::iter::once("").chain(self.words.iter().map(String::as_str));
-        let read = self.words.iter().zip(before).filter(|(_, before)| !WRITTEN.contains(before));
-        read.map(|(word, _)| word.clone()).filter(|word| Path::new(word).is_file()).collect()
+    /// Returns the files under `root` that the command reads. Others are built in, or written by an earlier command.
+    pub(super) fn inputs(&self, root: &Path) -> Result<Vec<String>, Failure> {
+        let Approved { scenarios, inputs, .. } = &self.approved;
+        let mut files: Vec<String> = scenarios.iter().chain(inputs).cloned().collect();
+        files.retain(|name| root.join(name).is_file());
+        for scenario in scenarios {
+            files.extend(referenced_files(root, scenario)?);
+        }
+        Ok(files)
     }
 
-    /// Runs it in a folder. What it prints becomes a file there, named by its number.
-    pub(super) fn run(&self, folder: &Path, number: usize) -> Result<(i32, Files), Failure> {
-        let before = checksums(folder)?;
-        let own = std::env::current_exe()
-            .map_err(|error| Failure::internal(format!("can't find itself: {error}")))?;
-        // The table goes to a file, and may be wider than a terminal.
-        let is_set = self.words.iter().any(|word| word.starts_with("--width"));
-        let width: &[&str] = if is_set { &[] } else { &["--width", "140"] };
-        let mut command = std::process::Command::new(own);
-        let command = command
-            .args(&self.words)
+    /// Checks that the command's scenario files refer to nothing outside the sandbox.
+    pub(super) fn check_scenarios(&self, sandbox: &Sandbox) -> Result<(), Failure> {
+        self.inputs(sandbox.path()).map(drop)
+    }
+
+    /// Runs the command as figure `number`, and returns its exit code and the files that it wrote or changed.
+    pub(super) fn run(&self, sandbox: &Sandbox, number: usize) -> Result<(i32, Files), Failure> {
+        // An earlier command may have written the scenario since the artefact was validated.
+        self.check_scenarios(sandbox)?;
+        let before = checksums(sandbox.path())?;
+        // The output goes to a file, so tables need not fit a terminal.
+        let width: &[&str] = if self.approved.has_width { &[] } else { &["--width", "140"] };
+        let ran = std::process::Command::new(super::current_exe()?)
             .args(width)
-            .current_dir(folder)
-            .env("LC_ALL", "C.UTF-8")
-            .env_remove("COLUMNS");
-        let ran = command.stderr(std::process::Stdio::piped()).output();
-        let ran = ran.map_err(|error| Failure::internal(format!("can't run itself: {error}")))?;
+            .args(&self.arguments)
+            .current_dir(sandbox.path())
+            .env_clear()
+            .envs(sandbox.environment())
+            .stdin(Stdio::null())
+            .output()
+            .map_err(|error| Failure::internal(format!("cannot start `anachron`: {error}")))?;
         if interrupted() {
             return Err(Failure::Told(Exit::Interrupted, "interrupted".to_owned()));
         }
@@ -115,12 +99,19 @@ impl Command {
         if code == Exit::Usage as i32 || code == Exit::Internal as i32 {
             crate::output::note(String::from_utf8_lossy(&ran.stderr).trim_end());
         }
-        super::put(&folder.join(format!("output-{number}.txt")), &ran.stdout)?;
-        Ok((code, written(folder, &before)?))
+        sandbox.write(&stdout_file(number), &ran.stdout)?;
+        let mut written = checksums(sandbox.path())?;
+        written.retain(|name, sum| before.get(name) != Some(sum));
+        Ok((code, written))
     }
 }
 
-/// The words of a line, as a shell has them: quotes keep spaces together, and a backslash keeps the next character as it is.
+/// Returns the name of the file that holds the standard output of figure `number`.
+pub(super) fn stdout_file(number: usize) -> String {
+    format!("output-{number}.txt")
+}
+
+/// Splits a line into words, with a shell's rules for quotes and backslashes. Nothing is expanded.
 fn words(line: &str) -> Result<Vec<String>, String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None::<char>);
     let mut letters = line.chars();
@@ -132,14 +123,14 @@ fn words(line: &str) -> Result<Vec<String>, String> {
                 word.get_or_insert_default();
             }
             ('\\', None | Some('"')) => {
-                word.get_or_insert_default().push(letters.next().ok_or("a backslash stands at the end")?);
+                word.get_or_insert_default().push(letters.next().ok_or("trailing backslash")?);
             }
             (letter, None) if letter.is_whitespace() => words.extend(word.take()),
             _ => word.get_or_insert_default().push(letter),
         }
     }
     words.extend(word);
-    if quote.is_some() { Err("a quotation mark is not closed".to_owned()) } else { Ok(words) }
+    if quote.is_some() { Err("unclosed quote".to_owned()) } else { Ok(words) }
 }
 
 pub(super) fn checksum(bytes: &[u8]) -> String {
@@ -148,7 +139,7 @@ pub(super) fn checksum(bytes: &[u8]) -> String {
     hasher.fingerprint().to_string()
 }
 
-/// Every file of a folder and below, the program aside.
+/// Returns the checksum of every file under a directory, except for `bin/`.
 pub(super) fn checksums(folder: &Path) -> Result<Files, Failure> {
     let mut files = Files::new();
     let mut folders = vec![folder.to_owned()];
@@ -174,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_read_as_a_shell_reads_it() {
+    fn lines_are_split_like_a_shell() {
         let line = r#"anachron sweep 'my story.json' --define "slow = took > 50ms" a\ b ''"#;
         let expected = ["anachron", "sweep", "my story.json", "--define", "slow = took > 50ms", "a b", ""];
         assert_eq!(words(line), Ok(expected.map(str::to_owned).to_vec()));
@@ -182,15 +173,10 @@ mod tests {
     }
 
     #[test]
-    fn a_strangers_artefact_stays_in_its_folder_and_simulates() {
-        for (line, why) in [
-            ("rm -r .", "begins with `anachron`"),
-            ("anachron test --bin ./node", "`test` makes no figure"),
-            ("anachron run a.json --report /home/x.html", "leads out of the folder"),
-            ("anachron run a.json --report=../x.html", "leads out of the folder"),
-        ] {
-            let said = Command::parse(line).err().expect(line);
-            assert!(said.contains(why), "{line}: {said}");
+    fn only_anachron_can_be_run() {
+        for line in ["", "echo anachron", "./anachron run a.json", "X=1 anachron run a.json"] {
+            let message = Command::parse(line).err().expect(line);
+            assert!(message.contains("starts with `anachron`"), "{line}: {message}");
         }
         assert!(Command::parse("anachron run a.json --report x.html").is_ok());
     }
