@@ -106,7 +106,7 @@ pub(crate) enum Command {
 Examples:
   anachron run lost-acked-write-on-failover
   anachron run lost-acked-write-on-failover --variant raft
-  anachron run my-story.json --seed 42 --history what-clients-saw.jsonl
+  anachron run my-scenario.json --seed 42 --history what-clients-saw.jsonl
   anachron run lamport-1-5-1 --expect not-linearizable:stale-read
   anachron run lost-acked-write-on-failover --bin ./node")]
     Run(RunArgs),
@@ -144,8 +144,8 @@ Examples:
     /// Draw the price of linearizability: latency, availability and staleness of every strategy under the same faults
     #[command(after_help = "\
 Examples:
-  anachron compare my-story.json
-  anachron compare my-story.json raft-read-index abd lamport-one --plot price.svg")]
+  anachron compare my-scenario.json
+  anachron compare my-scenario.json raft-read-index abd lamport-one --plot price.svg")]
     Compare(CompareArgs),
     /// Put the files of several sweeps together: shards of one range, or ranges that follow each other
     #[command(after_help = "\
@@ -156,7 +156,7 @@ Example:
     #[command(after_help = "\
 Examples:
   anachron shrink campaign-raft-log+raft-no-uptodate-check --seed 0
-  anachron shrink my-story.json --variant weak --seed 4711 --out smallest.json
+  anachron shrink my-scenario.json --variant weak --seed 4711 --out smallest.json
   anachron run smallest.json")]
     Shrink(ShrinkArgs),
     /// Plant known bugs in the strategies: how soon does a campaign find each, and what is its smallest case?
@@ -172,7 +172,7 @@ Example:
 
 figures.txt has a command a line, each below its title:
   # Figure 1: stale reads over the delay
-  anachron sweep my-story.json --vary cluster.network.latency=1ms,5ms --plot lag.pdf")]
+  anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms --plot lag.pdf")]
     Artefact(ArtefactArgs),
     /// Measure published numbers again: partial quorums, elections; or make the figures of an artefact again
     #[command(after_help = "\
@@ -210,20 +210,20 @@ Examples:
 Examples:
   anachron catalogue
   anachron catalogue lamport-1-5-1 raft
-  anachron catalogue my-story.json --output jsonl
+  anachron catalogue my-scenario.json --output jsonl
   anachron catalogue --junit catalogue.xml")]
     Catalogue(CatalogueArgs),
     /// Begin a story of your own, or a node: writes a file that runs as it stands
     #[command(after_help = "\
 Examples:
-  anachron new my-story --schema
+  anachron new my-scenario --schema
   anachron new my-node --node go")]
     New(NewArgs),
     /// Write the course and the catalogue as a static site, in which every run can be changed
     #[command(after_help = "\
 Examples:
   anachron site public && python3 -m http.server --directory public
-  anachron site public --stories my-stories --course 1-3")]
+  anachron site public --scenarios my-scenarios --course 1-3")]
     Site(SiteArgs),
     /// Print a completion script for a shell
     #[command(after_help = "\
@@ -234,7 +234,7 @@ Example:
     #[command(after_help = "\
 Examples:
   anachron man | man -l -
-  anachron man --folder ~/.local/share/man/man1")]
+  anachron man --dir ~/.local/share/man/man1")]
     Man(ManArgs),
 }
 
@@ -243,6 +243,7 @@ Examples:
 #[derive(Args, Debug)]
 pub(crate) struct RunArgs {
     /// A story of the catalogue (see `anachron list`), or a scenario file
+    #[arg(value_name = "SCENARIO")]
     pub story: OsString,
     /// Under which strategy [default: the story's first, which shows the anomaly]
     #[arg(long, value_name = "NAME")]
@@ -263,10 +264,10 @@ pub(crate) struct RunArgs {
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
     /// Give the strategy a known bug (see `anachron list --strategies`); may be given more than once
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME")]
     pub weaken: Vec<String>,
-    /// Measure this: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --measures`)
-    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    /// Measure this: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --metrics`)
+    #[arg(long = "metric", aliases = ["measure", "metrics", "measures"], value_name = "NAMES", value_delimiter = ',')]
     pub measure: Vec<String>,
     /// Measure something of your own: `slow = took > 50ms where f = read` (docs/guides/measure-and-plot.md); may be given more than once
     #[arg(long, value_name = "NAME=VALUE", value_parser = Own::parse)]
@@ -352,7 +353,7 @@ pub(crate) struct ListArgs {
     #[arg(long)]
     pub anomalies: bool,
     /// List what a run can measure
-    #[arg(long, conflicts_with_all = ["anomalies", "strategies"])]
+    #[arg(long = "metrics", alias = "measures", conflicts_with_all = ["anomalies", "strategies"])]
     pub measures: bool,
     /// List the published round trips between regions that a story can take (`round_trips`)
     #[arg(long, conflicts_with_all = ["anomalies", "strategies", "measures"])]
@@ -384,7 +385,7 @@ pub(crate) struct CampaignArgs {
     #[arg(long, conflicts_with = "mode")]
     pub all: bool,
     /// Give the strategy a known bug (see `anachron list --strategies`), to see whether the campaign finds it
-    #[arg(long, value_name = "NAME", conflicts_with = "report")]
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME", conflicts_with = "report")]
     pub weakening: Option<String>,
     /// Which seeds: `A..B` (without B), `A..=B` (with B), or one
     #[arg(long, value_name = "SEEDS", default_value = "0..100", value_parser = parse_seeds)]
@@ -408,7 +409,7 @@ pub(crate) struct MatrixArgs {
     pub seeds: u64,
     /// Write `strategy-matrix.svg`, and `catalogue.md` with every run's command and what becomes of every story, into
     /// this folder
-    #[arg(long, value_name = "FOLDER", conflicts_with = "mode")]
+    #[arg(long, value_name = "DIR", conflicts_with = "mode")]
     pub report: Option<PathBuf>,
     /// How many threads work [default: one a core]
     #[arg(long, value_name = "N", value_parser = parse_threads)]
@@ -425,7 +426,7 @@ pub(crate) struct CatalogueArgs {
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
     /// Of a range of seeds, verify so many at most; the search for one seed among many is not cut short
-    #[arg(long, value_name = "N", value_parser = parse_whole)]
+    #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_whole)]
     pub most_seeds: Option<u64>,
     /// What the search may take for each seed.
     #[command(flatten)]
@@ -436,6 +437,7 @@ pub(crate) struct CatalogueArgs {
 #[derive(Args, Debug)]
 pub(crate) struct NewArgs {
     /// The story's name in kebab-case, or its file; or the node's
+    #[arg(value_name = "SCENARIO")]
     pub story: OsString,
     /// Write a node of your own instead, for `anachron test`
     #[arg(long, value_enum, value_name = "LANGUAGE", conflicts_with = "schema")]
@@ -473,7 +475,7 @@ pub(crate) struct CompletionsArgs {
 #[derive(Args, Debug)]
 pub(crate) struct ManArgs {
     /// Write one page a command into this folder
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long = "dir", alias = "folder", value_name = "DIR")]
     pub folder: Option<PathBuf>,
 }
 
@@ -497,5 +499,29 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         Cli::command().debug_assert();
+    }
+
+    #[test]
+    fn old_option_names_are_aliases() {
+        let parse = |line: String| format!("{:?}", Cli::try_parse_from(line.split(' ')).expect(&line));
+        for (command, old, new) in [
+            ("run s @ b", "--weaken", "--inject-bug"),
+            ("sweep s @ b", "--weaken", "--inject-bug"),
+            ("explore s @ b", "--weaken", "--inject-bug"),
+            ("campaign @ b", "--weakening", "--inject-bug"),
+            ("run s @ m", "--measure", "--metric"),
+            ("sweep s @ m", "--measure", "--metric"),
+            ("list @", "--measures", "--metrics"),
+            ("test --bin b @ s", "--story", "--scenario"),
+            ("site d @ s", "--stories", "--scenarios"),
+            ("catalogue @ 1", "--most-seeds", "--max-seeds"),
+            ("mutants @ 1", "--most-seeds", "--max-seeds"),
+            ("mutants @ 1", "--most-runs", "--max-runs"),
+            ("shrink s @ 1", "--most-runs", "--max-runs"),
+            ("man @ d", "--folder", "--dir"),
+        ] {
+            let [old, new] = [old, new].map(|name| parse(format!("anachron {}", command.replace('@', name))));
+            assert_eq!(old, new);
+        }
     }
 }

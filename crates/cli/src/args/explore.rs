@@ -12,14 +12,15 @@ use super::values::{parse_change, parse_size, parse_time};
 pub(super) const EXAMPLES: &str = "\
 Examples:
   anachron explore new-old-inversion-strict-quorum
-  anachron explore my-story.json --variant raft --timeouts 2 --crashes 1
-  anachron explore my-story.json --weaken abd-async-write-back --out found.json
+  anachron explore my-scenario.json --variant raft --timeouts 2 --crashes 1
+  anachron explore my-scenario.json --inject-bug abd-async-write-back --out found.json
   anachron run found.json";
 
 /// `explore`
 #[derive(Args, Debug)]
 pub(crate) struct ExploreArgs {
     /// A story of the catalogue (see `anachron list`), or a scenario file. Its times and faults don't count
+    #[arg(value_name = "SCENARIO")]
     pub story: OsString,
     /// Under which strategy [default: the story's first]
     #[arg(long, value_name = "NAME")]
@@ -43,7 +44,7 @@ pub(crate) struct ExploreArgs {
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
     /// Give the strategy a known bug (see `anachron list --strategies`); may be given more than once
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME")]
     pub weaken: Vec<String>,
     /// Write the shortest way to something wrong into this file, as a story [default: STORY-found.json]
     #[arg(long, value_name = "FILE")]

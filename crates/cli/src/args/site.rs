@@ -11,9 +11,10 @@ use crate::commands::site::CHAPTERS;
 #[derive(Args, Debug)]
 pub(crate) struct SiteArgs {
     /// The folder to write into; files of the same names are replaced
+    #[arg(value_name = "DIR")]
     pub folder: PathBuf,
     /// Add the stories of this folder, each a file as `anachron new` writes it
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long = "scenarios", alias = "stories", value_name = "DIR")]
     pub stories: Option<PathBuf>,
     /// Write only these chapters of the course: `1-5`, `1,2,7` or `none`
     #[arg(long, value_name = "CHAPTERS")]

@@ -18,16 +18,17 @@ use anachron_report::plot::Axis;
 pub(super) const EXAMPLES: &str = "\
 Examples:
   anachron sweep lost-acked-write-on-failover --seeds 0..1000
-  anachron sweep my-story.json --vary cluster.network.latency=1ms,5ms,20ms
-  anachron sweep my-story.json --seeds 0..1_000_000 --out all.jsonl
-  anachron sweep my-story.json --seeds 0..1_000_000 --resume all.jsonl
-  anachron sweep my-story.json --seeds 0..1_000_000 --shard 3/10 --out part-3.jsonl";
+  anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms,20ms
+  anachron sweep my-scenario.json --seeds 0..1_000_000 --out all.jsonl
+  anachron sweep my-scenario.json --seeds 0..1_000_000 --resume all.jsonl
+  anachron sweep my-scenario.json --seeds 0..1_000_000 --shard 3/10 --out part-3.jsonl";
 
 /// `sweep`
 #[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
 #[derive(Args, Debug)]
 pub(crate) struct SweepArgs {
     /// A story of the catalogue (see `anachron list`), or a scenario file
+    #[arg(value_name = "SCENARIO")]
     pub story: OsString,
     /// Which seeds: `A..B` (without B), `A..=B` (with B), or one [default: 0..1000]
     #[arg(long, value_name = "SEEDS", value_parser = parse_seeds)]
@@ -48,10 +49,10 @@ pub(crate) struct SweepArgs {
     #[arg(long, value_name = "VARIANT|PATH=VALUE")]
     pub against: Vec<String>,
     /// Give the strategy a known bug (see `anachron list --strategies`); may be given more than once
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME")]
     pub weaken: Vec<String>,
-    /// Measure this, too: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --measures`)
-    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    /// Measure this, too: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --metrics`)
+    #[arg(long = "metric", aliases = ["measure", "metrics", "measures"], value_name = "NAMES", value_delimiter = ',')]
     pub measure: Vec<String>,
     /// Measure something of your own: `slow = took > 50ms where f = read` (docs/guides/measure-and-plot.md); may be given more than once
     #[arg(long, value_name = "NAME=VALUE", value_parser = Own::parse)]
@@ -132,6 +133,7 @@ impl PlotArgs {
 #[derive(Args, Debug)]
 pub(crate) struct CompareArgs {
     /// A story of the catalogue (see `anachron list`), or a scenario file; its clients read and write registers
+    #[arg(value_name = "SCENARIO")]
     pub story: OsString,
     /// Modes of strategies (see `anachron list --strategies`) [default: all that fit]
     #[arg(value_name = "MODE")]

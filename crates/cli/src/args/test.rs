@@ -52,7 +52,7 @@ pub(crate) struct TestArgs {
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv", value_parser = named(Workload::ALL.map(|one| (one.name(), one))))]
     pub workload: Workload,
     /// Take nodes, clients and faults from a story, such as one that `--shrink` has written
-    #[arg(long, value_name = "STORY", conflicts_with_all = DRAWN)]
+    #[arg(long = "scenario", alias = "story", value_name = "SCENARIO", conflicts_with_all = DRAWN)]
     pub story: Option<OsString>,
     /// How many nodes: n0, n1, …
     #[arg(long, value_name = "N", value_parser = parse_nodes)]
@@ -125,7 +125,7 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "FILE")]
     pub shrink: Option<PathBuf>,
     /// Write what each node wrote to its standard error into this folder: `n1.log`
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     pub logs: Option<PathBuf>,
     /// Print what nodes wrote to their standard errors
     #[arg(long)]
