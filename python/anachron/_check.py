@@ -118,7 +118,9 @@ class Verdict(Shown):
         """The command that judged it, without the file."""
         self._file = file
         self._folder = folder  # It is removed with this object.
-        said = self._call([*writing, "--output", "jsonl"]).objects()
+        output = self._call([*writing, "--output", "jsonl"])
+        self._exit_code = output.code
+        said = output.objects()
         self._operations = [line for line in said if line["kind"] == "operation"]
         self.explanations: list[dict[str, Any]] = [line for line in said if line["kind"] == "explanation"]
         """For each object that is not linearizable: `headline`, `sentences`, and the `core` of operations that shows it."""
@@ -168,6 +170,16 @@ class Verdict(Shown):
 
     def __bool__(self) -> bool:
         return self.verdict == "linearizable"
+
+    @property
+    def _expectation(self) -> str | None:
+        """The value of `--expect`, if it was passed."""
+        arguments = iter(self.arguments)
+        for argument in arguments:
+            option, has_value, value = argument.partition("=")
+            if option == "--expect":
+                return value if has_value else next(arguments, None)
+        return None
 
     def _call(self, options: list[str]) -> _program.Said:
         folder = None if self._folder is None else self._folder.name

@@ -1,69 +1,119 @@
-"""Knows from the exceptions of client libraries what became of an operation.
+"""Classifies the exception that ended an operation as a definite failure or an unknown outcome.
 
 >>> outcome_of(ConnectionRefusedError())
-'fail'
->>> outcome_of(TimeoutError())
 'unknown'
+>>> outcome_of(KeyError()) is None
+True
 
-`fail` is said only where the operation certainly did not happen. A write that is wrongly called failed makes a correct store look
-broken; one that is wrongly called unknown costs nothing but a little of what can be proven. So whatever a library raises that is
-not listed here as a refusal is unknown, and so is everything from a library that sends a request again by itself: the last
-attempt may have been refused, and the first one done.
+Recording a successful write as failed makes a correct database look broken, while recording a failed write
+as unknown only weakens the check. An exception is therefore unknown unless its library guarantees that the
+operation had no effect, including any retry or redirect.
+
+Most errors that look definite describe only the last request, so they are unknown:
+
+- `ConnectionRefusedError`: `xmlrpc.client` resends a request when the connection drops, and an operation may
+  open a second connection after the first has done the write.
+- `ConnectTimeout` (requests), `ConnectError`, `ConnectTimeout` and `PoolTimeout` (httpx): a retry or a
+  redirect can raise them after the server has executed the original request.
+- `BadVersionError`, `NodeExistsError` and similar (kazoo): `KazooRetry` repeats a request after a lost
+  connection, and the repeat conflicts with the first attempt.
+- `ServerSelectionTimeoutError` (pymongo): it can interrupt a multi-batch write or the retry of a commit.
+- `DuplicateKeyError` (pymongo), unique violations (SQL): this is how a repeated insert fails.
+- The SQLSTATE of other drivers: MySQL Connector/Python reports a lost connection as HY000.
 """
 
 from __future__ import annotations
 
 import asyncio
+from dataclasses import dataclass
 from typing import Literal, TypeAlias
 
 Outcome: TypeAlias = Literal["fail", "unknown"]
+ExceptionTypes: TypeAlias = tuple[type[BaseException], ...]
 
-LIBRARIES = (
-    "redis",
-    "valkey",
-    "psycopg",
-    "psycopg2",
-    "asyncpg",
-    "pymongo",
-    "kazoo",
-    "etcd3",
-    "grpc",
-    "requests",
-    "urllib3",
-    "httpx",
-    "aiohttp",
+CLIENT_LIBRARIES = frozenset(
+    {
+        "aiohttp",
+        "asyncpg",
+        "etcd3",
+        "grpc",
+        "httpx",
+        "kazoo",
+        "mysql",
+        "psycopg",
+        "psycopg2",
+        "pymongo",
+        "redis",
+        "requests",
+        "urllib3",
+        "valkey",
+    }
 )
-"""Whose exceptions say that the store or the way to it has failed, and not the test."""
+"""Packages whose exceptions indicate a database or network error rather than a bug in the test."""
 
-REFUSALS = {
-    # The server answers that the condition does not hold, or the object is not as it has to be.
-    "kazoo.exceptions": ("BadVersionError", "NodeExistsError", "NoNodeError", "NotEmptyError", "NoAuthError"),
-    # A retried write keeps its number, so the answer is that of the first attempt.
-    "pymongo.errors": ("DuplicateKeyError", "ServerSelectionTimeoutError"),
-    # Nothing was sent.
-    "httpx": ("ConnectError", "ConnectTimeout", "PoolTimeout"),
-    "requests.exceptions": ("ConnectTimeout",),
-}
-"""By the module that defines them; their subclasses, too."""
+POSTGRESQL_DRIVERS = {"asyncpg": "sqlstate", "psycopg": "sqlstate", "psycopg2": "pgcode"}
+"""The attribute in which each driver reports the SQLSTATE. None of them resends a request after a lost connection."""
 
-SQL_MAYBE_DONE = ("08", "40003", "57", "58", "XX")
-"""SQLSTATEs after which a commit may stand: a lost connection, a server that shuts down, an internal error.
+POSTGRESQL_ROLLBACKS = ("40001", "40P01")
+"""`serialization_failure` and `deadlock_detected`, the only errors that are definite failures by default.
 
-After any other error PostgreSQL has rolled the statement back.
+The server has rolled the transaction back, and the application may run it again from the start (PostgreSQL
+manual, section 13.5, "Serialization Failure Handling"). The rest of class 40 is not safe to include: 40003
+is `statement_completion_unknown`.
 """
 
 
-def outcome_of(error: BaseException) -> Outcome | None:
-    """What an exception says of the operation that raised it; `None` if it says nothing, as a mistake in the test does."""
-    for kind in type(error).__mro__:
-        if kind.__name__ in REFUSALS.get(kind.__module__, ()):
+@dataclass(frozen=True)
+class Classifier:
+    """The built-in rules of `outcome_of`, overridden by exception types that the user has listed."""
+
+    unknown: ExceptionTypes = ()
+    refused: ExceptionTypes = ()
+
+    def classify(self, error: BaseException) -> Outcome | None:
+        """Returns the outcome that `error` implies, or `None` if it looks like a bug in the test."""
+        unknown = [kind for kind in _as_tuple(self.unknown) if isinstance(error, kind)]
+        refused = [kind for kind in _as_tuple(self.refused) if isinstance(error, kind)]
+        # If both lists match, `refused` wins only with a strictly more specific type.
+        if any(all(kind is not other and issubclass(kind, other) for other in unknown) for kind in refused):
             return "fail"
-    if isinstance(state := getattr(error, "sqlstate", None), str):
-        return "unknown" if state.startswith(SQL_MAYBE_DONE) else "fail"
-    if isinstance(error, ConnectionRefusedError):
+        return "unknown" if unknown else outcome_of(error)
+
+
+def outcome_of(error: BaseException) -> Outcome | None:
+    """Returns the outcome that `error` implies, or `None` if it looks like a bug in the test."""
+    # Any other error in the chain may come from an earlier attempt that committed.
+    if all(_is_postgresql_rollback(link) for link in _chain(error)):
         return "fail"
-    if isinstance(error, (OSError, EOFError, asyncio.TimeoutError)):
+    if (
+        isinstance(error, (OSError, EOFError, asyncio.TimeoutError))
+        or isinstance(getattr(error, "sqlstate", None), str)
+        or any(_package(kind) in CLIENT_LIBRARIES for kind in type(error).__mro__)
+    ):
         return "unknown"
-    return (
-        "unknown" if any(kind.__module__.split(".")[0] in LIBRARIES for kind in type(error).__mro__) else None
-    )
+    return None
+
+
+def _is_postgresql_rollback(error: BaseException) -> bool:
+    # Only the driver's own classes count. A subclass belongs to a wrapper, which may retry.
+    attribute = POSTGRESQL_DRIVERS.get(_package(type(error)))
+    return attribute is not None and getattr(error, attribute, None) in POSTGRESQL_ROLLBACKS
+
+
+def _chain(error: BaseException) -> list[BaseException]:
+    """Returns `error` and all of its direct and indirect causes and contexts, even suppressed ones."""
+    chain = [error]
+    for link in chain:
+        for earlier in (link.__cause__, link.__context__):
+            if earlier is not None and not any(earlier is known for known in chain):
+                chain.append(earlier)
+    return chain
+
+
+def _package(kind: type) -> str:
+    return kind.__module__.partition(".")[0]
+
+
+def _as_tuple(kinds: ExceptionTypes | type[BaseException]) -> ExceptionTypes:
+    """Accepts a single type as well, as `except` does."""
+    return (kinds,) if isinstance(kinds, type) else kinds

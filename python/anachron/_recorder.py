@@ -19,14 +19,14 @@ import os
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from itertools import count
 from pathlib import Path
 from typing import Any, BinaryIO
 from uuid import uuid4
 from weakref import WeakKeyDictionary
 
-from ._outcomes import outcome_of
+from ._outcomes import Classifier, ExceptionTypes
 from ._values import Json, Lookalikes, exact
 
 
@@ -52,27 +52,31 @@ class Recorder:
     def __init__(
         self,
         *,
-        unknown: tuple[type[BaseException], ...] = (),
-        refused: tuple[type[BaseException], ...] = (),
+        unknown: ExceptionTypes = (),
+        refused: ExceptionTypes = (),
         file: str | os.PathLike[str] | Journal | None = None,
     ) -> None:
-        self._unknown = unknown
-        self._refused = refused
+        self._classifier = Classifier(unknown, refused)
         self._journal = file if file is None or isinstance(file, Journal) else Journal(Path(file))
         self._lock = threading.Lock()
         self._numbers = count()
         self._clients: WeakKeyDictionary[object, int] = WeakKeyDictionary()
         self._operations: list[dict[str, Json]] = []
 
-    @contextmanager
     def operation(
         self, f: str, *, key: int | str | None = None, arg: object = None, client: int | str | None = None
-    ) -> Iterator[Operation]:
+    ) -> AbstractContextManager[Operation]:
         """Records what happens in the `with` block as one operation, from its call to its return.
 
         `f` is the operation's name: `read`, `write`, `cas`, `enqueue`, … A client is the thread or the task that asks, if nothing
         else is said; it has one operation at a time. An `acquire` that is answered with `None` or `False` was refused.
         """
+        return self._record(f, key, arg, client, self._classifier)
+
+    @contextmanager
+    def _record(
+        self, f: str, key: int | str | None, arg: object, client: int | str | None, classifier: Classifier
+    ) -> Iterator[Operation]:
         told = Operation()
         line: dict[str, Json] = {"client": self._client() if client is None else client}
         if key is not None:
@@ -83,7 +87,7 @@ class Recorder:
         try:
             yield told
         except BaseException as error:
-            outcome = self._outcome(error)
+            outcome = classifier.classify(error)
             self._end(line, told, {"outcome": outcome or "unknown"})
             if outcome is None:
                 raise
@@ -93,13 +97,6 @@ class Recorder:
             else:
                 answer = {"ret": exact(told.ret, f"{f}, ret")} if hasattr(told, "ret") else {}
                 line["return"] = self._end(line, told, answer)
-
-    def _outcome(self, error: BaseException) -> str | None:
-        if isinstance(error, self._refused):
-            return "fail"
-        if isinstance(error, self._unknown):
-            return "unknown"
-        return outcome_of(error)
 
     def _end(self, line: dict[str, Json], told: Operation, said: dict[str, Json]) -> int:
         """Writes down how the operation ended, and says when."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import threading
 import time
 import warnings
@@ -10,7 +11,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
-from .._outcomes import outcome_of
+from .._errors import AnachronError
+from .._outcomes import Classifier
 from .._recorder import Recorder
 from .workload import ANSWERS, WEIGHTS, Asked, Client, Workload, as_written
 
@@ -29,13 +31,29 @@ def operations_of(make: Make) -> frozenset[str]:
     store = make(0)
     operations = frozenset(name for name in dir(store) if name in WEIGHTS or name == "release")
     _close(store)
+    for name in sorted(operations):
+        # Calling it would do nothing, and the write would be recorded as successful.
+        if inspect.iscoroutinefunction(getattr(store, name)):
+            raise AnachronError(
+                f"client method `{name}` is async, but clients run in threads\n"
+                "hint: call the coroutine from a regular method with `loop.run_until_complete`"
+            )
     return operations
 
 
 class Crowd:
     """The clients of a test while they work."""
 
-    def __init__(self, workload: Workload, recorder: Recorder, make: Make, number: int, rate: float) -> None:
+    def __init__(
+        self,
+        workload: Workload,
+        recorder: Recorder,
+        make: Make,
+        number: int,
+        rate: float,
+        classifier: Classifier,
+    ) -> None:
+        self._classifier = classifier
         self._workload, self._recorder, self._make = workload, recorder, make
         self._pause = number / rate
         self._stop = threading.Event()
@@ -98,8 +116,8 @@ class _Work:
         if self._store is None and not self._connect():
             return False
         answered = False
-        with self._crowd._recorder.operation(
-            asked.f, key=asked.key, arg=asked.arg, client=self._number
+        with self._crowd._recorder._record(
+            asked.f, asked.key, asked.arg, self._number, self._crowd._classifier
         ) as operation:
             try:
                 answer = as_written(getattr(self._store, asked.f)(*asked.arguments))
@@ -119,7 +137,7 @@ class _Work:
         try:
             self._store = self._crowd._make(self._number)
         except Exception as error:
-            if outcome_of(error) is None:
+            if self._crowd._classifier.classify(error) is None:
                 raise
             self._crowd.errors[_said(error)] += 1
             time.sleep(BEFORE_NEXT_TRY)

@@ -6,15 +6,18 @@ import os
 import shlex
 import shutil
 import tempfile
+import threading
 import time
 from collections import Counter
 from collections.abc import Sequence
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .. import _frames, _program
 from .._check import Verdict, check, initial_option
 from .._errors import AnachronError
+from .._outcomes import Classifier, ExceptionTypes
 from .._recorder import Journal, Recorder
 from .._run import OPERATION
 from .clients import Crowd, Make, operations_of
@@ -69,6 +72,8 @@ class Lab(Injector):
         self._errors: Counter[str] = Counter()
         self._model: str | None = None
         self._initial: object = None
+        # Shared by all workloads: they append to one history, in which each value must be written once.
+        self._values = count(1)
 
     def __enter__(self) -> Lab:
         return self
@@ -105,6 +110,9 @@ class Lab(Injector):
         keys: Sequence[str] = KEYS,
         model: str | None = None,
         initial: object = None,
+        unknown: ExceptionTypes = (),
+        refused: ExceptionTypes = (),
+        stop_early: bool | None = None,
     ) -> None:
         """Lets clients work while faults strike, until the time is over or a violation is certain.
 
@@ -114,21 +122,27 @@ class Lab(Injector):
         hold at the beginning; `an.ANY` if that is not certain.
         """
         __tracebackhide__ = True  # pytest shows the test instead.
-        workload = Workload(operations_of(make), list(keys), self.seed, model=model)
+        workload = Workload(operations_of(make), list(keys), self.seed, self._values, model)
         self._model, self._initial = workload.model, initial
-        crowd = Crowd(workload, self.recorder, make, number, rate)
-        judge = Judge(self.history, ["--model", str(workload.model), *initial_option(initial)])
+        crowd = Crowd(workload, self.recorder, make, number, rate, Classifier(unknown, refused))
+        if stop_early is None:
+            # The first anomaly may be one that the isolation level under test allows.
+            stop_early = workload.model != "transactions"
         plan = Plan(draw(self.seed, self._repeated, self._once, in_seconds(seconds)))
+        options = ["--model", str(workload.model), *initial_option(initial)]
+        judge = Judge(self.history, options) if stop_early else None
+        violated = judge.violated if judge else threading.Event()
         until = time.monotonic() + in_seconds(seconds)
         try:
             with plan:
                 crowd.start()
-                while time.monotonic() < until and not judge.violated.is_set() and crowd.wait(0.1):
+                while time.monotonic() < until and not violated.is_set() and crowd.wait(0.1):
                     pass
-            crowd.finish(last_reads=not judge.violated.is_set())
+            crowd.finish(last_reads=not violated.is_set())
         finally:
             crowd.finish(last_reads=False)
-            judge.end()
+            if judge:
+                judge.end()
         self._errors += crowd.errors
         if crowd.mistake is not None:
             raise crowd.mistake
@@ -151,20 +165,23 @@ class Lab(Injector):
         __tracebackhide__ = True
         verdict = self.verdict(model=model, initial=initial, options=options)
         asked = len(self.recorder)
-        if verdict and self._errors.total() > asked * ERRORS_SHARE_MAX:
+        expectation = verdict._expectation
+        passed = bool(verdict) if expectation is None else verdict._exit_code == 0
+        if passed and self._errors.total() > asked * ERRORS_SHARE_MAX:
             answered = asked - self._errors.total()
             raise NotLinearizable(
                 f"only {answered} of {asked} operations were answered\n{self._told_of_errors()}"
             )
-        if verdict:
+        if passed:
             return verdict
         page = self.folder / "page.html"
         verdict.report(page)
         program = "anachron" if shutil.which("anachron") else _program.find()
         again = shlex.join([program, *verdict.arguments, str(self.history)])
         struck = "" if self._times.bands else "No fault had struck yet.\n"
+        headline = verdict.headline if expectation is None else f"`--expect {expectation}` was not met"
         raise NotLinearizable(
-            f"{verdict.headline}\n\n{verdict.text}\n{self._told_of_errors()}{struck}"
+            f"{headline}\n\n{verdict.text}\n{self._told_of_errors()}{struck}"
             f"history  {self.history}\npage     {page}\nagain    {again}\n"
             f"A real store can't be replayed: seed {self.seed} gives the same faults and questions, at other moments."
         )

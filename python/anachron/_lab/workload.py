@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from itertools import count
+from dataclasses import dataclass
 
 from .._errors import AnachronError
 
@@ -67,7 +66,7 @@ class Workload:
     operations: frozenset[str]
     keys: list[str]
     seed: int
-    values: Iterator[int] = field(default_factory=lambda: count(1))
+    values: Iterator[int]
 
     model: str | None = None
     """What the objects are; told by the operations if it is not said."""

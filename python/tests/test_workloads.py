@@ -1,0 +1,110 @@
+"""Lab workloads against in-memory databases."""
+
+import threading
+from typing import Any
+
+import pytest
+
+import anachron as an
+
+
+class ListDatabase:
+    """A strictly serializable list-append database, shared by all clients."""
+
+    def __init__(self) -> None:
+        self.lists: dict[str, list[int]] = {}
+        self.lock = threading.Lock()
+
+    def txn(self, steps: list[list[Any]]) -> list[object]:
+        results: list[object] = []
+        with self.lock:
+            for f, key, value in steps:
+                items = self.lists.setdefault(key, [])
+                if f == "append":
+                    items.append(value)
+                results.append(value if f == "append" else list(items))
+        return results
+
+
+def test_values_are_unique_across_workloads(lab: an.Lab) -> None:
+    database = ListDatabase()
+    totals = []
+    for _ in range(2):
+        lab.clients(3, lambda _: database, seconds=0.5)
+        totals.append(sum(map(len, database.lists.values())))
+    assert 0 < totals[0] < totals[1]
+    assert len({value for items in database.lists.values() for value in items}) == totals[1]
+    lab.check(options=["--expect", "serializable"])
+
+
+def record_write_skew(lab: an.Lab) -> None:
+    with (
+        lab.recorder.operation("txn", arg=[["r", "p", None], ["append", "q", -1]], client="a") as first,
+        lab.recorder.operation("txn", arg=[["r", "q", None], ["append", "p", -2]], client="b") as second,
+    ):
+        first.ret, second.ret = [[], -1], [[], -2]
+    with lab.recorder.operation("txn", arg=[["r", "p", None], ["r", "q", None]], client="a") as read:
+        read.ret = [[-2], [-1]]
+
+
+def test_check_follows_the_expected_isolation_level(lab: an.Lab) -> None:
+    record_write_skew(lab)
+    assert lab.check(options=["--expect", "snapshot-isolation"]).verdict == "not-linearizable"
+    lab.check(options=["--expect=read-committed"])
+    with pytest.raises(an.NotLinearizable, match="`--expect serializable` was not met"):
+        lab.check(options=["--expect", "serializable"])
+    with pytest.raises(an.NotLinearizable):
+        lab.check()
+
+
+def test_transactions_continue_after_an_anomaly(lab: an.Lab) -> None:
+    record_write_skew(lab)
+    database = ListDatabase()
+    lab.clients(1, lambda _: database, seconds=1, keys=list("abcde"))
+    # Transactions touch at most four keys, so this is the final read, which an early stop skips.
+    assert lab.recorder._operations[-1]["arg"] == [["r", key, None] for key in "abcde"]
+
+
+class Busy(Exception):
+    """The write was rejected."""
+
+
+class NoReply(Exception):
+    """The write was applied, but its acknowledgement was lost."""
+
+
+class FlakyRegisters:
+    """Registers that reject every third write and lose the acknowledgement of the next."""
+
+    def __init__(self) -> None:
+        self.values: dict[str, int] = {}
+
+    def read(self, key: str) -> int | None:
+        return self.values.get(key)
+
+    def write(self, key: str, value: int) -> None:
+        if value % 3 == 1:
+            raise Busy
+        self.values[key] = value
+        if value % 3 == 2:
+            raise NoReply
+
+
+def test_clients_accept_custom_exception_rules(lab: an.Lab) -> None:
+    database = FlakyRegisters()
+    lab.clients(2, lambda _: database, seconds=1, unknown=(NoReply,), refused=(Busy,))
+    writes = [line for line in lab.recorder._operations if line["f"] == "write"]
+    outcomes = {(line["arg"] % 3, line.get("outcome", "ok")) for line in writes}
+    assert outcomes == {(0, "ok"), (1, "fail"), (2, "unknown")}
+    lab.check()
+
+
+def test_async_client_methods_are_rejected(lab: an.Lab) -> None:
+    class Client:
+        def read(self, key: str) -> None: ...
+
+        async def write(self, key: str, value: int) -> None: ...
+
+    with pytest.raises(an.AnachronError, match="client method `write` is async"):
+        lab.clients(1, lambda _: Client())
+    assert len(lab.recorder) == 0
