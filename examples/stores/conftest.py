@@ -1,4 +1,4 @@
-"""For a clone in which the package is not installed: there pytest does not know the fixture by itself."""
+"""Provides the `lab` fixture when the package is not installed, so pytest has not loaded its plugin."""
 
 from anachron._pytest import lab
 

@@ -1,4 +1,4 @@
-"""etcd, a Raft store of three members: linearizable by default, and not if reads are answered without asking the others."""
+"""A three-member etcd cluster. Default reads are linearizable; serializable reads, which skip the quorum, are not."""
 
 import base64
 import http.client
@@ -11,7 +11,7 @@ import pytest
 import anachron as an
 
 pytestmark = pytest.mark.skipif(
-    not shutil.which("etcd"), reason="etcd is missing; `apt-get install etcd-server` brings it"
+    not shutil.which("etcd"), reason="etcd not found; run `apt-get install etcd-server`"
 )
 
 
@@ -28,13 +28,13 @@ def servers(lab: an.Lab) -> list[an.Node]:
             "initial-advertise-peer-urls": url(node.ports("peers").public),
         }
         options = [f"--{name}={value}" for name, value in addresses.items()]
-        # A member answers only once the others are there.
+        # A member becomes ready only when there is a quorum.
         node.start(
             "etcd",
             "--name",
             node.name,
             "--data-dir",
-            node.folder,
+            node.directory,
             f"--initial-cluster={members}",
             *options,
             wait=False,
@@ -45,7 +45,7 @@ def servers(lab: an.Lab) -> list[an.Node]:
 
 
 class Client:
-    """Speaks etcd's JSON gateway to one member."""
+    """A client of one member's JSON gateway."""
 
     servers: list[an.Node]
     serializable = False
@@ -54,47 +54,47 @@ class Client:
         self.node = self.servers[number % len(self.servers)]
         self.connection = http.client.HTTPConnection("127.0.0.1", self.node.port, timeout=2)
 
-    def ask(self, what: str, **body: object) -> Any:
-        self.connection.request("POST", f"/v3/kv/{what}", json.dumps(body))
-        answer = self.connection.getresponse()
-        said = json.loads(answer.read())
-        if answer.status != 200:
-            raise ConnectionError(said)  # A request that timed out inside may still take effect.
-        return said
+    def post(self, endpoint: str, **body: object) -> Any:
+        self.connection.request("POST", f"/v3/kv/{endpoint}", json.dumps(body))
+        response = self.connection.getresponse()
+        payload = json.loads(response.read())
+        if response.status != 200:
+            raise ConnectionError(payload)  # A request that timed out on the server may still take effect.
+        return payload
 
     def read(self, key: str) -> bytes | None:
-        found = self.ask("range", key=coded(key), serializable=self.serializable).get("kvs")
+        found = self.post("range", key=encode(key), serializable=self.serializable).get("kvs")
         return base64.b64decode(found[0]["value"]) if found else None
 
     def write(self, key: str, value: int) -> None:
-        self.ask("put", key=coded(key), value=coded(value))
+        self.post("put", key=encode(key), value=encode(value))
 
     def close(self) -> None:
         self.connection.close()
 
 
-def coded(value: object) -> str:
+def encode(value: object) -> str:
     return base64.b64encode(str(value).encode()).decode()
 
 
-def work(lab: an.Lab, servers: list[an.Node], serializable: bool) -> None:
+def run_workload(lab: an.Lab, servers: list[an.Node], serializable: bool) -> None:
     Client.servers, Client.serializable = servers, serializable
     faults = (
-        [lab.cut(servers, "2s")]
+        [lab.partition(servers, "2s")]
         if serializable
-        else [lab.cut(servers, "2s"), lab.pause(servers), lab.kill(servers)]
+        else [lab.partition(servers, "2s"), lab.pause(servers), lab.kill(servers)]
     )
     lab.every("2s", *faults)
     lab.clients(6, Client, seconds=10, rate=200)
 
 
 def test_linearizable_reads(lab: an.Lab, servers: list[an.Node]) -> None:
-    work(lab, servers, serializable=False)
+    run_workload(lab, servers, serializable=False)
     lab.check()
 
 
 def test_serializable_reads(lab: an.Lab, servers: list[an.Node]) -> None:
-    work(lab, servers, serializable=True)
+    run_workload(lab, servers, serializable=True)
     verdict = lab.verdict()
     assert verdict.verdict == "not-linearizable"
     assert verdict.levels["sequential"] == "holds"

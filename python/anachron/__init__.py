@@ -1,13 +1,13 @@
-"""Simulates distributed storage, judges what its clients saw, and proves the answer.
+"""Deterministic simulation and linearizability checking for distributed databases.
 
 >>> import anachron as an
 >>> an.run("lost-acked-write-on-failover").verdict
 'not-linearizable'
 
-`run` simulates one run of a story, `sweep` many. `check` judges a history: a file, a data frame, or what a `Recorder` wrote
-down while clients used a real store. A `Lab` starts such a store, lets clients work, and injects faults.
+`run` simulates a scenario with one seed, and `sweep` with many. `check` checks a history from a file, a data
+frame or a `Recorder`. `Lab` starts a real database, runs a workload against it and injects faults.
 
-The work is done by the program `anachron`, which comes with this package.
+This package wraps the `anachron` executable, which is installed with it.
 """
 
 from ._check import ANY, Verdict, check

@@ -1,4 +1,4 @@
-"""Judges a history: is there an order of its operations that explains what every client saw?"""
+"""Checks whether a history is linearizable."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from . import _frames, _program, _values
-from ._display import Shown
+from ._display import Renderable
 from ._errors import InputError
 from ._recorder import Recorder
-from ._run import OPERATION
+from ._run import OPERATION_COLUMNS
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -31,7 +31,7 @@ class Anything:
 
 
 ANY: Final = Anything()
-"""As `initial`: whatever explains the operations of an object."""
+"""Pass as `initial` to accept any initial value that is consistent with an object's operations."""
 
 
 def check(
@@ -41,12 +41,13 @@ def check(
     initial: object = None,
     options: Sequence[str] = (),
 ) -> Verdict:
-    """Judges a file, a data frame, a `Recorder`, or operations as dicts.
+    """Checks a history given as a file, a data frame, a `Recorder` or an iterable of dicts.
 
-    `model` says what the objects are (`register`, `queue`, `mutex`, …; guessed if missing), `initial` what they hold before they
-    are first written. `options` takes anything else that `anachron check --help` has.
+    `model` is the data type of the objects, such as `register`, `queue` or `mutex`. By default it is inferred
+    from the operations. `initial` is their value before the first write. `options` are extra arguments for
+    `anachron check`.
 
-    Raises `UncertainValue` if pandas may have changed a number on its way here.
+    Raises `UncertainValue` if pandas may have rounded a number in the history.
     """
     arguments = ["check"]
     if model is not None:
@@ -54,80 +55,80 @@ def check(
     arguments += [*initial_option(initial), *options]
     if isinstance(history, (str, os.PathLike)):
         return Verdict(arguments, os.fspath(history))
-    folder = tempfile.TemporaryDirectory(prefix="anachron-")
-    file = Path(folder.name, "history.jsonl")
+    directory = tempfile.TemporaryDirectory(prefix="anachron-")
+    file = Path(directory.name, "history.jsonl")
     if isinstance(history, Recorder):
         history._write(file, from_first_call=True)
     else:
         _write(history, file)
     try:
-        return Verdict(arguments, file.name, folder)
+        return Verdict(arguments, file.name, directory)
     except InputError as error:
-        # The program names a line of a file that the caller has never seen.
-        place = re.compile(re.escape(file.name) + r":(\d+):\d+: ")
-        message = place.sub(lambda found: f"operation {int(found[1]) - 1}: ", str(error))
+        # The error refers to a temporary file. Point to the caller's operation instead.
+        location = re.compile(re.escape(file.name) + r":(\d+):\d+")
+        message = location.sub(lambda match: f"operation {int(match[1]) - 1}", str(error))
         raise InputError(message, error.code) from None
 
 
-WRITES = ("--report", "--certificate")
-"""Options of `check` that name a file to write."""
+OUTPUT_OPTIONS = ("--report", "--certificate")
+"""The options of `anachron check` that name an output file."""
 
 
-def _apart(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
-    """The arguments without those that write files, and these, with paths that hold in every folder."""
-    others, writing = [], []
-    left = iter(arguments)
-    for argument in left:
-        option, is_joined, path = argument.partition("=")
-        if option in WRITES:
-            path = path if is_joined else next(left, "")
-            writing.append(f"{option}={Path(path).absolute()}")
+def _split_output_options(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Splits off the options that write files, and makes their paths absolute."""
+    others, outputs = [], []
+    remaining = iter(arguments)
+    for argument in remaining:
+        option, has_value, path = argument.partition("=")
+        if option in OUTPUT_OPTIONS:
+            path = path if has_value else next(remaining, "")
+            outputs.append(f"{option}={Path(path).absolute()}")
         else:
             others.append(argument)
-    return others, writing
+    return others, outputs
 
 
 def initial_option(initial: object) -> list[str]:
-    """What objects hold at the beginning, as the program is told it."""
+    """Returns the `--initial` arguments for an initial value."""
     if initial is None:
         return []
     return [
         "--initial",
-        "any" if isinstance(initial, Anything) else json.dumps(_values.exact(initial, "initial")),
+        "any" if isinstance(initial, Anything) else json.dumps(_values.to_json(initial, "initial")),
     ]
 
 
 def _write(history: pd.DataFrame | Iterable[Mapping[str, object]], file: Path) -> None:
     with file.open("wb") as out:
-        if (frame := _frames.frame_of(history)) is not None:
-            out.writelines(_frames.lines(frame))
+        if (frame := _frames.as_dataframe(history)) is not None:
+            out.writelines(_frames.to_json_lines(frame))
             return
-        rows = [_values.fields(row, f"operation {number}") for number, row in enumerate(history)]
-        _values.seen(rows)
+        rows = [_values.row_to_json(row, f"operation {number}") for number, row in enumerate(history)]
+        _values.reject_mixed_types(rows)
         out.writelines(json.dumps(row).encode() + b"\n" for row in rows)
 
 
-class Verdict(Shown):
-    """What the judge found. It counts as true only if the history is linearizable, so `assert check(…)` means what it says."""
+class Verdict(Renderable):
+    """The result of a check. It is truthy only if the history is linearizable, so `assert check(...)` works."""
 
     def __init__(
-        self, arguments: list[str], file: str, folder: tempfile.TemporaryDirectory[str] | None = None
+        self, arguments: list[str], file: str, directory: tempfile.TemporaryDirectory[str] | None = None
     ) -> None:
-        # The program runs in the history's folder, where that has a short name.
-        self.arguments, writing = _apart(arguments)
-        """The command that judged it, without the file."""
+        # Run in the temporary directory, so that the output shows a short file name.
+        self.arguments, outputs = _split_output_options(arguments)
+        """The arguments of the `anachron` command, without the history file."""
         self._file = file
-        self._folder = folder  # It is removed with this object.
-        output = self._call([*writing, "--output", "jsonl"])
+        self._directory = directory  # Deleted when this object is garbage collected.
+        output = self._call([*outputs, "--output", "jsonl"])
         self._exit_code = output.code
-        said = output.objects()
-        self._operations = [line for line in said if line["kind"] == "operation"]
-        self.explanations: list[dict[str, Any]] = [line for line in said if line["kind"] == "explanation"]
-        """For each object that is not linearizable: `headline`, `sentences`, and the `core` of operations that shows it."""
-        self.notes: list[str] = [line["said"] for line in said if line["kind"] in ("note", "hint")]
-        """How the history was understood, and what else might be meant."""
-        self.facts: dict[str, Any] = next(line for line in said if line["kind"] == "verdict")
-        """Everything that the program tells of the history as a whole."""
+        records = output.objects()
+        self._operations = [line for line in records if line["kind"] == "operation"]
+        self.explanations: list[dict[str, Any]] = [line for line in records if line["kind"] == "explanation"]
+        """One entry per non-linearizable object, with `headline`, `sentences` and `core` (the counterexample)."""
+        self.notes: list[str] = [line["said"] for line in records if line["kind"] in ("note", "hint")]
+        """Notes on how the input was interpreted, and hints at other interpretations."""
+        self.facts: dict[str, Any] = next(line for line in records if line["kind"] == "verdict")
+        """The `verdict` record of the JSON output."""
 
     @property
     def verdict(self) -> str:
@@ -141,32 +142,37 @@ class Verdict(Shown):
 
     @property
     def model(self) -> str:
-        """What the objects were taken for."""
+        """The model that the history was checked against."""
         return str(self.facts["model"])
 
     @property
     def headline(self) -> str:
-        """The first violation in a sentence, or else the verdict."""
+        """A one-line description of the first violation, or the verdict if there is none."""
         return str(self.explanations[0]["headline"]) if self.explanations else self.verdict
 
     def report(self, path: str | os.PathLike[str]) -> None:
-        """Writes the history with its proof as a page for a browser."""
+        """Writes an HTML report with the history and its explanation."""
         self._call(["--report", str(Path(path).absolute())])
 
     @cached_property
     def levels(self) -> dict[str, str]:
-        """How far the history is from linearizable: `holds`, `violated`, … for each weaker model, such as `sequential`."""
-        said = self._call(["--levels", "--output", "jsonl"]).objects()
-        return {line["level"]: line["state"] for line in said if line["kind"] == "level"}
+        """The result for each consistency or isolation level, such as `{"sequential": "holds"}`."""
+        records = self._call(["--levels", "--output", "jsonl"]).objects()
+        return {line["level"]: line["state"] for line in records if line["kind"] == "level"}
 
     @cached_property
-    def core(self) -> pd.DataFrame:
-        """The few operations that show the violations, as they were understood. Empty if there is none.
+    def counterexample(self) -> pd.DataFrame:
+        """The operations that demonstrate the violations. Empty if there are none.
 
-        A column `node` has the servers that answered, if the history tells them.
+        Includes a `node` column if the history records which server responded.
         """
-        columns = OPERATION + ["node"] * any("node" in line for line in self._operations)
-        return _frames.table(self._operations, columns, whole=["call", "return"])
+        columns = OPERATION_COLUMNS + ["node"] * any("node" in line for line in self._operations)
+        return _frames.table(self._operations, columns, integer_columns=["call", "return"])
+
+    @property
+    def core(self) -> pd.DataFrame:
+        """Deprecated alias of `counterexample`."""
+        return self.counterexample
 
     def __bool__(self) -> bool:
         return self.verdict == "linearizable"
@@ -181,17 +187,17 @@ class Verdict(Shown):
                 return value if has_value else next(arguments, None)
         return None
 
-    def _call(self, options: list[str]) -> _program.Said:
-        folder = None if self._folder is None else self._folder.name
-        return _program.call([*self.arguments, *options, "--", self._file], folder=folder)
+    def _call(self, options: list[str]) -> _program.Output:
+        directory = None if self._directory is None else self._directory.name
+        return _program.call([*self.arguments, *options, "--", self._file], directory=directory)
 
-    def _picture(self, options: list[str]) -> str:
+    def _render(self, options: list[str]) -> str:
         return self._call(options).text
 
     def __repr__(self) -> str:
-        told = (
+        summary = (
             self.explanations[0]["headline"]
             if self.explanations
             else f"{self.facts['operations']} operations"
         )
-        return f"<{self.verdict}: {told}>"
+        return f"<{self.verdict}: {summary}>"

@@ -1,4 +1,4 @@
-"""Shows what the program prints in a notebook: the same picture, in colour."""
+"""Renders the executable's terminal output, in colour in a notebook."""
 
 from __future__ import annotations
 
@@ -6,11 +6,11 @@ import html
 import re
 
 WIDTH = 100
-"""Columns of a picture: as many as a notebook's cell shows."""
+"""The output width in columns, chosen to fit a notebook cell."""
 
-FOR_NOTEBOOKS = ["--color", "always", "--width", str(WIDTH)]
+NOTEBOOK_OPTIONS = ["--color", "always", "--width", str(WIDTH)]
 
-# Colours that can be read on white and on black.
+# These colours are legible on both light and dark backgrounds.
 STYLES = {
     "1": "font-weight:bold",
     "2": "opacity:.65",
@@ -22,35 +22,35 @@ STYLES = {
     "36": "color:#1b8a9a",
 }
 
-CODE = re.compile("\x1b\\[([0-9;]*)m")
+ANSI_CODE = re.compile("\x1b\\[([0-9;]*)m")
 
 
-class Shown:
-    """Something with a picture: `print` writes it, and a notebook shows it."""
+class Renderable:
+    """Base class for results that `print` and notebooks can display."""
 
-    def _picture(self, options: list[str]) -> str:
-        """What the program prints for people."""
+    def _render(self, options: list[str]) -> str:
+        """Returns the executable's human-readable output."""
         raise NotImplementedError
 
     @property
     def text(self) -> str:
-        """The picture and the proof, as the program prints them."""
-        return self._picture(["--color", "never", "--width", str(WIDTH)])
+        """The human-readable output, without colour."""
+        return self._render(["--color", "never", "--width", str(WIDTH)])
 
     def __str__(self) -> str:
         return self.text
 
     def _repr_html_(self) -> str:
-        return as_html(self._picture(FOR_NOTEBOOKS))
+        return as_html(self._render(NOTEBOOK_OPTIONS))
 
 
 def as_html(text: str) -> str:
-    """Text of a terminal as HTML: colours become styles, and all else is escaped."""
-    parts = CODE.split(text.rstrip())
-    shown = [html.escape(parts[0])]
-    for codes, plain in zip(parts[1::2], parts[2::2], strict=True):
+    """Converts terminal output to HTML, replacing ANSI colour codes with styles."""
+    parts = ANSI_CODE.split(text.rstrip())
+    spans = [html.escape(parts[0])]
+    for codes, content in zip(parts[1::2], parts[2::2], strict=True):
         style = ";".join(STYLES[code] for code in codes.split(";") if code in STYLES)
-        plain = html.escape(plain)
-        shown.append(f'<span style="{style}">{plain}</span>' if style and plain else plain)
+        content = html.escape(content)
+        spans.append(f'<span style="{style}">{content}</span>' if style and content else content)
     font = "font-family:'DejaVu Sans Mono',Menlo,Consolas,monospace;font-size:12px;line-height:1.25;white-space:pre"
-    return f'<pre style="{font}">{"".join(shown)}</pre>'
+    return f'<pre style="{font}">{"".join(spans)}</pre>'

@@ -1,24 +1,24 @@
-"""What can go wrong, as exceptions with the program's own words."""
+"""Exception types."""
 
 from __future__ import annotations
 
 
 class AnachronError(Exception):
-    """The program could not do its work. The text is its own message."""
+    """Base class of Anachron's errors. If the executable failed, the message is its error output."""
 
     def __init__(self, message: str, code: int | None = None) -> None:
         super().__init__(message)
         self.code = code
-        """The program's exit code, if it ran."""
+        """The exit code of the executable, or `None` if it was not run."""
 
     def __reduce__(self) -> tuple[type[AnachronError], tuple[str, int | None]]:
-        # A worker's exception travels to the process that waits for it.
+        # Executors pickle a worker's exception to send it to the caller.
         return type(self), (str(self), self.code)
 
 
 class InputError(AnachronError, ValueError):
-    """Something that was given can't be used: an unknown story, a history that can't be read, other options than before."""
+    """Invalid input, such as an unknown scenario, a malformed history or conflicting options."""
 
 
 class UncertainValue(InputError):
-    """A value of a data frame or a recording may not be what it was. It is refused, since the verdict could be wrong."""
+    """A value may have been altered by a type conversion, which could make the verdict wrong."""

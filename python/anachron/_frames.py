@@ -1,8 +1,8 @@
-"""Turns data frames into histories, and what the program says into data frames.
+"""Converts data frames to histories, and JSON output to data frames.
 
-A history in a data frame has a row for each operation and the columns that a JSON Lines file has as fields. pandas loses things:
-`None` becomes NaN, whole numbers become floats. What is certain is converted; for what isn't, `UncertainValue` names the row and
-the column.
+A history has one row per operation, with the fields of the JSON Lines format as columns. pandas converts
+`None` to NaN and integers to floats. These conversions are undone where that is unambiguous; otherwise
+`UncertainValue` names the row and column.
 """
 
 from __future__ import annotations
@@ -14,26 +14,27 @@ from typing import TYPE_CHECKING, Any
 
 from . import _plain
 from ._errors import AnachronError, UncertainValue
-from ._values import EXACT_BELOW, Lookalikes, exact, narrow
+from ._values import FLOAT64_EXACT_LIMIT, MixedTypeDetector, reject_rounded_floats, to_json
 
 if TYPE_CHECKING:
     import pandas as pd
 
 NULL_IF_MISSING = ("ret", "return")
-"""A read of nothing and an operation without an end are `null` in a file, and missing in a column of numbers.
+"""Columns in which a missing cell means `null`: a read that found no value, or a call that never returned.
 
-Any other missing cell is a field that is not there. So a write without its value is an error, and never a write of `null`.
+In other columns the field is omitted, so a write with a missing `arg` is an error rather than a write of
+`null`.
 """
 
-VALUES = ("arg", "ret")
+VALUE_COLUMNS = ("arg", "ret")
 
-ROWS = 16_384
-"""How many rows are turned into text at once."""
+BATCH_ROWS = 16_384
+"""The number of rows serialized per batch."""
 
 
-def frame_of(history: object) -> pd.DataFrame | None:
-    """The data frame that was given, if it is one: of pandas, or of polars, pyarrow and others that speak Arrow."""
-    if _is_of_pandas(history):
+def as_dataframe(history: object) -> pd.DataFrame | None:
+    """Returns `history` as a pandas data frame, or `None` if it is neither that nor an Arrow-compatible table."""
+    if _is_pandas_frame(history):
         return history  # type: ignore[return-value]
     if not hasattr(history, "__arrow_c_stream__"):
         return None
@@ -42,55 +43,53 @@ def frame_of(history: object) -> pd.DataFrame | None:
         import pyarrow as pa
     except ImportError as error:
         raise AnachronError(
-            "data frames that are not of pandas need it, and pyarrow: pip install pandas pyarrow"
+            "Arrow data frames require pandas and pyarrow\nhint: pip install pandas pyarrow"
         ) from error
-    # Otherwise whole numbers beside missing ones would become floats.
+    # Without the mapper, integer columns with nulls would become floats.
     return pa.table(history).to_pandas(  # type: ignore[no-any-return]
         types_mapper=lambda kind: pd.ArrowDtype(kind) if pa.types.is_integer(kind) else None
     )
 
 
-def _is_of_pandas(history: object) -> bool:
-    """Without importing it."""
+def _is_pandas_frame(history: object) -> bool:
+    """Returns whether `history` is a pandas data frame, without importing pandas."""
     return any(
         base.__module__.split(".")[0] == "pandas" and base.__name__ == "DataFrame"
         for base in type(history).__mro__
     )
 
 
-def lines(frame: pd.DataFrame) -> Iterator[bytes]:
-    """The rows of a history as JSON Lines, in pieces of many rows."""
+def to_json_lines(frame: pd.DataFrame) -> Iterator[bytes]:
+    """Yields the history as JSON Lines, in batches of rows."""
     names = list(frame.columns)
-    if wrong := next((name for name in names if not isinstance(name, str)), None):
-        raise UncertainValue(f"the column {wrong!r} has no text as its name")
-    if twice := next((name for name in names if names.count(name) > 1), None):
-        raise UncertainValue(f"there are two columns {twice!r}")
+    if invalid := next((name for name in names if not isinstance(name, str)), None):
+        raise UncertainValue(f"column name {invalid!r} is not a string")
+    if duplicate := next((name for name in names if names.count(name) > 1), None):
+        raise UncertainValue(f"duplicate column {duplicate!r}")
     columns = [_Column(name, frame[name]) for name in names]
-    _refuse_lookalikes(frame)
+    _reject_mixed_types(frame)
     zoned: dict[bool, str] = {}
     has_key: set[bool] = set()
-    nulls = _nulls(frame)
-    for start in range(0, len(frame), ROWS):
-        piece = [column.part(start, ROWS) for column in columns]
-        if nulls is not None and (written := _plain.rows(piece, nulls)):
-            yield written
+    nulls = _null_columns(frame)
+    for start in range(0, len(frame), BATCH_ROWS):
+        batch = [column.slice(start, BATCH_ROWS) for column in columns]
+        if nulls is not None and (encoded := _plain.rows(batch, nulls)):
+            yield encoded
             continue
-        texts = [column.texts(start, zoned) for column in columns]
+        texts = [column.serialize(start, zoned) for column in columns]
         if "key" in names:
             has_key |= {text is not None for text in texts[names.index("key")]}
-        yield _joined(names, texts).encode()
+        yield _join_columns(names, texts).encode()
     if len(zoned) > 1:
-        raise UncertainValue(f"{zoned[True]} has a time zone, and {zoned[False]} has none")
+        raise UncertainValue(f"{zoned[True]} has a time zone, but {zoned[False]} does not")
     if len(has_key) > 1:
         keys = columns[names.index("key")]
-        number = next(number for number, text in enumerate(keys.texts(0, {}, len(frame))) if text is None)
-        raise UncertainValue(
-            f"row {number}, key: it is missing here and not elsewhere, so the object is not certain"
-        )
+        number = next(number for number, text in enumerate(keys.serialize(0, {}, len(frame))) if text is None)
+        raise UncertainValue(f"row {number}, key: missing, although other rows have a key")
 
 
-def _nulls(frame: pd.DataFrame) -> Collection[str] | None:
-    """The columns in which a missing cell is `null`; nothing if that depends on the cell."""
+def _null_columns(frame: pd.DataFrame) -> Collection[str] | None:
+    """Returns the columns in which a missing cell means `null`, or `None` if that varies by cell."""
     if "key" in frame and frame["key"].isna().any():
         return None
     if "arg" not in frame or frame["arg"].dtype != object:
@@ -102,21 +101,21 @@ def _nulls(frame: pd.DataFrame) -> Collection[str] | None:
     return (*NULL_IF_MISSING, "arg") if len(kinds) == 1 else None
 
 
-def _joined(names: Sequence[str], texts: Sequence[Sequence[str | None]]) -> str:
-    """Lines of objects with these names and values; a value that is not there leaves its name out."""
+def _join_columns(names: Sequence[str], texts: Sequence[Sequence[str | None]]) -> str:
+    """Joins serialized columns into JSON Lines, omitting the fields whose value is `None`."""
     if all(None in column for column in texts):
         rows = (zip(names, row, strict=True) for row in zip(*texts, strict=True))
         return "".join(
             "{" + ", ".join(f"{json.dumps(name)}: {text}" for name, text in row if text) + "}\n"
             for row in rows
         )
-    always = [name for name, column in zip(names, texts, strict=True) if None not in column]
-    line = ", ".join(f"{json.dumps(name)}: ".replace("%", "%%") + "%s" for name in always)
+    required = [name for name, column in zip(names, texts, strict=True) if None not in column]
+    line = ", ".join(f"{json.dumps(name)}: ".replace("%", "%%") + "%s" for name in required)
     columns: list[Sequence[str | None]] = [
-        column for name, column in zip(names, texts, strict=True) if name in always
+        column for name, column in zip(names, texts, strict=True) if name in required
     ]
     for name, column in zip(names, texts, strict=True):
-        if name not in always:
+        if name not in required:
             head = f"{', ' if line else ''}{json.dumps(name)}: "
             columns.append(["" if text is None else head + text for text in column])
             line += "%s"
@@ -124,62 +123,62 @@ def _joined(names: Sequence[str], texts: Sequence[Sequence[str | None]]) -> str:
 
 
 class _Column:
-    """A column whose cells become the JSON of a field."""
+    """Serializes the cells of one column."""
 
     def __init__(self, name: str, cells: pd.Series[Any]) -> None:
         self.name, self._cells = name, cells
         kind = str(getattr(cells.dtype, "categories", cells).dtype).lower()
         self._is_narrow = any(word in kind for word in ("float32", "float16", "float[", "halffloat"))
         if kind.startswith(("int", "uint")):
-            _refuse_rounded(cells, name)
-        self._known: dict[str, str] = {}
-        """Texts, which are often the same."""
+            _reject_rounded_integers(cells, name)
+        self._cache: dict[str, str] = {}
+        """A cache of serialized strings, which repeat often."""
 
-    def part(self, start: int, number: int) -> pd.Series[Any]:
-        """So many cells from one row on."""
-        return self._cells.iloc[start : start + number]
+    def slice(self, start: int, count: int) -> pd.Series[Any]:
+        """Returns `count` cells, starting at row `start`."""
+        return self._cells.iloc[start : start + count]
 
-    def texts(self, start: int, zoned: dict[bool, str], number: int = ROWS) -> list[str | None]:
-        """The JSON of some cells; `None` for a field that is not there."""
-        cells = self.part(start, number).tolist()
+    def serialize(self, start: int, zoned: dict[bool, str], count: int = BATCH_ROWS) -> list[str | None]:
+        """Serializes `count` cells. `None` means that the field is omitted."""
+        cells = self.slice(start, count).tolist()
         kinds = set(map(type, cells))
         if kinds == {int}:
             return list(map(str, cells))
         if kinds <= {int, type(None)}:
-            null = self._text(None, start, zoned)
+            null = self._serialize_cell(None, start, zoned)
             return [null if cell is None else str(cell) for cell in cells]
         if kinds == {float} and not self._is_narrow:
             return self._floats(cells, start, zoned)
         if kinds == {str}:
-            self._known |= {text: json.dumps(text) for text in set(cells) - self._known.keys()}
-            return [self._known[text] for text in cells]
-        return [self._text(cell, start + row, zoned) for row, cell in enumerate(cells)]
+            self._cache |= {text: json.dumps(text) for text in set(cells) - self._cache.keys()}
+            return [self._cache[text] for text in cells]
+        return [self._serialize_cell(cell, start + row, zoned) for row, cell in enumerate(cells)]
 
     def _floats(self, cells: list[float], start: int, zoned: dict[bool, str]) -> list[str | None]:
-        """Whole numbers beside missing ones, as pandas keeps them."""
+        """Serializes floats, which are usually integers from a column with missing values."""
         missing = "null" if self.name in NULL_IF_MISSING else None
         return [
             missing
             if cell != cell
             else str(int(cell))
-            if -EXACT_BELOW < cell < EXACT_BELOW and cell.is_integer()
-            else self._text(cell, start + row, zoned)
+            if -FLOAT64_EXACT_LIMIT < cell < FLOAT64_EXACT_LIMIT and cell.is_integer()
+            else self._serialize_cell(cell, start + row, zoned)
             for row, cell in enumerate(cells)
         ]
 
-    def _text(self, cell: Any, row: int, zoned: dict[bool, str]) -> str | None:
+    def _serialize_cell(self, cell: Any, row: int, zoned: dict[bool, str]) -> str | None:
         if type(cell) is int:
             return str(cell)
         if cell is None:
-            return "null" if self.name in VALUES or self.name in NULL_IF_MISSING else None
+            return "null" if self.name in VALUE_COLUMNS or self.name in NULL_IF_MISSING else None
         if _is_missing(cell):
             return "null" if self.name in NULL_IF_MISSING else None
         where = f"row {row}, {self.name}"
-        if isinstance(cell, date) and self.name not in VALUES:
-            return json.dumps(_moment(cell, where, zoned))
+        if isinstance(cell, date) and self.name not in VALUE_COLUMNS:
+            return json.dumps(_format_timestamp(cell, where, zoned))
         if self._is_narrow:
-            narrow(cell, where)
-        return json.dumps(exact(cell, where, from_frame=True))
+            reject_rounded_floats(cell, where)
+        return json.dumps(to_json(cell, where, from_frame=True))
 
 
 def _is_missing(cell: object) -> bool:
@@ -188,71 +187,72 @@ def _is_missing(cell: object) -> bool:
     return cell is pd.NA or cell is pd.NaT or (isinstance(cell, float) and cell != cell)
 
 
-def _refuse_lookalikes(frame: pd.DataFrame) -> None:
-    """Refuses numbers beside texts of the same numbers. Columns that have nothing but numbers can't be mixed."""
+def _reject_mixed_types(frame: pd.DataFrame) -> None:
+    """Raises if a value appears both as a number and as a string. Skips purely numeric frames."""
     import pandas as pd
 
-    values = [frame[name] for name in VALUES if name in frame]
+    values = [frame[name] for name in VALUE_COLUMNS if name in frame]
     if all(
         pd.api.types.infer_dtype(cells) in ("integer", "floating", "boolean", "empty") for cells in values
     ):
         return
-    lookalikes = Lookalikes()
+    detector = MixedTypeDetector()
     for cells in values:
         for row, cell in enumerate(cells.tolist()):
             if not _is_missing(cell):
-                lookalikes.see(cell, f"row {row}, {cells.name}")
-    lookalikes.refuse()
+                detector.add(cell, f"row {row}, {cells.name}")
+    detector.validate()
 
 
-def _refuse_rounded(column: pd.Series[Any], name: str) -> None:
-    """Refuses whole numbers that look as if they had been floats, as `convert_dtypes` and `fillna(0).astype(int)` leave them.
+def _reject_rounded_integers(column: pd.Series[Any], name: str) -> None:
+    """Raises if the integers may have been floats, as after `convert_dtypes` or `fillna(0).astype(int)`.
 
-    Had they not been, one that no float can hold would hardly be missing among them.
+    Most large integers are not representable as floats, so a column in which all of them are has probably
+    been rounded.
     """
     import numpy as np
 
     rows = column.notna().to_numpy()
     numbers = column[rows].to_numpy("uint64" if column.dtype.kind == "u" else "int64")
-    is_large = (numbers >= EXACT_BELOW) | (numbers <= -EXACT_BELOW)
+    is_large = (numbers >= FLOAT64_EXACT_LIMIT) | (numbers <= -FLOAT64_EXACT_LIMIT)
     large = numbers[is_large]
     if len(large) and (large.astype(np.float64).astype(large.dtype) == large).all():
         row, cell = np.flatnonzero(rows)[is_large][0], large[0]
         raise UncertainValue(
-            f"row {row}, {name}: {cell} may have been another whole number while it was a float; "
-            f"if it never was, say so: frame.astype({{{name!r}: object}})"
+            f"row {row}, {name}: {cell} may have been rounded by a conversion to float\n"
+            f"hint: if it is exact, use frame.astype({{{name!r}: object}})"
         )
 
 
-def _moment(cell: date, where: str, zoned: dict[bool, str]) -> str:
-    """A date in the form that histories have, with all its digits."""
+def _format_timestamp(cell: date, where: str, zoned: dict[bool, str]) -> str:
+    """Formats a timestamp as ISO 8601 in UTC, at full precision."""
     if not isinstance(cell, datetime):
-        raise UncertainValue(f"{where}: {cell} is a day, and no moment of it")
+        raise UncertainValue(f"{where}: {cell} is a date without a time")
     has_zone = cell.tzinfo is not None
     zoned.setdefault(has_zone, where)
     return (cell.astimezone(timezone.utc).replace(tzinfo=None) if has_zone else cell).isoformat() + "Z"
 
 
 def table(
-    rows: Iterable[Mapping[str, Any]], columns: Sequence[str], whole: Sequence[str] = ()
+    rows: Iterable[Mapping[str, Any]], columns: Sequence[str], integer_columns: Sequence[str] = ()
 ) -> pd.DataFrame:
-    """A data frame whose values are what they were: whole numbers stay whole, beside missing ones too.
+    """Builds a data frame without converting integers to floats.
 
-    `whole` names the columns of 64-bit integers; all others hold objects of Python.
+    `integer_columns` get the nullable `Int64` dtype. All other columns hold Python objects.
     """
     try:
         import pandas as pd
     except ImportError as error:
-        raise AnachronError("data frames need pandas: pip install pandas") from error
+        raise AnachronError("data frames require pandas\nhint: pip install pandas") from error
 
     rows = list(rows)
     frame = pd.DataFrame(index=range(len(rows)))
     for name in columns:
-        dtype = "Int64" if name in whole else "object"
+        dtype = "Int64" if name in integer_columns else "object"
         frame[name] = pd.Series([row.get(name) for row in rows], dtype=dtype, index=frame.index)
     return frame
 
 
 def columns_of(rows: Iterable[Mapping[str, Any]]) -> list[str]:
-    """Every name that some row has, in the order of appearance."""
+    """Returns the keys of all rows in order of first appearance."""
     return list(dict.fromkeys(name for row in rows for name in row))

@@ -68,14 +68,14 @@ class Classifier:
     """The built-in rules of `outcome_of`, overridden by exception types that the user has listed."""
 
     unknown: ExceptionTypes = ()
-    refused: ExceptionTypes = ()
+    failed: ExceptionTypes = ()
 
     def classify(self, error: BaseException) -> Outcome | None:
         """Returns the outcome that `error` implies, or `None` if it looks like a bug in the test."""
         unknown = [kind for kind in _as_tuple(self.unknown) if isinstance(error, kind)]
-        refused = [kind for kind in _as_tuple(self.refused) if isinstance(error, kind)]
-        # If both lists match, `refused` wins only with a strictly more specific type.
-        if any(all(kind is not other and issubclass(kind, other) for other in unknown) for kind in refused):
+        failed = [kind for kind in _as_tuple(self.failed) if isinstance(error, kind)]
+        # If both lists match, `failed` wins only with a strictly more specific type.
+        if any(all(kind is not other and issubclass(kind, other) for other in unknown) for kind in failed):
             return "fail"
         return "unknown" if unknown else outcome_of(error)
 

@@ -1,10 +1,10 @@
-"""Writes histories of whole numbers and names as JSON Lines, a column at a time.
+"""Fast path that serializes columns of integers and short strings as JSON Lines.
 
     {"client": 0,"f":"write","ret":null,"arg":17}
     {"client":10,"f": "read","ret":  17         }
 
-All rows have the same length: shorter values have spaces before them, which JSON allows. So numpy fills a column of digits in a few
-steps, and no cell becomes an object of Python.
+Values are padded with spaces so that all rows have the same length. NumPy can then format a column at a time,
+without creating a Python object for each cell.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import json
 from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from ._values import EXACT_BELOW
+from ._values import FLOAT64_EXACT_LIMIT
 
 if TYPE_CHECKING:
     import numpy as np
@@ -25,61 +25,61 @@ SPACE, ZERO, BRACE = b" 0{"
 
 NULL = b"null"
 
-WHOLE_AS_FLOATS = ("float64", "double[pyarrow]")
-"""Types of columns in which whole numbers stand beside missing ones."""
+FLOAT_DTYPES = ("float64", "double[pyarrow]")
+"""The dtypes that pandas uses for an integer column with missing values."""
 
-NAME_MAX = 40
-"""Bytes of a name. All of its column are as long."""
+MAX_STRING_BYTES = 40
+"""The maximum length of a string in bytes, since the entire column is padded to the longest."""
 
 
 def rows(columns: Sequence[pd.Series[Any]], nulls: Collection[str]) -> bytes | None:
-    """The lines of some rows; nothing if there is more in them than whole numbers and names.
+    """Returns the rows as JSON Lines, or `None` if the fast path does not support their values.
 
-    A missing cell is a field that is not there, or `null` in the columns that are named.
+    A missing cell is written as `null` in the columns listed in `nulls`, and omitted in the others.
     """
     import numpy as np
 
-    def same(text: bytes) -> Array:
+    def repeat(text: bytes) -> Array:
         return np.broadcast_to(np.frombuffer(text, np.uint8), (len(columns[0]), len(text)))
 
-    always: list[Array] = []
-    sometimes: list[Array] = []
+    required: list[Array] = []
+    optional: list[Array] = []
     for cells in columns:
         missing = cells.isna().to_numpy()
         has_missing = bool(missing.any())
-        written = _written(cells, has_missing)
-        if written is None:
+        encoded = _encode_column(cells, has_missing)
+        if encoded is None:
             return None
         if has_missing and cells.name in nulls:
-            written[missing] = np.frombuffer(NULL.rjust(written.shape[1]), np.uint8)
+            encoded[missing] = np.frombuffer(NULL.rjust(encoded.shape[1]), np.uint8)
             has_missing = False
-        field = np.hstack([same(f",{json.dumps(cells.name)}:".encode()), written])
+        field = np.hstack([repeat(f",{json.dumps(cells.name)}:".encode()), encoded])
         if has_missing:
             field[missing] = SPACE
-        (sometimes if has_missing else always).append(field)
-    if not always:
+        (optional if has_missing else required).append(field)
+    if not required:
         return None
-    lines = np.hstack([*always, *sometimes, same(b"}\n")])
+    lines = np.hstack([*required, *optional, repeat(b"}\n")])
     lines[:, 0] = BRACE
     return lines.tobytes()
 
 
-def _written(cells: pd.Series[Any], has_missing: bool) -> Array | None:
-    """The values of a column, each in as many bytes. What stands for a missing one does not matter."""
+def _encode_column(cells: pd.Series[Any], has_missing: bool) -> Array | None:
+    """Encodes a column as fixed-width values. The bytes for missing cells are unspecified."""
     import numpy as np
     import pandas as pd
 
     kind = pd.api.types.infer_dtype(cells, skipna=True)
-    width_min = len(NULL) if has_missing else 1
+    min_width = len(NULL) if has_missing else 1
     if kind in ("string", "boolean"):
         codes, names = pd.factorize(cells)
         texts = [json.dumps(name).encode() for name in names.tolist()]
-        width = max(width_min, *map(len, texts))
+        width = max(min_width, *map(len, texts))
         table = b"".join(text.rjust(width) for text in texts)
-        return np.frombuffer(table, np.uint8).reshape(-1, width)[codes] if width <= NAME_MAX else None
-    if kind == "floating" and str(cells.dtype).lower() in WHOLE_AS_FLOATS:
+        return np.frombuffer(table, np.uint8).reshape(-1, width)[codes] if width <= MAX_STRING_BYTES else None
+    if kind == "floating" and str(cells.dtype).lower() in FLOAT_DTYPES:
         floats = cells.to_numpy("float64", na_value=0)
-        if (floats != np.floor(floats)).any() or (np.abs(floats) >= EXACT_BELOW).any():
+        if (floats != np.floor(floats)).any() or (np.abs(floats) >= FLOAT64_EXACT_LIMIT).any():
             return None
         numbers = floats.astype(np.int64)
     elif kind == "integer" and cells.dtype.kind != "u":
@@ -89,16 +89,16 @@ def _written(cells: pd.Series[Any], has_missing: bool) -> Array | None:
             return None
     else:
         return None
-    return None if (numbers < 0).any() else _digits(numbers, max(width_min, len(str(numbers.max()))))
+    return None if (numbers < 0).any() else _digits(numbers, max(min_width, len(str(numbers.max()))))
 
 
 def _digits(numbers: Array, width: int) -> Array:
     import numpy as np
 
     text = np.empty((len(numbers), width), np.uint8)
-    for place in reversed(range(width)):
+    for position in reversed(range(width)):
         tens = numbers // 10
         digits = numbers - tens * 10 + ZERO
-        text[:, place] = digits if place == width - 1 else np.where(numbers > 0, digits, SPACE)
+        text[:, position] = digits if position == width - 1 else np.where(numbers > 0, digits, SPACE)
         numbers = tens
     return text

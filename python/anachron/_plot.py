@@ -1,4 +1,4 @@
-"""A figure that the program drew."""
+"""Plots of sweep results."""
 
 from __future__ import annotations
 
@@ -9,12 +9,12 @@ from pathlib import Path
 
 @dataclass(frozen=True)
 class Plot:
-    """A picture in SVG; a notebook shows it."""
+    """An SVG plot, displayed inline in a notebook."""
 
     svg: str = field(repr=False)
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Writes the picture to a file."""
+        """Writes the SVG to a file."""
         Path(path).write_text(self.svg, encoding="utf-8")
 
     def _repr_svg_(self) -> str:

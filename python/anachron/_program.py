@@ -1,4 +1,4 @@
-"""Finds the program `anachron` and calls it.
+"""Locates and runs the `anachron` executable.
 
 >>> call(["--version"]).text.split()[0]
 'anachron'
@@ -22,31 +22,31 @@ from ._errors import AnachronError, InputError
 
 NAME = "anachron.exe" if os.name == "nt" else "anachron"
 
-VERDICTS = (0, 1, 3, 5, 6)
-"""Exit codes that tell what was found. Any other one says that the work was not done."""
+RESULT_CODES = (0, 1, 3, 5, 6)
+"""Exit codes that report a result. Any other code is an error."""
 
 BAD_INPUT = 2
 INTERRUPTED = 130
 
-BETWEEN_LOOKS = 0.5
-"""Seconds after which a caller that wants to know hears that the program still works."""
+POLL_INTERVAL = 0.5
+"""Seconds between calls to `on_poll`."""
 
 
 @dataclass(frozen=True)
-class Said:
-    """What the program said, and how it ended."""
+class Output:
+    """The exit code and standard output of a command."""
 
     code: int
     text: str
 
     def objects(self) -> list[dict[str, Any]]:
-        """The lines of `--output jsonl`."""
-        # JSON allows line separators inside of texts, so `splitlines` would cut too often.
+        """Parses the output of `--output jsonl`."""
+        # `splitlines` would also split on Unicode line separators, which JSON strings may contain.
         return [json.loads(line) for line in self.text.split("\n") if line]
 
 
 def find() -> str:
-    """The path of the program: that of `ANACHRON_PROGRAM`, else the one that was installed with this package."""
+    """Returns the path of the executable: `ANACHRON_PROGRAM` if it is set, otherwise the installed one."""
     return os.environ.get("ANACHRON_PROGRAM") or _installed()
 
 
@@ -56,30 +56,30 @@ def _installed() -> str:
         files = metadata.files("anachron") or []
     except metadata.PackageNotFoundError:
         files = []
-    beside = [Path(str(file.locate())) for file in files if file.name == NAME]
-    # `pip install --target` moves programs after it has written down where they are.
-    beside.append(Path(__file__).parent.parent / "bin" / NAME)
-    for path in beside:
+    candidates = [Path(str(file.locate())) for file in files if file.name == NAME]
+    # `pip install --target` moves executables after it has recorded their paths.
+    candidates.append(Path(__file__).parent.parent / "bin" / NAME)
+    for path in candidates:
         if path.is_file():
             return str(path.resolve())
     if on_path := shutil.which(NAME):
         return on_path
     raise AnachronError(
-        "the program `anachron` was not found: install this package with pip, or name the program in ANACHRON_PROGRAM"
+        "`anachron` executable not found\nhint: install this package with pip, or set ANACHRON_PROGRAM to its path"
     )
 
 
 def call(
-    arguments: Sequence[str], *, folder: str | None = None, while_waiting: Callable[[], bool] | None = None
-) -> Said:
-    """Runs the program to its end, in a folder or where this process is.
+    arguments: Sequence[str], *, directory: str | None = None, on_poll: Callable[[], bool] | None = None
+) -> Output:
+    """Runs the executable to completion, in `directory` if given.
 
-    `while_waiting` is called twice a second; the program is stopped once it answers False. Ctrl-C stops the program, too.
-    Raises what the program says if it ends without having done its work.
+    `on_poll` is called twice per second, and terminates the process by returning `False`. Ctrl-C also stops
+    it. Raises `AnachronError` if the command fails.
     """
     process = subprocess.Popen(
         [find(), *arguments],
-        cwd=folder,
+        cwd=directory,
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -87,28 +87,28 @@ def call(
         errors="replace",
     )
     try:
-        out, err = _wait(process, while_waiting)
+        out, err = _wait(process, on_poll)
     except BaseException:
         _stop(process)
         raise
-    if process.returncode in VERDICTS:
-        return Said(process.returncode, out)
+    if process.returncode in RESULT_CODES:
+        return Output(process.returncode, out)
     raise _failure(process.returncode, err)
 
 
-def _wait(process: subprocess.Popen[str], while_waiting: Callable[[], bool] | None) -> tuple[str, str]:
-    while while_waiting is not None:
+def _wait(process: subprocess.Popen[str], on_poll: Callable[[], bool] | None) -> tuple[str, str]:
+    while on_poll is not None:
         try:
-            return process.communicate(timeout=BETWEEN_LOOKS)
+            return process.communicate(timeout=POLL_INTERVAL)
         except subprocess.TimeoutExpired:
-            if not while_waiting():
+            if not on_poll():
                 process.terminate()
                 break
     return process.communicate()
 
 
 def _stop(process: subprocess.Popen[str]) -> None:
-    """Ends the program as Ctrl-C does: files that are written as it goes are left so that they can be gone on with."""
+    """Interrupts the process, giving it time to leave its output files in a resumable state."""
     if process.poll() is None:
         process.send_signal(signal.SIGINT if os.name != "nt" else signal.SIGTERM)
         try:
@@ -119,11 +119,11 @@ def _stop(process: subprocess.Popen[str]) -> None:
 
 
 def _failure(code: int, err: str) -> AnachronError:
-    """The program's message, without the notes and the progress before it."""
+    """Builds an exception from standard error, dropping any notes and progress output before the error."""
     _, found, message = f"\n{err}".rpartition("\nerror: ")
     message = (message if found else err).strip()
     if code == BAD_INPUT:
         return InputError(message, code)
     if code == INTERRUPTED or code < 0:
-        return AnachronError("the program was stopped before its end", code)
-    return AnachronError(message or f"the program ended with code {code}", code)
+        return AnachronError("anachron was interrupted", code)
+    return AnachronError(message or f"anachron exited with code {code}", code)

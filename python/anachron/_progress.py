@@ -1,4 +1,4 @@
-"""A bar that says how far a sweep is, drawn by tqdm where it is installed and somebody can see it."""
+"""A progress bar for sweeps, shown in terminals and notebooks if tqdm is installed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from types import TracebackType
 
 
 class Progress:
-    """Counts seeds. Nothing is drawn in the first second, nor into a file."""
+    """Counts completed seeds. The bar appears after one second."""
 
     def __init__(self, seeds: int, *, show: bool) -> None:
         self._bar = None
@@ -18,13 +18,13 @@ class Progress:
                 return
             self._bar = tqdm(total=seeds, unit=" seeds", unit_scale=True, delay=1, leave=False)
 
-    def more(self, seeds: int) -> None:
-        """So many more are done."""
+    def advance(self, seeds: int) -> None:
+        """Adds to the number of completed seeds."""
         if self._bar is not None:
             self._bar.update(seeds)
 
-    def at(self, seeds: int) -> None:
-        """So many are done in all."""
+    def set_position(self, seeds: int) -> None:
+        """Sets the number of completed seeds."""
         if self._bar is not None:
             self._bar.update(seeds - self._bar.n)
 

@@ -1,4 +1,4 @@
-"""The fixture `lab` for pytest, which finds it once this package is installed."""
+"""The pytest plugin that provides the `lab` fixture."""
 
 from __future__ import annotations
 
@@ -11,17 +11,19 @@ from ._lab.lab import Lab
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Adds the options of labs."""
+    """Registers the `--lab-*` options."""
     options = parser.getgroup("anachron")
-    options.addoption("--lab-seed", type=int, default=0, help="seed of the faults and of what clients ask")
+    options.addoption("--lab-seed", type=int, default=0, help="random seed for faults and workloads")
     options.addoption(
-        "--lab-namespaces", action="store_true", help="a network for each server: for root on Linux"
+        "--lab-namespaces",
+        action="store_true",
+        help="run each server in a network namespace (Linux, as root)",
     )
 
 
 @pytest.fixture
 def lab(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Lab]:
-    """A laboratory for this test. Its folder is the test's `tmp_path`; no server outlives the test."""
+    """A `Lab` in the test's `tmp_path`. Its servers are killed when the test ends."""
     seed, namespaces = (
         request.config.getoption(name, default=0) for name in ("--lab-seed", "--lab-namespaces")
     )

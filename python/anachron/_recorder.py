@@ -1,4 +1,4 @@
-"""Records what clients of a real store ask and are told, from threads and asyncio tasks.
+"""Records a history from threads or asyncio tasks that use a real database.
 
 recorder = an.Recorder()
 
@@ -26,50 +26,55 @@ from typing import Any, BinaryIO
 from uuid import uuid4
 from weakref import WeakKeyDictionary
 
+from ._compat import keyword_aliases
 from ._outcomes import Classifier, ExceptionTypes
-from ._values import Json, Lookalikes, exact
+from ._values import Json, MixedTypeDetector, to_json
 
 
 class Operation:
-    """An operation that is under way. Set `ret` to the answer."""
+    """An operation in progress. Set `ret` to its result."""
 
     ret: object
-    """What the store answered. A read, a `cas` or a `dequeue` needs it; `None` says that there was nothing."""
+    """The result. Required for operations such as `read`, `cas` and `dequeue`; `None` means no value."""
     node: str | None = None
-    """The server that answered."""
+    """The name of the server that responded."""
 
 
 class Recorder:
-    """A history that grows while clients work. Any number of threads and tasks may use it at the same time.
+    """Records a history. Any number of threads and tasks can share a recorder.
 
-    What the exceptions of common client libraries say of an operation is known. `unknown` are further exceptions after which
-    nobody knows whether the operation happened; `refused` are those by which the store says that it certainly did not. All of
-    these end the `with` block and go no further. Any other exception is recorded as unknown, too, and goes on.
+    Network errors and the exceptions of common client libraries are classified automatically. `unknown` lists
+    more exception types after which the operation may or may not have taken effect. `failed` lists types that
+    guarantee that it had no effect. The `with` block suppresses a classified exception. Any other exception
+    is recorded as unknown and propagates.
 
-    With a `file`, each call and each return is written down at once: what a test has seen is there even if it is killed.
+    If `file` is given, each call and return is written to it immediately, so the history survives if the
+    process is killed.
     """
 
+    @keyword_aliases("failed")
     def __init__(
         self,
         *,
         unknown: ExceptionTypes = (),
-        refused: ExceptionTypes = (),
+        failed: ExceptionTypes = (),
         file: str | os.PathLike[str] | Journal | None = None,
     ) -> None:
-        self._classifier = Classifier(unknown, refused)
+        self._classifier = Classifier(unknown, failed)
         self._journal = file if file is None or isinstance(file, Journal) else Journal(Path(file))
         self._lock = threading.Lock()
-        self._numbers = count()
+        self._client_ids = count()
         self._clients: WeakKeyDictionary[object, int] = WeakKeyDictionary()
         self._operations: list[dict[str, Json]] = []
 
     def operation(
         self, f: str, *, key: int | str | None = None, arg: object = None, client: int | str | None = None
     ) -> AbstractContextManager[Operation]:
-        """Records what happens in the `with` block as one operation, from its call to its return.
+        """Records the body of a `with` block as one operation.
 
-        `f` is the operation's name: `read`, `write`, `cas`, `enqueue`, … A client is the thread or the task that asks, if nothing
-        else is said; it has one operation at a time. An `acquire` that is answered with `None` or `False` was refused.
+        `f` is the name of the operation, such as `read`, `write` or `cas`. `client` defaults to an ID for the
+        current task or thread. A client must run one operation at a time. An `acquire` whose result is `None`
+        or `False` is recorded as failed.
         """
         return self._record(f, key, arg, client, self._classifier)
 
@@ -77,76 +82,76 @@ class Recorder:
     def _record(
         self, f: str, key: int | str | None, arg: object, client: int | str | None, classifier: Classifier
     ) -> Iterator[Operation]:
-        told = Operation()
+        operation = Operation()
         line: dict[str, Json] = {"client": self._client() if client is None else client}
         if key is not None:
             line["key"] = key
-        line |= {"f": f, "arg": exact(arg, f"{f}, arg")}
-        line |= {"call": self._moment("call", line), "return": None}
+        line |= {"f": f, "arg": to_json(arg, f"{f}, arg")}
+        line |= {"call": self._timestamp("call", line), "return": None}
         self._operations.append(line)
         try:
-            yield told
+            yield operation
         except BaseException as error:
             outcome = classifier.classify(error)
-            self._end(line, told, {"outcome": outcome or "unknown"})
+            self._complete(line, operation, {"outcome": outcome or "unknown"})
             if outcome is None:
                 raise
         else:
-            if f == "acquire" and getattr(told, "ret", True) in (None, False):
-                self._end(line, told, {"outcome": "fail"})
+            if f == "acquire" and getattr(operation, "ret", True) in (None, False):
+                self._complete(line, operation, {"outcome": "fail"})
             else:
-                answer = {"ret": exact(told.ret, f"{f}, ret")} if hasattr(told, "ret") else {}
-                line["return"] = self._end(line, told, answer)
+                result = {"ret": to_json(operation.ret, f"{f}, ret")} if hasattr(operation, "ret") else {}
+                line["return"] = self._complete(line, operation, result)
 
-    def _end(self, line: dict[str, Json], told: Operation, said: dict[str, Json]) -> int:
-        """Writes down how the operation ended, and says when."""
-        if told.node is not None:
-            said["node"] = told.node
-        line |= said
-        return self._moment("return", {"client": line["client"], **said})
+    def _complete(self, line: dict[str, Json], operation: Operation, fields: dict[str, Json]) -> int:
+        """Records the end of an operation and returns its timestamp."""
+        if operation.node is not None:
+            fields["node"] = operation.node
+        line |= fields
+        return self._timestamp("return", {"client": line["client"], **fields})
 
-    def _moment(self, event: str, line: dict[str, Json]) -> int:
-        """The time, which the line gets in the file if there is one."""
+    def _timestamp(self, event: str, line: dict[str, Json]) -> int:
+        """Returns the current timestamp, and appends the event to the journal if there is one."""
         return time.monotonic_ns() if self._journal is None else self._journal.write(event, line, event)
 
     def _client(self) -> int:
-        """The number of the task that asks, or else of the thread."""
+        """Returns the client ID of the current task, or of the current thread outside asyncio."""
         try:
-            asking: object = asyncio.current_task() or threading.current_thread()
+            caller: object = asyncio.current_task() or threading.current_thread()
         except RuntimeError:
-            asking = threading.current_thread()
+            caller = threading.current_thread()
         with self._lock:
-            if asking not in self._clients:
-                self._clients[asking] = next(self._numbers)
-            return self._clients[asking]
+            if caller not in self._clients:
+                self._clients[caller] = next(self._client_ids)
+            return self._clients[caller]
 
     def save(self, path: str | os.PathLike[str]) -> None:
-        """Writes the history as JSON Lines, whole or not at all. Operations that are still under way are unknown."""
+        """Writes the history atomically as JSON Lines. Operations still in progress have an unknown outcome."""
         self._write(Path(path), from_first_call=False)
 
     def _write(self, target: Path, *, from_first_call: bool) -> None:
         lines = self._lines()
-        since = min((line["call"] for line in lines), default=0) if from_first_call else 0
+        origin = min((line["call"] for line in lines), default=0) if from_first_call else 0
         for line in lines:
-            line |= {name: line[name] - since for name in ("call", "return") if line[name] is not None}
-        working = target.with_name(f".{target.name}.{uuid4().hex}")
+            line |= {name: line[name] - origin for name in ("call", "return") if line[name] is not None}
+        temporary = target.with_name(f".{target.name}.{uuid4().hex}")
         try:
-            working.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
-            working.replace(target)
+            temporary.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
+            temporary.replace(target)
         finally:
-            working.unlink(missing_ok=True)
+            temporary.unlink(missing_ok=True)
 
     def _lines(self) -> list[dict[str, Any]]:
         with self._lock:
             lines = [dict(line) for line in self._operations]
         if lines:
             lines[0]["time_unit"] = "ns"
-        lookalikes = Lookalikes()
+        detector = MixedTypeDetector()
         for number, line in enumerate(lines):
-            place = f"operation {number} ({line['f']} of client {line['client']})"
-            lookalikes.see(line["arg"], place)
-            lookalikes.see(line.get("ret"), place)
-        lookalikes.refuse()
+            location = f"operation {number} ({line['f']} of client {line['client']})"
+            detector.add(line["arg"], location)
+            detector.add(line.get("ret"), location)
+        detector.validate()
         return lines
 
     def __len__(self) -> int:
@@ -157,37 +162,38 @@ class Recorder:
 
 
 class Journal:
-    """A history in a file that grows, in the order of its times. They count from its first line.
+    """An append-only history file, ordered by timestamp. Timestamps are relative to the first event.
 
-    The file is there from the first call on, and can be judged from then on. Faults before that are written with it.
+    The file is created at the first call, so it is a valid history whenever it exists. Earlier fault events
+    are buffered until then.
     """
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self._lock = threading.Lock()
         self._start: int | None = None
-        self._before = b""
+        self._buffered = b""
         self._file: BinaryIO | None = None
-        # Whoever can't write there hears it now. What an earlier test left there is gone.
+        # Fail early if the path is not writable, and discard any history from an earlier test.
         path.open("wb").close()
         if path.is_file() and not path.is_symlink():
             path.unlink()
-        self._head: dict[str, Json] = {"time_unit": "ns"}
+        self._header: dict[str, Json] = {"time_unit": "ns"}
 
     def write(self, event: str, fields: dict[str, Json], time_field: str) -> int:
-        """Adds a line, and returns its time."""
+        """Appends an event and returns its timestamp."""
         with self._lock:
             now = time.monotonic_ns()
             if self._start is None:
                 self._start = now
             now -= self._start
-            line = json.dumps({"event": event, **fields, time_field: now, **self._head}).encode() + b"\n"
-            self._head = {}
+            line = json.dumps({"event": event, **fields, time_field: now, **self._header}).encode() + b"\n"
+            self._header = {}
             if self._file is None and event == "fault":
-                self._before += line
+                self._buffered += line
                 return now
             if self._file is None:
                 self._file = self.path.open("wb", buffering=0)
-                line = self._before + line
+                line = self._buffered + line
             self._file.write(line)
             return now

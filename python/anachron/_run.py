@@ -1,4 +1,4 @@
-"""Runs a story once: simulates it, and judges what its clients saw."""
+"""Simulates one run of a scenario and checks its history."""
 
 from __future__ import annotations
 
@@ -11,53 +11,55 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import _frames, _program
-from ._display import Shown
+from ._compat import keyword_aliases
+from ._display import Renderable
 
 if TYPE_CHECKING:
     import pandas as pd
 
-OPERATION = ["client", "key", "f", "arg", "ret", "call", "return", "outcome"]
+OPERATION_COLUMNS = ["client", "key", "f", "arg", "ret", "call", "return", "outcome"]
 
 
+@keyword_aliases("scenario", "inject_bug")
 def run(
-    story: str | os.PathLike[str],
+    scenario: str | os.PathLike[str],
     *,
     seed: int | None = None,
     variant: str | None = None,
     set: Mapping[str, object] | None = None,
-    weaken: Sequence[str] = (),
+    inject_bug: str | Sequence[str] = (),
     options: Sequence[str] = (),
 ) -> Run:
-    """Runs a story of the catalogue, or a scenario file.
+    """Runs a scenario, given as a name from the catalogue or as a file.
 
-    `set` changes fields of the story: `{"cluster.network.latency": "5ms"}`. `weaken` names known bugs for the strategy to have.
-    `options` takes anything else that `anachron run --help` has.
+    `set` overrides scenario fields, for example `{"cluster.network.latency": "5ms"}`. `inject_bug` names one
+    or more bugs to inject into the strategy. `options` are extra arguments for `anachron run`.
     """
-    arguments = ["run", os.fspath(story)]
+    arguments = ["run", os.fspath(scenario)]
     if seed is not None:
         arguments += ["--seed", str(seed)]
     if variant is not None:
         arguments += ["--variant", variant]
     for path, value in (set or {}).items():
         arguments += ["--set", f"{path}={json.dumps(value)}"]
-    for name in weaken:
+    for name in [inject_bug] if isinstance(inject_bug, str) else inject_bug:
         arguments += ["--weaken", name]
     return Run([*arguments, *options])
 
 
-class Run(Shown):
-    """A run, and the verdict on it. A notebook shows its picture and the proof."""
+class Run(Renderable):
+    """A simulated run and its verdict. A notebook displays its timeline and explanation."""
 
     def __init__(self, arguments: list[str]) -> None:
-        said = _program.call([*arguments, "--output", "jsonl"]).objects()
-        self._operations = [line for line in said if line["kind"] == "operation"]
-        self.explanations: list[dict[str, Any]] = [line for line in said if line["kind"] == "explanation"]
-        """For each object that is not linearizable: `headline`, `sentences`, `core` and what the servers were doing."""
-        self.facts: dict[str, Any] = next(line for line in said if line["kind"] == "run")
-        """Everything that the program tells of the run as a whole."""
-        # What is looked at later has to be the same run, even if a file was changed in between.
-        again = ["--engine", str(self.facts["engine"]), "--expect-run", self.facts["fingerprint"]]
-        self._arguments = [*arguments, *again]
+        records = _program.call([*arguments, "--output", "jsonl"]).objects()
+        self._operations = [line for line in records if line["kind"] == "operation"]
+        self.explanations: list[dict[str, Any]] = [line for line in records if line["kind"] == "explanation"]
+        """One entry per non-linearizable object, with `headline`, `sentences` and `core` (the counterexample)."""
+        self.facts: dict[str, Any] = next(line for line in records if line["kind"] == "run")
+        """The `run` record of the JSON output."""
+        # Lazy properties repeat the run. Pin its fingerprint in case the scenario file has changed.
+        pinned = ["--engine", str(self.facts["engine"]), "--expect-run", self.facts["fingerprint"]]
+        self._arguments = [*arguments, *pinned]
 
     @property
     def verdict(self) -> str:
@@ -67,39 +69,44 @@ class Run(Shown):
     @property
     def anomaly(self) -> str | None:
         """The kind of violation, such as `stale-read`."""
-        found: str | None = self.facts["anomaly"]
-        return found
+        anomaly: str | None = self.facts["anomaly"]
+        return anomaly
+
+    @property
+    def counterexample(self) -> list[int]:
+        """The indices of the rows in `operations` that demonstrate the violations."""
+        return sorted({row for explanation in self.explanations for row in explanation["core"]})
 
     @property
     def core(self) -> list[int]:
-        """The rows of `operations` that are enough to show the violations."""
-        return sorted({row for one in self.explanations for row in one["core"]})
+        """Deprecated alias of `counterexample`."""
+        return self.counterexample
 
     @property
     def replay(self) -> str:
-        """The command that makes this run again, on any machine."""
+        """A command that reproduces this run on any machine."""
         return str(self.facts["replay"])
 
     @cached_property
     def operations(self) -> pd.DataFrame:
-        """What the clients saw: a row for each operation, with times in nanoseconds. `check` takes it as it is."""
-        return _frames.table(self._operations, OPERATION, whole=["call", "return"])
+        """The history, one row per operation, with times in nanoseconds. It can be passed to `check`."""
+        return _frames.table(self._operations, OPERATION_COLUMNS, integer_columns=["call", "return"])
 
     @cached_property
     def events(self) -> pd.DataFrame:
-        """Everything that happened in the cluster, in order: messages, roles, faults, crashes."""
-        with tempfile.TemporaryDirectory(prefix="anachron-") as folder:
-            trace = Path(folder, "trace.jsonl")
+        """The trace in time order: messages, role changes, faults and crashes."""
+        with tempfile.TemporaryDirectory(prefix="anachron-") as directory:
+            trace = Path(directory, "trace.jsonl")
             _program.call([*self._arguments, "--trace", str(trace)])
             lines = [json.loads(line) for line in trace.read_bytes().split(b"\n") if line]
         names = [name for name in _frames.columns_of(lines) if name not in ("v", "kind")]
-        return _frames.table(lines, names, whole=["at_ns", "step"])
+        return _frames.table(lines, names, integer_columns=["at_ns", "step"])
 
     def report(self, path: str | os.PathLike[str]) -> None:
-        """Writes the run as a page for a browser, with the story's other variants beside it."""
+        """Writes an HTML report of the run, which includes the scenario's other variants."""
         _program.call([*self._arguments, "--report", os.fspath(path)])
 
-    def _picture(self, options: list[str]) -> str:
+    def _render(self, options: list[str]) -> str:
         return _program.call([*self._arguments, *options]).text
 
     def __repr__(self) -> str:

@@ -1,7 +1,8 @@
-"""Hands the shards of a sweep to the workers of an executor.
+"""Distributes the shards of a sweep to the workers of an executor.
 
-Each shard is one file in a folder that all workers share. A worker writes it under a name of its own and then renames it: the file
-is there whole or not at all, even if a scheduler runs a shard twice. A shard whose file is there is not run again.
+Each shard is one file in a shared directory. A worker writes to a temporary file and renames it, so a shard
+file is always complete, even if the scheduler runs the shard twice. Shards whose files exist are not run
+again.
 """
 
 from __future__ import annotations
@@ -14,47 +15,47 @@ from uuid import uuid4
 from . import _program
 from ._progress import Progress
 
-FEWEST, MOST, SEEDS = 40, 10_000, 50_000
+MIN_SHARDS, MAX_SHARDS, SEEDS_PER_SHARD = 40, 10_000, 50_000
 
 
-def number(seeds: int) -> int:
-    """How many shards: enough for a few dozen workers, and for a kill to cost minutes.
+def default_count(seeds: int) -> int:
+    """Returns the default shard count: enough for a few dozen workers, and for a crash to lose only minutes.
 
-    It depends on the seeds alone, so that a sweep that is started again finds its files.
+    It depends only on the number of seeds, so that a resumed sweep finds its files.
     """
-    return min(seeds, max(FEWEST, min(MOST, seeds // SEEDS)))
+    return min(seeds, max(MIN_SHARDS, min(MAX_SHARDS, seeds // SEEDS_PER_SHARD)))
 
 
 @dataclass(frozen=True)
-class Work:
-    """A sweep that is done in shards."""
+class ShardedSweep:
+    """A sweep that is split into shards."""
 
     arguments: tuple[str, ...]
-    folder: Path
+    directory: Path
     shards: int
     memory: str
 
-    def spread(self, executor: Executor, bar: Progress) -> list[str]:
-        """Has every shard done, and returns their files."""
-        call = uuid4().hex
-        futures = [executor.submit(self.do, shard, call) for shard in range(1, self.shards + 1)]
+    def run_all(self, executor: Executor, bar: Progress) -> list[str]:
+        """Runs every shard on `executor` and returns the paths of the shard files."""
+        sweep_id = uuid4().hex
+        futures = [executor.submit(self.run_shard, shard, sweep_id) for shard in range(1, self.shards + 1)]
         try:
             for future in as_completed(futures):
-                bar.more(future.result())
+                bar.advance(future.result())
         finally:
             for future in futures:
                 future.cancel()
-            # Where a worker still writes, it notices and stops; where one was killed, this is what it left.
-            for working in self.folder.glob(f"working-{call}-*"):
-                working.unlink(missing_ok=True)
+            # This cleans up after killed workers. A live worker stops when its file disappears.
+            for temporary in self.directory.glob(f"working-{sweep_id}-*"):
+                temporary.unlink(missing_ok=True)
         return [str(self.file(shard)) for shard in range(1, self.shards + 1)]
 
     def file(self, shard: int) -> Path:
-        """Where a shard's results are."""
-        return self.folder / f"shard-{shard}-of-{self.shards}.jsonl"
+        """Returns the path of a shard's results."""
+        return self.directory / f"shard-{shard}-of-{self.shards}.jsonl"
 
-    def do(self, shard: int, call: str) -> int:
-        """Runs a shard in this process's place, and returns how many seeds it has."""
+    def run_shard(self, shard: int, sweep_id: str) -> int:
+        """Runs one shard on the current worker and returns its number of seeds."""
         arguments = [
             *self.arguments,
             "--shard",
@@ -66,19 +67,19 @@ class Work:
         ]
         file = self.file(shard)
         if file.exists():
-            # The program makes sure that it is of this sweep, and complete.
+            # `--resume` validates that the file is complete and belongs to this sweep.
             _program.call([*arguments, "--resume", str(file)])
         else:
-            working = self.folder / f"working-{call}-{uuid4().hex}.jsonl"
-            working.touch()
+            temporary = self.directory / f"working-{sweep_id}-{uuid4().hex}.jsonl"
+            temporary.touch()
             try:
-                _program.call([*arguments, "--resume", str(working)], while_waiting=working.exists)
-                working.replace(file)
+                _program.call([*arguments, "--resume", str(temporary)], on_poll=temporary.exists)
+                temporary.replace(file)
             finally:
-                working.unlink(missing_ok=True)
-        first, end = (self._border(part) for part in (shard - 1, shard))
+                temporary.unlink(missing_ok=True)
+        first, end = (self._boundary(part) for part in (shard - 1, shard))
         return end - first
 
-    def _border(self, shard: int) -> int:
+    def _boundary(self, shard: int) -> int:
         first, _, end = self.arguments[self.arguments.index("--seeds") + 1].partition("..")
         return (int(end) - int(first)) * shard // self.shards

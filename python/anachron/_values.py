@@ -1,10 +1,10 @@
-"""Turns values of Python into JSON, and refuses what may have changed on its way.
+"""Converts Python values to JSON, rejecting those that a type conversion may have altered.
 
->>> exact(5.0, "ret"), exact((1, None), "arg")
+>>> to_json(5.0, "ret"), to_json((1, None), "arg")
 (5, [1, None])
 
-pandas keeps a column of whole numbers beside a missing one as floats, and a float holds whole numbers exactly only below
-2**53: the next one, 2**53 + 1, becomes 2**53. So a float from there on may have been another number.
+pandas stores an integer column with missing values as floats, which represent every integer only up to 2**53.
+For example, 2**53 + 1 is rounded to 2**53. A float of that size may therefore not be the original number.
 """
 
 from __future__ import annotations
@@ -17,17 +17,18 @@ from typing import Any
 from ._errors import InputError, UncertainValue
 
 Json = Any
-"""None, a bool, a number, a text, or a list or a dict of them."""
+"""`None`, a bool, a number, a string, or a list or dict of these."""
 
-EXACT_BELOW = 2.0**53
-EXACT_BELOW_NARROW = 2.0**24
-"""Of floats with 32 bits; those with 16 are refused in the same way."""
+FLOAT64_EXACT_LIMIT = 2.0**53
+FLOAT32_EXACT_LIMIT = 2.0**24
+"""The limit for 32-bit floats, which is also applied to 16-bit floats."""
 
 
-def exact(value: object, where: str, *, from_frame: bool = False) -> Json:
-    """The value as JSON.
+def to_json(value: object, where: str, *, from_frame: bool = False) -> Json:
+    """Converts a value to JSON types.
 
-    `where` names the place in errors. In a data frame a large float may have been a whole number; elsewhere it is what it is.
+    `where` identifies the value in error messages. With `from_frame`, large floats are rejected because they
+    may be rounded integers.
     """
     if value is None or isinstance(value, (bool, str)):
         return str(value) if isinstance(value, str) else value
@@ -38,26 +39,26 @@ def exact(value: object, where: str, *, from_frame: bool = False) -> Json:
     if isinstance(value, Decimal):
         return _decimal(value, where)
     if isinstance(value, Mapping):
-        if wrong := next((key for key in value if not isinstance(key, str)), None):
-            raise UncertainValue(f"{where}: the name {wrong!r} is no text; JSON has no other names")
-        return {str(key): exact(part, where, from_frame=from_frame) for key, part in value.items()}
+        if invalid := next((key for key in value if not isinstance(key, str)), None):
+            raise UncertainValue(f"{where}: dict key {invalid!r} is not a string")
+        return {str(key): to_json(item, where, from_frame=from_frame) for key, item in value.items()}
     if isinstance(value, (list, tuple)):
-        return [exact(part, where, from_frame=from_frame) for part in value]
+        return [to_json(item, where, from_frame=from_frame) for item in value]
     if type(value).__module__ == "numpy":
         return _numpy(value, where, from_frame)
-    tip = "; decode it, or make it the number that it stands for" if isinstance(value, bytes) else ""
-    raise UncertainValue(f"{where}: {value!r} is a {type(value).__name__}, which JSON has not{tip}")
+    hint = "\nhint: decode it to a string or a number" if isinstance(value, bytes) else ""
+    raise UncertainValue(f"{where}: {value!r} of type {type(value).__name__} is not JSON serializable{hint}")
 
 
 def _float(value: float, where: str, from_frame: bool) -> Json:
     if not math.isfinite(value):
-        raise UncertainValue(f"{where}: {value} is no number that JSON has")
-    if from_frame and abs(value) >= EXACT_BELOW:
+        raise UncertainValue(f"{where}: {value} is not a finite number")
+    if from_frame and abs(value) >= FLOAT64_EXACT_LIMIT:
         raise UncertainValue(
-            f"{where}: {value:.0f} may have been another whole number before it became a float; "
-            "build the column with dtype 'object'"
+            f"{where}: {value:.0f} may be an integer that was rounded to a float\n"
+            "hint: create the column with dtype 'object'"
         )
-    return int(value) if value.is_integer() and abs(value) < EXACT_BELOW else value
+    return int(value) if value.is_integer() and abs(value) < FLOAT64_EXACT_LIMIT else value
 
 
 def _decimal(value: Decimal, where: str) -> Json:
@@ -66,88 +67,88 @@ def _decimal(value: Decimal, where: str) -> Json:
             return int(value)
         if Decimal(repr(float(value))) == value:
             return float(value)
-    raise UncertainValue(f"{where}: {value} has more digits than a float; give it as a text")
+    raise UncertainValue(f"{where}: {value} cannot be represented as a float\nhint: pass it as a string")
 
 
 def _numpy(value: Any, where: str, from_frame: bool) -> Json:
-    """A number or an array of numpy, which this package can do without."""
+    """Converts a NumPy scalar or array without importing NumPy."""
     kind, width = value.dtype.kind, value.dtype.itemsize
     if kind not in "biufUO":
-        raise UncertainValue(f"{where}: {value!r} is a {value.dtype}, which JSON has not")
-    plain = value.tolist()
+        raise UncertainValue(f"{where}: {value!r} of type {value.dtype} is not JSON serializable")
+    native = value.tolist()
     if kind == "f" and width != 8:
-        narrow(plain, where)
-    return exact(plain, where, from_frame=from_frame)
+        reject_rounded_floats(native, where)
+    return to_json(native, where, from_frame=from_frame)
 
 
-def narrow(value: Any, where: str) -> None:
-    """Refuses what a float of 32 bits does not hold exactly."""
-    for part in value if isinstance(value, list) else [value]:
-        if isinstance(part, list):
-            narrow(part, where)
-        elif not (float(part).is_integer() and abs(part) < EXACT_BELOW_NARROW):
+def reject_rounded_floats(value: Any, where: str) -> None:
+    """Raises unless the value consists of integers that a 32-bit float represents exactly."""
+    for item in value if isinstance(value, list) else [value]:
+        if isinstance(item, list):
+            reject_rounded_floats(item, where)
+        elif not (float(item).is_integer() and abs(item) < FLOAT32_EXACT_LIMIT):
             raise UncertainValue(
-                f"{where}: {part} was rounded to fewer than 64 bits; keep such columns as 'float64'"
+                f"{where}: {item} may have been rounded to a float with fewer than 64 bits\nhint: use dtype 'float64'"
             )
 
 
-class Lookalikes:
-    """Refuses a history in which a number was written and the text of it was read, or the reverse.
+class MixedTypeDetector:
+    """Detects a value that appears both as a number and as a string.
 
-    To the judge `"5"` is not `5`. Where a client library answers with texts, or a CSV file was read with one column as numbers
-    and the other as texts, that would be a violation that never happened.
+    The checker treats `"5"` and `5` as different values. A client library that returns strings, or a CSV file
+    with inconsistent column types, would therefore cause a spurious violation.
     """
 
     def __init__(self) -> None:
         self._numbers: dict[int | float, str] = {}
-        self._texts: dict[int | float, tuple[str, str]] = {}
+        self._strings: dict[int | float, tuple[str, str]] = {}
 
-    def see(self, value: Json, where: str) -> None:
-        """Takes note of an argument or an answer."""
+    def add(self, value: Json, where: str) -> None:
+        """Records an argument or a result."""
         if isinstance(value, str):
-            if (number := _number_of(value)) is not None:
-                self._texts.setdefault(number, (value, where))
+            if (number := _parse_number(value)) is not None:
+                self._strings.setdefault(number, (value, where))
         elif isinstance(value, (int, float)) and not isinstance(value, bool):
             self._numbers.setdefault(value, where)
         elif isinstance(value, (list, dict)):
-            for part in value.values() if isinstance(value, dict) else value:
-                self.see(part, where)
+            for item in value.values() if isinstance(value, dict) else value:
+                self.add(item, where)
 
-    def refuse(self) -> None:
-        """Raises if one value is there in both forms."""
-        for number, (text, where) in self._texts.items():
+    def validate(self) -> None:
+        """Raises `UncertainValue` if a value has appeared in both forms."""
+        for number, (text, where) in self._strings.items():
             if number in self._numbers:
                 raise UncertainValue(
-                    f"{where}: the text {text!r} looks like the number {number} of {self._numbers[number]}, "
-                    "but is another value; make both numbers, or both texts"
+                    f"{where}: the string {text!r} would not match the number {number} in {self._numbers[number]}\n"
+                    "hint: convert both to the same type"
                 )
 
 
-def _number_of(text: str) -> int | float | None:
+def _parse_number(text: str) -> int | float | None:
     if not text or len(text) > 400 or text[0] not in "+-.0123456789":
         return None
-    for read in (int, float):
+    for parse in (int, float):
         try:
-            number = read(text)
+            number = parse(text)
         except ValueError:
             continue
         return number if math.isfinite(number) else None
     return None
 
 
-def fields(row: object, where: str) -> dict[str, Json]:
-    """An operation that Python code gave as a dict."""
+def row_to_json(row: object, where: str) -> dict[str, Json]:
+    """Converts an operation that was given as a dict."""
     if not isinstance(row, Mapping):
         raise InputError(
-            f"{where}: expected a dict such as {{'client': 0, 'f': 'read', …}}, found a {type(row).__name__}"
+            f"{where}: expected a dict such as {{'client': 0, 'f': 'read', …}}, found {type(row).__name__}"
         )
-    return {name: exact(value, f"{where}, {name}") for name, value in row.items()}
+    return {name: to_json(value, f"{where}, {name}") for name, value in row.items()}
 
 
-def seen(rows: Iterable[Mapping[str, Json]], name_row: str = "operation") -> None:
-    """Refuses operations whose arguments and answers mix numbers with texts of the same numbers."""
-    lookalikes = Lookalikes()
+def reject_mixed_types(rows: Iterable[Mapping[str, Json]], row_label: str = "operation") -> None:
+    """Raises if a value appears in the operations both as a number and as a string."""
+    detector = MixedTypeDetector()
     for number, row in enumerate(rows):
         for name in ("arg", "ret"):
-            lookalikes.see(row.get(name), f"{name_row} {number}, {name}")
-    lookalikes.refuse()
+            detector.add(row.get(name), f"{row_label} {number}, {name}")
+    detector.validate()

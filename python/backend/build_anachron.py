@@ -1,4 +1,4 @@
-"""Builds the package with maturin, and says what takes so long: pip shows nothing of its own while a program is compiled."""
+"""A build backend that wraps maturin and announces the compilation, during which pip is silent."""
 
 import os
 import shutil
@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-# Without cargo, maturin would put 750 MB of Rust into a cache, unasked.
+# Otherwise maturin silently downloads a 750 MB Rust toolchain when cargo is missing.
 os.environ.setdefault("MATURIN_NO_INSTALL_RUST", "1")
 
 import maturin
@@ -28,40 +28,38 @@ __all__ = [
     "prepare_metadata_for_build_wheel",
 ]
 
-NEEDS_RUST = """\
-Anachron is a program in Rust, which is compiled when it is installed, and there is no `cargo` on the path.
-Install Rust from https://rustup.rs, open a new terminal, and try again."""
+MISSING_RUST = """\
+error: installing Anachron requires a Rust toolchain, but `cargo` was not found on PATH
+hint: install Rust from https://rustup.rs, open a new terminal and try again"""
 
-COMPILES = (
-    "anachron: compiling a program in Rust. That takes some two minutes on two cores, and more on busy ones."
-)
+COMPILING = "anachron: compiling the Rust executable. This takes about two minutes on two idle cores."
 
 
 def get_requires_for_build_wheel(config_settings: Any = None) -> list[str]:
-    """What maturin needs, if Rust is there."""
+    """Returns maturin's build requirements, or exits if Rust is not installed."""
     if not shutil.which("cargo"):
-        raise SystemExit(NEEDS_RUST)
+        raise SystemExit(MISSING_RUST)
     return list(maturin.get_requires_for_build_wheel(config_settings))
 
 
-def build_wheel(folder: str, config_settings: Any = None, metadata: str | None = None) -> str:
-    """Compiles the program, and packs it."""
-    _tell(COMPILES)
-    return str(maturin.build_wheel(folder, config_settings, metadata))
+def build_wheel(directory: str, config_settings: Any = None, metadata: str | None = None) -> str:
+    """Compiles the executable and builds a wheel."""
+    _print_to_terminal(COMPILING)
+    return str(maturin.build_wheel(directory, config_settings, metadata))
 
 
 def get_requires_for_build_editable(config_settings: Any = None) -> list[str]:
-    """As for a wheel."""
+    """Returns the same requirements as for a wheel."""
     return get_requires_for_build_wheel(config_settings)
 
 
-def build_editable(folder: str, config_settings: Any = None, metadata: str | None = None) -> str:
-    """As a wheel that leads to these files."""
-    _tell(COMPILES)
-    return str(maturin.build_editable(folder, config_settings, metadata))
+def build_editable(directory: str, config_settings: Any = None, metadata: str | None = None) -> str:
+    """Compiles the executable and builds an editable wheel."""
+    _print_to_terminal(COMPILING)
+    return str(maturin.build_editable(directory, config_settings, metadata))
 
 
-def _tell(text: str) -> None:
-    """Writes to the terminal, if there is one: pip keeps what a build prints."""
+def _print_to_terminal(text: str) -> None:
+    """Writes directly to the terminal, if there is one, because pip captures the output of a build."""
     with suppress(OSError), Path("/dev/tty").open("w", encoding="utf-8") as terminal:
         terminal.write(f"\n{text}\n")

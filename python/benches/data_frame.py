@@ -1,9 +1,9 @@
-"""What it costs to judge a data frame, beside a file that pandas writes by itself: CPU seconds and memory of Python and the judge.
+"""Compares the CPU time and memory of checking a data frame directly and through `DataFrame.to_json`.
 
 python python/benches/data_frame.py [OPERATIONS]
 
-The history is linearizable: 20 clients read and write 1,000 registers, and each operation takes effect between its call and its
-return. Memory is the peak while the frame is judged, the frame included.
+The history is linearizable, with 20 clients and 1,000 registers. Memory is the peak of Python and the checker
+together, including the data frame.
 """
 
 from __future__ import annotations
@@ -22,17 +22,17 @@ import psutil
 import anachron as an
 
 CLIENTS, KEYS = 20, 1_000
-APART = 100
-"""Nanoseconds from one call to the next."""
+CALL_INTERVAL_NS = 100
+"""Nanoseconds between consecutive calls."""
 
 
 def history(operations: int) -> pd.DataFrame:
-    """One that a right store gives."""
-    draw = np.random.default_rng(1)
+    """Generates a linearizable history."""
+    rng = np.random.default_rng(1)
     rows = np.arange(operations)
-    call = rows * APART + draw.integers(0, APART // 2, operations)
-    end = call + draw.integers(APART, (CLIENTS - 1) * APART, operations)
-    key, writes = draw.integers(0, KEYS, operations), draw.random(operations) < 0.4
+    call = rows * CALL_INTERVAL_NS + rng.integers(0, CALL_INTERVAL_NS // 2, operations)
+    end = call + rng.integers(CALL_INTERVAL_NS, (CLIENTS - 1) * CALL_INTERVAL_NS, operations)
+    key, writes = rng.integers(0, KEYS, operations), rng.random(operations) < 0.4
     held = np.full(KEYS, np.nan)
     read = np.full(operations, np.nan)
     for row in np.argsort(call + end, kind="stable"):
@@ -54,21 +54,21 @@ def history(operations: int) -> pd.DataFrame:
 
 
 def memory() -> int:
-    """Of this process and all that it started, in bytes; pages that they share count once."""
+    """Returns the memory of this process and its children in bytes, counting shared pages once."""
     here, total = psutil.Process(), 0
     for process in [here, *here.children(recursive=True)]:
         try:
             held = process.memory_full_info()
             total += getattr(held, "pss", held.uss)
         except psutil.Error:
-            pass  # It has ended meanwhile.
+            pass  # The process has exited.
     return total
 
 
-def seconds(judge: Callable[[], an.Verdict]) -> tuple[float, float]:
-    """Of the processor until there is a verdict: in Python, and in the judge."""
+def seconds(check: Callable[[], an.Verdict]) -> tuple[float, float]:
+    """Returns the CPU seconds that `check` spends in Python and in the checker."""
     before = os.times()
-    verdict = judge()
+    verdict = check()
     after = os.times()
     assert verdict, verdict
     return (
@@ -77,44 +77,44 @@ def seconds(judge: Callable[[], an.Verdict]) -> tuple[float, float]:
     )
 
 
-def peak(judge: Callable[[], an.Verdict]) -> int:
-    """The most memory that is held until there is a verdict."""
-    seen, over = [memory()], threading.Event()
+def peak(check: Callable[[], an.Verdict]) -> int:
+    """Returns the peak memory use while `check` runs."""
+    samples, done = [memory()], threading.Event()
 
-    def look() -> None:
-        while not over.wait(0.01):
-            seen.append(memory())
+    def sample() -> None:
+        while not done.wait(0.01):
+            samples.append(memory())
 
-    looks = threading.Thread(target=look)
-    looks.start()
-    judge()
-    over.set()
-    looks.join()
-    return max(seen)
+    sampler = threading.Thread(target=sample)
+    sampler.start()
+    check()
+    done.set()
+    sampler.join()
+    return max(samples)
 
 
 def main() -> None:
-    """Judges the same frame in both ways."""
+    """Checks the same data frame in both ways."""
     frame = history(int(sys.argv[1]) if len(sys.argv) > 1 else 1_000_000)
-    with tempfile.TemporaryDirectory() as folder:
-        file = Path(folder, "history.jsonl")
+    with tempfile.TemporaryDirectory() as directory:
+        file = Path(directory, "history.jsonl")
 
-        def by_pandas() -> an.Verdict:
+        def via_pandas() -> an.Verdict:
             frame.to_json(file, orient="records", lines=True)
             return an.check(file, model="register")
 
-        ways = {
+        methods = {
             "an.check(frame)": lambda: an.check(frame, model="register"),
-            "frame.to_json, then an.check(file)": by_pandas,
+            "frame.to_json, then an.check(file)": via_pandas,
         }
         held, total = frame.memory_usage().sum() / 1e6, memory() / 1e6
         print(f"{len(frame):,} operations in a frame of {held:.0f} MB; {total:.0f} MB with Python and pandas")
         costs = {}
-        for name, judge in ways.items():
-            python, program = seconds(judge)
-            costs[name] = python + program
+        for name, check in methods.items():
+            python, checker = seconds(check)
+            costs[name] = python + checker
             print(
-                f"{name:36} {python + program:5.2f} CPU s ({python:.2f} Python, {program:.2f} judge), {peak(judge) / 1e6:.0f} MB"
+                f"{name:36} {python + checker:5.2f} CPU s ({python:.2f} Python, {checker:.2f} checker), {peak(check) / 1e6:.0f} MB"
             )
         first, second = costs.values()
         print(f"ratio {first / second:.2f}")

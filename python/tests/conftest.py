@@ -1,4 +1,4 @@
-"""The tests call the program that cargo has built already; `cargo xtask test` names it, and by hand it is the one for debugging."""
+"""Shared fixtures. Tests run `ANACHRON_PROGRAM`, which defaults to the debug build."""
 
 import os
 from pathlib import Path
@@ -12,11 +12,11 @@ __all__ = ["lab"]
 ROOT = Path(__file__).parents[2]
 
 os.environ.setdefault("ANACHRON_PROGRAM", str(ROOT / "target/debug/anachron"))
-# Workers of Dask and the notebook's kernel import the package, too.
+# Dask workers and the notebook kernel also import the package.
 os.environ["PYTHONPATH"] = str(ROOT / "python")
 
 
 @pytest.fixture(scope="session")
 def root() -> Path:
-    """The repository."""
+    """The root directory of the repository."""
     return ROOT

@@ -1,4 +1,4 @@
-"""The verdict on a data frame is that on the JSON Lines file with the same operations, or the data frame is refused."""
+"""A data frame either gets the same verdict as the equivalent JSON Lines file, or is rejected."""
 
 import json
 import math
@@ -19,7 +19,7 @@ from anachron import _frames, _plain
 BIG = 2**53
 ROW = {"client": 0, "f": "write", "arg": 1, "ret": None, "call": 1, "return": 2}
 
-# Few small values, so that reads often see what was written. Some that floats can't hold or tell apart.
+# A small domain makes reads likely to match writes. The large values are not exact as floats.
 SMALL = st.sampled_from([0, 1, 2, 3, -1, 0.5])
 VALUES = SMALL | st.sampled_from([BIG - 1, BIG, BIG + 1, BIG + 2, -BIG - 1, "a", "b", None, True, [1, 2]])
 
@@ -54,7 +54,7 @@ FORMS: dict[str, Callable[[list[dict[str, Any]]], pd.DataFrame]] = {
 }
 
 
-def judged(file: Path, rows: list[dict[str, Any]]) -> tuple[str, str | None]:
+def check_file(file: Path, rows: list[dict[str, Any]]) -> tuple[str, str | None]:
     file.write_text("".join(json.dumps(row) + "\n" for row in rows))
     verdict = an.check(file, model="register")
     return verdict.verdict, verdict.anomaly
@@ -64,7 +64,7 @@ def judged(file: Path, rows: list[dict[str, Any]]) -> tuple[str, str | None]:
 @pytest.mark.parametrize("form", FORMS)
 @settings(max_examples=60, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(rows=histories(VALUES))
-def test_a_frame_is_judged_as_its_file_or_refused(
+def test_frame_matches_its_file_or_is_rejected(
     tmp_path_factory: pytest.TempPathFactory, form: str, rows: list[dict[str, Any]]
 ) -> None:
     try:
@@ -77,17 +77,17 @@ def test_a_frame_is_judged_as_its_file_or_refused(
         assert form != "objects"
     else:
         file = tmp_path_factory.getbasetemp() / "history.jsonl"
-        assert (verdict.verdict, verdict.anomaly) == judged(file, rows)
+        assert (verdict.verdict, verdict.anomaly) == check_file(file, rows)
 
 
 @settings(max_examples=60, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(rows=histories(SMALL))
-def test_csv_of_whole_columns_is_judged_as_its_file(
+def test_csv_round_trip_matches_its_file(
     tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]]
 ) -> None:
     folder = tmp_path_factory.getbasetemp()
     pd.DataFrame(rows, dtype=object).to_csv(folder / "history.csv", index=False)
-    expected = judged(folder / "history.jsonl", rows)
+    expected = check_file(folder / "history.jsonl", rows)
     try:
         verdict = an.check(pd.read_csv(folder / "history.csv"), model="register")
     except an.UncertainValue:
@@ -113,7 +113,7 @@ COLUMNS = {
 @pytest.mark.parametrize("form", FORMS)
 @settings(max_examples=100, deadline=None, derandomize=True, suppress_health_check=list(HealthCheck))
 @given(data=st.data())
-def test_whole_columns_are_written_as_single_cells_are(form: str, data: st.DataObject) -> None:
+def test_fast_path_matches_the_general_path(form: str, data: st.DataObject) -> None:
     names = data.draw(st.lists(st.sampled_from(sorted(COLUMNS)), min_size=1, unique=True))
     values = {name: COLUMNS[name] for name in names}
     # Mostly of one type, as columns are.
@@ -125,7 +125,7 @@ def test_whole_columns_are_written_as_single_cells_are(form: str, data: st.DataO
 
     def written() -> list[dict[str, Any]] | str:
         try:
-            return [json.loads(line) for line in b"".join(_frames.lines(frame)).splitlines()]
+            return [json.loads(line) for line in b"".join(_frames.to_json_lines(frame)).splitlines()]
         except an.InputError as error:
             return str(error)
 
@@ -135,7 +135,7 @@ def test_whole_columns_are_written_as_single_cells_are(form: str, data: st.DataO
     assert written() == expected
 
 
-def test_a_usual_history_is_written_by_its_columns() -> None:
+def test_typical_history_uses_the_fast_path() -> None:
     frame = pd.DataFrame([ROW, ROW | {"f": "read", "arg": None, "ret": 1, "call": 3, "return": 4}])
     cells = [frame[name] for name in frame]
     assert _plain.rows(cells, _frames.NULL_IF_MISSING) == (
@@ -144,7 +144,7 @@ def test_a_usual_history_is_written_by_its_columns() -> None:
     )
 
 
-def test_frames_of_other_libraries_keep_their_numbers() -> None:
+def test_arrow_tables_keep_large_integers() -> None:
     pa = pytest.importorskip("pyarrow")
     reads = [ROW | {"f": "read", "arg": None, "ret": BIG + 1, "call": 3, "return": 4}]
     table = pa.Table.from_pylist([ROW | {"arg": BIG + 1}, *reads])
@@ -153,39 +153,40 @@ def test_frames_of_other_libraries_keep_their_numbers() -> None:
     assert an.check(wrong, model="register").anomaly == "phantom"
 
 
-def refused(frame: pd.DataFrame) -> str:
+def rejection(frame: pd.DataFrame) -> str:
     with pytest.raises(an.InputError) as error:
         an.check(frame, model="register")
     return str(error.value)
 
 
-def test_what_is_not_certain_is_refused_by_name() -> None:
-    assert "row 0, arg: 9007199254740992 may have been another" in refused(
+def test_uncertain_values_are_rejected_with_their_location() -> None:
+    assert "row 0, arg: 9007199254740992 may be an integer" in rejection(
         pd.DataFrame(
             [ROW | {"arg": BIG + 1}, ROW | {"f": "read", "arg": None, "ret": 1, "call": 3, "return": 4}]
         )
     )
     now = 1_700_000_000_000_000_001
-    assert "row 0, return: 17000000000000" in refused(
+    assert "row 0, return: 17000000000000" in rejection(
         pd.DataFrame(
             [ROW | {"call": now, "return": now + 1}, ROW | {"client": 1, "call": now, "return": None}]
         )
     )
-    assert "row 0, arg: 0.1" in refused(pd.DataFrame([ROW]).assign(arg=np.float32(0.1)))
-    assert "b'1' is a bytes" in refused(pd.DataFrame([ROW | {"arg": b"1"}]))
-    assert "inf" in refused(pd.DataFrame([ROW | {"arg": math.inf}]))
-    assert "two columns 'arg'" in refused(pd.DataFrame([[1, 2]], columns=["arg", "arg"]))
-    assert "row 1, key: it is missing" in refused(
+    assert "row 0, arg: 0.1" in rejection(pd.DataFrame([ROW]).assign(arg=np.float32(0.1)))
+    assert "b'1' of type bytes" in rejection(pd.DataFrame([ROW | {"arg": b"1"}]))
+    assert "inf" in rejection(pd.DataFrame([ROW | {"arg": math.inf}]))
+    assert "duplicate column 'arg'" in rejection(pd.DataFrame([[1, 2]], columns=["arg", "arg"]))
+    assert "row 1, key: missing" in rejection(
         pd.DataFrame([ROW | {"key": "x"}, ROW | {"call": 3, "return": 4}])
     )
     read = {"client": 1, "f": "read", "ret": "1", "call": 3, "return": 4}
-    assert "the text '1' looks like the number 1 of row 0" in refused(pd.DataFrame([ROW, read]))
+    assert "the string '1' would not match the number 1 in row 0" in rejection(pd.DataFrame([ROW, read]))
     # A write whose value is missing is not a write of null.
     lost = pd.DataFrame([ROW, ROW | {"arg": None, "call": 3, "return": 4}])
-    assert refused(lost).startswith("operation 1: expected a field `arg` of this write")
+    assert "operation 1" in rejection(lost)
+    assert "`arg`" in rejection(lost)
 
 
-def test_times_may_be_dates() -> None:
+def test_times_may_be_timestamps() -> None:
     start = pd.Timestamp("2024-05-01 12:00:00.000000001")
     rows = [
         ROW | {"call": start, "return": start + pd.Timedelta(1, "ns")},
@@ -201,20 +202,22 @@ def test_times_may_be_dates() -> None:
     assert an.check(pd.DataFrame(rows)).anomaly == "stale-read"
     zoned = pd.DataFrame(rows)
     zoned["call"] = zoned["call"].dt.tz_localize("Asia/Tokyo")
-    assert "row 0, call has a time zone, and row 0, return has none" in refused(zoned)
+    assert "row 0, call has a time zone, but row 0, return does not" in rejection(zoned)
     zoned["return"] = zoned["return"].dt.tz_localize("Asia/Tokyo").dt.tz_convert("UTC")
     assert an.check(zoned).anomaly == "stale-read"
     moment = datetime(2024, 5, 1, tzinfo=timezone.utc)
-    assert "JSON has not" in refused(pd.DataFrame([ROW | {"arg": moment}], dtype=object))
+    assert "not JSON serializable" in rejection(pd.DataFrame([ROW | {"arg": moment}], dtype=object))
 
 
-def test_every_story_is_judged_the_same_from_its_data_frame(root: Path) -> None:
-    stories = [
+def test_every_scenario_gets_the_same_verdict_from_its_frame(root: Path) -> None:
+    scenarios = [
         json.loads(file.read_text()) for file in root.glob("scenarios/*.json") if file.stem != "schema"
     ]
-    assert len(stories) > 50
-    for story in stories:
-        run = an.run(story["id"])
-        verdict = an.check(run.operations, model=story["model"], initial=story.get("initial"))
-        assert (verdict.verdict, verdict.anomaly) == (run.verdict, run.anomaly), story["id"]
-        assert verdict.core.to_dict("records") == run.operations.iloc[run.core].to_dict("records")
+    assert len(scenarios) > 50
+    for scenario in scenarios:
+        run = an.run(scenario["id"])
+        verdict = an.check(run.operations, model=scenario["model"], initial=scenario.get("initial"))
+        assert (verdict.verdict, verdict.anomaly) == (run.verdict, run.anomaly), scenario["id"]
+        assert verdict.counterexample.to_dict("records") == run.operations.iloc[run.counterexample].to_dict(
+            "records"
+        )

@@ -1,4 +1,4 @@
-"""Servers that die, stand still and are cut off, the clients that ask them, and what is left when a test is killed."""
+"""Fault injection, clients and process cleanup, against a small test server."""
 
 import json
 import os
@@ -16,7 +16,7 @@ import psutil
 import pytest
 
 import anachron as an
-from anachron._lab.faults import Fault, Repeated, Strike, draw
+from anachron._lab.faults import Fault, Injection, Repeated, generate_plan
 
 STORE = Path(__file__).with_name("tiny_store.py")
 
@@ -29,7 +29,7 @@ def start(node: an.Node, leader: an.Node | None = None) -> an.Node:
 
 
 class Connection:
-    """Speaks to a store; with a second server it reads there."""
+    """A client that writes to the first node and reads from the last."""
 
     def __init__(self, *nodes: an.Node, timeout: float = 0.3) -> None:
         self.nodes = nodes
@@ -58,31 +58,32 @@ class Connection:
             file.close()
 
 
-def test_a_follower_that_lags_is_found_and_explained(lab: an.Lab) -> None:
+def test_lagging_follower_is_detected(lab: an.Lab) -> None:
     leader = start(lab.node("leader"))
     follower = start(lab.node("follower"), leader)
-    lab.every("400ms", lab.cut(follower, "400ms"))
+    lab.every("400ms", lab.partition(follower, "400ms"))
     began = time.monotonic()
     lab.clients(4, lambda _: Connection(leader, follower), seconds=30)
     assert time.monotonic() - began < 15, "it stops soon after the first violation"
-    with pytest.raises(an.NotLinearizable, match="Stale read") as found:
+    with pytest.raises(an.NotLinearizable, match="(?i)stale read") as found:
         lab.check()
     asked = lab.operations[lab.operations["outcome"] == "ok"]
     assert set(zip(asked["f"], asked["node"], strict=True)) == {("read", "follower"), ("write", "leader")}
     message = str(found.value)
     assert f"history  {lab.history}" in message
-    assert re.search(r"again    \S*anachron check --model register", message)
+    assert re.search(r"recheck  \S*anachron\S* check --model register", message)
     assert (
-        "<svg" in (lab.folder / "page.html").read_text() or (lab.folder / "page.html").stat().st_size > 10_000
+        "<svg" in (lab.directory / "page.html").read_text()
+        or (lab.directory / "page.html").stat().st_size > 10_000
     )
 
 
-def test_one_server_is_linearizable_whatever_strikes(lab: an.Lab) -> None:
+def test_single_server_is_linearizable_under_faults(lab: an.Lab) -> None:
     server, other = start(lab.node("server")), start(lab.node("other"))
     lab.every(
         "200ms",
         lab.pause(server, "200ms"),
-        lab.cut(server, "200ms", clients=True),
+        lab.partition(server, "200ms", clients=True),
         lab.slow(server, "30ms", "200ms", jitter="20ms", clients=True),
         lab.lose(server, 0.2, "200ms", clients=True),
         lab.kill(other, "100ms"),
@@ -92,11 +93,11 @@ def test_one_server_is_linearizable_whatever_strikes(lab: an.Lab) -> None:
     assert len(lab.recorder) > 100
     assert len(lab.faults) >= 4
     assert lab.faults["ended"].notna().all(), "every fault is over at the end"
-    assert server.runs
-    assert other.runs
+    assert server.running
+    assert other.running
 
 
-def test_slow_and_lossy_links_take_their_time(lab: an.Lab) -> None:
+def test_slow_and_lossy_links_add_latency(lab: an.Lab) -> None:
     server = start(lab.node("server"))
     connection = Connection(server, timeout=60)
     connection.write("x", 1)
@@ -114,7 +115,7 @@ def test_slow_and_lossy_links_take_their_time(lab: an.Lab) -> None:
     )
 
 
-def test_nothing_listens_where_other_machines_are(lab: an.Lab) -> None:
+def test_non_loopback_listener_causes_a_warning(lab: an.Lab) -> None:
     server = start(lab.node("server"))
     keeper = psutil.Process(lab._keeper._process.pid)
     listening = [
@@ -125,12 +126,12 @@ def test_nothing_listens_where_other_machines_are(lab: an.Lab) -> None:
     ]
     assert set(listening) == {"127.0.0.1"}
     open_to_all = lab.node("open")
-    with pytest.warns(UserWarning, match="open listens at 0.0.0.0, where other machines may reach it"):
+    with pytest.warns(UserWarning, match="open is listening on 0.0.0.0"):
         open_to_all.start(sys.executable, STORE, "0.0.0.0", open_to_all.listen)
-    assert server.runs
+    assert server.running
 
 
-def test_a_library_that_sends_again_is_warned_of(lab: an.Lab) -> None:
+def test_retrying_library_causes_a_warning(lab: an.Lab) -> None:
     redis = pytest.importorskip("redis")
     server = start(lab.node("server"))
 
@@ -139,50 +140,50 @@ def test_a_library_that_sends_again_is_warned_of(lab: an.Lab) -> None:
             super().__init__(*nodes)
             self.redis = redis.Redis()
 
-    with pytest.warns(UserWarning, match=r"sends a command again after a time-out, \d+ times"):
+    with pytest.warns(UserWarning, match=r"retries a command up to \d+ times"):
         lab.clients(1, lambda _: Store(server), seconds=0.1)
 
 
-def test_the_methods_of_a_client_say_what_it_uses(lab: an.Lab) -> None:
+def test_model_is_inferred_from_client_methods(lab: an.Lab) -> None:
     server = start(lab.node("server"))
 
     class Counter(Connection):
         def increment(self, key: str, amount: int) -> None:
             raise AssertionError("a register has no such operation")
 
-    with pytest.raises(an.AnachronError, match="this one has increment, read, write; say which"):
+    with pytest.raises(an.AnachronError, match=r"methods \(increment, read, write\).*\nhint: select a model"):
         lab.clients(1, lambda _: Counter(server), seconds=9)
     lab.clients(1, lambda _: Counter(server), seconds=0.2, model="register")
     assert lab.check().model == "register"
 
 
-def test_the_seed_draws_the_faults(lab: an.Lab) -> None:
+def test_seed_determines_the_fault_plan(lab: an.Lab) -> None:
     nodes = lab.nodes("a", "b", "c")
-    faults = (lab.pause(nodes), lab.cut(nodes), lab.kill(nodes))
+    faults = (lab.pause(nodes), lab.partition(nodes), lab.kill(nodes))
 
-    def plan(seed: int) -> list[list[Strike]]:
-        return draw(seed, [Repeated(3, faults)], [(1, faults[0])], until=30)
+    def plan(seed: int) -> list[list[Injection]]:
+        return generate_plan(seed, [Repeated(3, faults)], [(1, faults[0])], until=30)
 
     assert plan(1) == plan(1) != plan(2)
     once, repeated = plan(1)
-    assert [strike.at for strike in once] == [1]
+    assert [injection.at for injection in once] == [1]
     assert len(repeated) == 9
-    assert {strike.fault.name for strike in repeated} == {"pause", "cut", "kill"}
+    assert {injection.fault.name for injection in repeated} == {"pause", "cut", "kill"}
 
 
-@pytest.fixture(params=["doors", "namespaces"])
+@pytest.fixture(params=["proxies", "namespaces"])
 def network(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[an.Lab]:
-    """A lab with each kind of links between its servers."""
+    """A lab with each network implementation."""
     namespaces = request.param == "namespaces"
     if namespaces and (
         sys.platform != "linux" or os.geteuid() != 0 or not (shutil.which("nft") and shutil.which("ip"))
     ):
-        pytest.skip("networks of their own need root on Linux, and the packages iproute2 and nftables")
+        pytest.skip("namespaces require root on Linux, iproute2 and nftables")
     with an.Lab(tmp_path, namespaces=namespaces) as lab:
         yield lab
 
 
-def test_a_cut_can_be_partial_or_go_one_way(network: an.Lab) -> None:
+def test_partial_and_one_way_partitions(network: an.Lab) -> None:
     lab = network
     leader = start(lab.node("leader"))
     near, far = start(lab.node("near"), leader), start(lab.node("far"), leader)
@@ -198,51 +199,51 @@ def test_a_cut_can_be_partial_or_go_one_way(network: an.Lab) -> None:
     Connection(leader, timeout=10).write("x", 1)
     assert has(near, 1)
     assert has(far, 1)
-    mend = lab.cut(leader, off=far).begin(leader)
+    heal = lab.partition(leader, off=far).begin(leader)
     Connection(leader, timeout=10).write("x", 2)
     assert has(near, 2)
     assert not has(far, 2, within=0.5)
-    mend()
+    heal()
     assert has(far, 2), "what was sent over a cut link comes later"
-    # What the follower sends still arrives; the answer does not.
-    mend = lab.cut(far, one_way=True).begin(far)
+    # The follower's requests arrive, but the responses do not.
+    heal = lab.partition(far, one_way=True).begin(far)
     Connection(leader, timeout=10).write("x", 3)
     assert not has(far, 3, within=0.5)
-    mend()
+    heal()
     assert has(far, 3)
 
 
-def test_a_server_that_does_not_start_says_why(lab: an.Lab) -> None:
+def test_startup_errors_include_the_reason(lab: an.Lab) -> None:
     node = lab.node("n1")
-    with pytest.raises(an.AnachronError, match="there is no program no-such-store"):
+    with pytest.raises(an.AnachronError, match="executable not found: no-such-store"):
         node.start("no-such-store", node.listen)
-    with pytest.raises(an.AnachronError, match=r"ended with code 1(.|\n)*ValueError"):
+    with pytest.raises(an.AnachronError, match=r"exited with code 1(.|\n)*ValueError"):
         node.start(sys.executable, STORE, node.host, "no port")
     with pytest.raises(
-        an.AnachronError, match=rf"not ready after 0.3 s: nothing listens at port {node.listen}"
+        an.AnachronError, match=rf"not ready after 0.3 s: port {node.listen} is not accepting"
     ):
         node.start(sys.executable, "-c", "import time; time.sleep(60)", timeout=0.3)
 
 
-def test_a_store_that_answers_nothing_does_not_pass(lab: an.Lab, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("anachron._lab.clients.LAST_ANSWERS_AFTER", 0.5)
-    with pytest.raises(an.AnachronError, match="no client has asked anything yet"):
+def test_unresponsive_database_does_not_pass(lab: an.Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("anachron._lab.clients.FINAL_READ_TIMEOUT", 0.5)
+    with pytest.raises(an.AnachronError, match="no operations have been recorded"):
         lab.check()
     server = start(lab.node("server"))
 
-    class Deaf(Connection):
+    class Unresponsive(Connection):
         def read(self, key: str) -> object:
             raise TimeoutError
 
         def write(self, key: str, value: int) -> None:
             raise TimeoutError
 
-    lab.clients(2, lambda _: Deaf(server), seconds=0.3)
+    lab.clients(2, lambda _: Unresponsive(server), seconds=0.3)
     with pytest.raises(an.NotLinearizable, match=r"nothing-observed|only 0 of"):
         lab.check()
 
 
-def test_a_mistake_in_the_test_is_no_answer_of_the_store(lab: an.Lab) -> None:
+def test_bug_in_the_test_propagates(lab: an.Lab) -> None:
     server = start(lab.node("server"))
 
     class Wrong(Connection):
@@ -253,7 +254,7 @@ def test_a_mistake_in_the_test_is_no_answer_of_the_store(lab: an.Lab) -> None:
         lab.clients(2, lambda _: Wrong(server), seconds=20)
 
 
-def test_a_server_in_the_background_is_killed_too(lab: an.Lab) -> None:
+def test_daemonized_server_is_killed(lab: an.Lab) -> None:
     node = lab.node("n1")
     fork = "import os, time; os.fork() and os._exit(0); os.setsid(); print(os.getpid(), flush=True); time.sleep(60)"
     node.start(sys.executable, "-c", fork)
@@ -277,7 +278,7 @@ def test_a_server_in_the_background_is_killed_too(lab: an.Lab) -> None:
         (signal.SIGINT, 300),
     ],
 )
-def test_a_killed_test_leaves_no_process_and_a_history(
+def test_killed_test_leaves_a_history_and_no_processes(
     tmp_path: Path, how: signal.Signals, lines: int
 ) -> None:
     code = f"""

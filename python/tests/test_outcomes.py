@@ -97,10 +97,10 @@ def test_rollback_after_an_ambiguous_attempt_is_unknown(link: str) -> None:
 
 def test_the_more_specific_user_rule_wins() -> None:
     refused = ConnectionRefusedError()
-    assert Classifier(refused=(OSError,)).classify(refused) == "fail"
-    assert Classifier(unknown=(OSError,), refused=(ConnectionError,)).classify(refused) == "fail"
-    assert Classifier(unknown=(ConnectionError,), refused=(OSError,)).classify(refused) == "unknown"
-    assert Classifier(unknown=(OSError,), refused=(OSError,)).classify(refused) == "unknown"
+    assert Classifier(failed=(OSError,)).classify(refused) == "fail"
+    assert Classifier(unknown=(OSError,), failed=(ConnectionError,)).classify(refused) == "fail"
+    assert Classifier(unknown=(ConnectionError,), failed=(OSError,)).classify(refused) == "unknown"
+    assert Classifier(unknown=(OSError,), failed=(OSError,)).classify(refused) == "unknown"
     assert Classifier(unknown=(Exception,)).classify(rollback()) == "unknown"
 
 

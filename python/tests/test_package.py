@@ -1,4 +1,4 @@
-"""What `pip install` needs is in the package."""
+"""Packaging and installation."""
 
 import os
 import sys
@@ -8,11 +8,11 @@ from unittest.mock import MagicMock
 import pytest
 
 
-def test_the_source_distribution_has_what_the_program_is_compiled_from(root: Path) -> None:
+def test_sdist_includes_every_build_input(root: Path) -> None:
     tomllib = pytest.importorskip("tomllib")
     with (root / "pyproject.toml").open("rb") as file:
         included = [entry["path"] for entry in tomllib.load(file)["tool"]["maturin"]["include"]]
-    # Cargo writes down beside a program which files it was made from.
+    # Cargo lists an executable's source files in a `.d` file next to it.
     listed = Path(os.environ["ANACHRON_PROGRAM"]).with_suffix(".d")
     if not listed.exists():
         pytest.skip(f"{listed} is missing: this program was not built here")
@@ -25,12 +25,16 @@ def test_the_source_distribution_has_what_the_program_is_compiled_from(root: Pat
     ]
 
 
-def test_an_install_without_rust_says_what_is_missing(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_install_without_rust_reports_the_missing_toolchain(
+    root: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setitem(sys.modules, "maturin", MagicMock())
     monkeypatch.syspath_prepend(root / "python/backend")
     import build_anachron
 
     build_anachron.get_requires_for_build_wheel()
     monkeypatch.setenv("PATH", "")
-    with pytest.raises(SystemExit, match=r"no `cargo` on the path.\nInstall Rust from https://rustup.rs"):
+    with pytest.raises(
+        SystemExit, match=r"`cargo` was not found on PATH\nhint: install Rust from https://rustup.rs"
+    ):
         build_anachron.get_requires_for_build_wheel()

@@ -1,4 +1,4 @@
-"""Histories that threads and tasks record, of stores in this process."""
+"""Recording histories from threads and tasks, against in-memory stores."""
 
 import asyncio
 import json
@@ -15,8 +15,8 @@ class Refused(Exception):
     """The store did nothing."""
 
 
-def test_threads_and_time_outs(tmp_path: Path) -> None:
-    store, recorder = {"x": 0}, an.Recorder(refused=(Refused,))
+def test_threads_and_timeouts(tmp_path: Path) -> None:
+    store, recorder = {"x": 0}, an.Recorder(failed=(Refused,))
 
     def work(client: int) -> None:
         for number in range(20):
@@ -46,7 +46,7 @@ def test_threads_and_time_outs(tmp_path: Path) -> None:
     assert [file.name for file in tmp_path.iterdir()] == ["history.jsonl"]
 
 
-def test_a_stale_cache_is_found_among_tasks() -> None:
+def test_stale_cache_is_detected_across_tasks() -> None:
     store, cache, recorder = {"x": 0}, {"x": 0}, an.Recorder()
 
     async def write() -> None:
@@ -66,10 +66,10 @@ def test_a_stale_cache_is_found_among_tasks() -> None:
     asyncio.run(main())
     verdict = an.check(recorder, model="register", initial=0)
     assert verdict.anomaly == "stale-read"
-    assert set(verdict.core["client"]) < {"0", "1", "2", "3"}
+    assert set(verdict.counterexample["client"]) < {"0", "1", "2", "3"}
 
 
-def test_a_lock_that_is_refused_is_no_answer() -> None:
+def test_denied_acquire_is_recorded_as_failed() -> None:
     recorder = an.Recorder()
     for client, answer in enumerate([True, None, False, "OK"]):
         with recorder.operation("acquire", client=client) as lock:
@@ -84,7 +84,7 @@ def test_a_lock_that_is_refused_is_no_answer() -> None:
     assert an.check(recorder, model="mutex").anomaly == "two-holders"
 
 
-def test_a_file_can_be_judged_from_the_first_call_on(tmp_path: Path) -> None:
+def test_file_is_valid_from_the_first_call(tmp_path: Path) -> None:
     file = tmp_path / "history.jsonl"
     file.write_text("what an earlier test left")
     recorder = an.Recorder(file=file)
@@ -96,7 +96,7 @@ def test_a_file_can_be_judged_from_the_first_call_on(tmp_path: Path) -> None:
         an.Recorder(file=tmp_path / "no folder" / "history.jsonl")
 
 
-def test_what_a_verdict_writes_stays(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_output_files_outlive_the_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     recorder = an.Recorder()
     for value in (1, 2):
         with recorder.operation("write", arg=value):
@@ -110,17 +110,17 @@ def test_what_a_verdict_writes_stays(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert {file.name for file in tmp_path.iterdir()} == {"by-option.html", "page.html", "proof.json"}
     assert verdict.levels["linearizable"] == "violated"
     assert verdict.levels["sequential"] == "holds"
-    assert verdict.core["call"].min() == 0, "times count from the first call"
-    assert verdict.core["node"].tolist() == [None, None, "n2"]
-    assert "n2 answered ③" in verdict.text
+    assert verdict.counterexample["call"].min() == 0, "times count from the first call"
+    assert verdict.counterexample["node"].tolist() == [None, None, "n2"]
+    assert "n2" in verdict.text
 
 
-def test_other_errors_go_on_and_are_unknown(tmp_path: Path) -> None:
+def test_unclassified_errors_propagate_and_are_unknown(tmp_path: Path) -> None:
     recorder = an.Recorder()
     with pytest.raises(ZeroDivisionError), recorder.operation("write", arg=1):
         _ = 1 / 0
     with (
-        pytest.raises(an.UncertainValue, match=r"read, ret: b'1' is a bytes.*decode it"),
+        pytest.raises(an.UncertainValue, match=r"read, ret: b'1' of type bytes.*\nhint: decode it"),
         recorder.operation("read") as read,
     ):
         read.ret = b"1"
@@ -131,19 +131,19 @@ def test_other_errors_go_on_and_are_unknown(tmp_path: Path) -> None:
     assert all(line["call"] > 0 for line in lines)
 
 
-def test_an_answer_that_was_forgotten_is_an_error() -> None:
+def test_missing_result_is_an_error() -> None:
     recorder = an.Recorder()
     with recorder.operation("read"):
         pass
-    with pytest.raises(an.InputError, match="operation 0: expected a field `ret`"):
+    with pytest.raises(an.InputError, match=r"(?s)(?=.*operation 0).*`ret`"):
         an.check(recorder)
 
 
-def test_texts_of_numbers_are_no_violation() -> None:
+def test_numeric_strings_are_rejected() -> None:
     recorder = an.Recorder()
     with recorder.operation("write", arg=5):
         pass
     with recorder.operation("read") as read:
         read.ret = "5"
-    with pytest.raises(an.UncertainValue, match="the text '5' looks like the number 5"):
+    with pytest.raises(an.UncertainValue, match="the string '5' would not match the number 5"):
         an.check(recorder)

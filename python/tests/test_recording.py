@@ -1,4 +1,4 @@
-"""The recorders of `docs/guides/check-a-history.md`, each in its own language: what they write is judged as it should be."""
+"""The example recorders in `docs/guides/check-a-history.md` produce valid histories."""
 
 import re
 import shutil
@@ -79,7 +79,9 @@ def test_a_recorder_writes_what_happened(language: str, tmp_path: Path, root: Pa
     ]:
         pytest.skip(f"{missing[0]} is missing")
     code = re.search(
-        rf"```{language}\n(.*?)```", (root / "docs/guides/check-a-history.md").read_text(encoding="utf-8"), re.S
+        rf"```{language}\n(.*?)```",
+        (root / "docs/guides/check-a-history.md").read_text(encoding="utf-8"),
+        re.S,
     )
     assert code is not None
     (tmp_path / name).write_text(code[1] + use, encoding="utf-8")

@@ -1,7 +1,4 @@
-"""Real stores on loopback: Redis and PostgreSQL, with clients in threads and tasks.
-
-Each server is started for its test, with a folder of its own and on a port that is free, and stopped afterwards.
-"""
+"""Recording against Redis and PostgreSQL. Each test starts its own server on a free loopback port."""
 
 import asyncio
 import os
@@ -25,7 +22,7 @@ def program(name: str, package: str) -> str:
     """Where a server's program is. Debian keeps those of PostgreSQL off the path."""
     found = shutil.which(name) or next(map(str, Path("/usr/lib/postgresql").glob(f"*/bin/{name}")), None)
     if found is None:
-        pytest.skip(f"{name} is missing; `apt-get install {package}` brings it")
+        pytest.skip(f"{name} not found; run `apt-get install {package}`")
     return found
 
 

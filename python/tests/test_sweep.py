@@ -1,4 +1,4 @@
-"""Sweeps in one process, in shards, with a worker killed, and by a scheduler that numbers its jobs."""
+"""Sweeps in one process, in shards, on Dask and as array jobs."""
 
 import os
 import signal
@@ -11,16 +11,16 @@ import pytest
 
 import anachron as an
 
-STORY = "fresh-leader-read-index"
+SCENARIO = "fresh-leader-read-index"
 
 
-def test_a_summary_has_rates_and_measures() -> None:
+def test_summary_has_rates_and_metrics() -> None:
     sweep = an.sweep(
-        STORY,
+        SCENARIO,
         seeds=20,
         variant="raft",
         vary={"cluster.network.latency": ["1ms", "2ms"]},
-        measure="stale-reads",
+        metric="stale-reads",
     )
     summary = sweep.summary
     assert summary["cluster.network.latency"].tolist() == ["1ms", "2ms"]
@@ -30,45 +30,45 @@ def test_a_summary_has_rates_and_measures() -> None:
     assert "raft latency=2ms" in str(sweep)
 
 
-def test_runs_are_there_if_asked_for() -> None:
-    runs = an.sweep(STORY, seeds=range(5, 9), every_run=True).runs
+def test_every_run_keeps_all_runs() -> None:
+    runs = an.sweep(SCENARIO, seeds=range(5, 9), every_run=True).runs
     assert sorted(set(runs["seed"])) == [5, 6, 7, 8]
     assert set(runs["verdict"]) <= {"linearizable", "not-linearizable"}
 
 
-def test_shards_make_the_same_bytes_and_are_not_done_twice(tmp_path: Path) -> None:
-    whole = an.sweep(STORY, seeds=30, folder=tmp_path / "whole")
+def test_shards_are_byte_identical_and_not_repeated(tmp_path: Path) -> None:
+    whole = an.sweep(SCENARIO, seeds=30, directory=tmp_path / "whole")
     with ThreadPoolExecutor(2) as executor:
-        parts = an.sweep(STORY, seeds=30, executor=executor, folder=tmp_path / "parts", shards=7)
+        parts = an.sweep(SCENARIO, seeds=30, executor=executor, directory=tmp_path / "parts", shards=7)
         assert parts.file.read_bytes() == whole.file.read_bytes()
         shards = {file: file.stat().st_ino for file in (tmp_path / "parts").glob("shard-*")}
         assert len(shards) == 7
         next(iter(shards)).rename(tmp_path / "lost")
-        again = an.sweep(STORY, seeds=30, executor=executor, folder=tmp_path / "parts", shards=7)
+        again = an.sweep(SCENARIO, seeds=30, executor=executor, directory=tmp_path / "parts", shards=7)
         assert again.file.read_bytes() == whole.file.read_bytes()
         assert sum(file.stat().st_ino != before for file, before in shards.items()) == 1
         assert not list((tmp_path / "parts").glob("working-*"))
-        with pytest.raises(an.InputError, match="has the results of another sweep"):
-            an.sweep(STORY, seeds=31, executor=executor, folder=tmp_path / "parts", shards=7)
-        with pytest.raises(an.InputError, match="there is no story nonsense"):
-            an.sweep("nonsense", executor=executor, folder=tmp_path / "wrong")
+        with pytest.raises(an.InputError, match="results of a different sweep"):
+            an.sweep(SCENARIO, seeds=31, executor=executor, directory=tmp_path / "parts", shards=7)
+        with pytest.raises(an.InputError, match="nonsense"):
+            an.sweep("nonsense", executor=executor, directory=tmp_path / "wrong")
 
 
-def test_a_changed_story_is_not_taken_for_the_old_one(tmp_path: Path, root: Path) -> None:
-    story = tmp_path / "story.json"
+def test_changed_scenario_is_not_resumed(tmp_path: Path, root: Path) -> None:
+    scenario = tmp_path / "story.json"
     text = (root / "docs/sweeps/replicas.json").read_text()
-    story.write_text(text)
+    scenario.write_text(text)
     with ThreadPoolExecutor(2) as executor:
-        an.sweep(story, seeds=4, executor=executor, folder=tmp_path / "out", shards=2)
-        story.write_text(text.replace('"nodes": 3', '"nodes": 5'))
-        assert story.read_text() != text
+        an.sweep(scenario, seeds=4, executor=executor, directory=tmp_path / "out", shards=2)
+        scenario.write_text(text.replace('"nodes": 3', '"nodes": 5'))
+        assert scenario.read_text() != text
         with pytest.raises(an.InputError):
-            an.sweep(story, seeds=4, executor=executor, folder=tmp_path / "out", shards=2)
+            an.sweep(scenario, seeds=4, executor=executor, directory=tmp_path / "out", shards=2)
 
 
-def test_dask_survives_the_death_of_a_worker(tmp_path: Path) -> None:
+def test_dask_tolerates_a_killed_worker(tmp_path: Path) -> None:
     distributed = pytest.importorskip("distributed")
-    whole = an.sweep(STORY, seeds=600, folder=tmp_path / "whole")
+    whole = an.sweep(SCENARIO, seeds=600, directory=tmp_path / "whole")
     cluster = distributed.LocalCluster(
         n_workers=2, threads_per_worker=1, host="127.0.0.1", dashboard_address=None, processes=True
     )
@@ -77,10 +77,10 @@ def test_dask_survives_the_death_of_a_worker(tmp_path: Path) -> None:
         with ThreadPoolExecutor(1) as aside:
             sweep = aside.submit(
                 an.sweep,
-                STORY,
+                SCENARIO,
                 seeds=600,
                 executor=executor,
-                folder=tmp_path / "parts",
+                directory=tmp_path / "parts",
                 shards=12,
                 progress=False,
             )
@@ -91,10 +91,10 @@ def test_dask_survives_the_death_of_a_worker(tmp_path: Path) -> None:
             assert sweep.result(timeout=100).file.read_bytes() == whole.file.read_bytes()
 
 
-def test_a_scheduler_that_numbers_its_jobs(tmp_path: Path) -> None:
-    whole = an.sweep(STORY, seeds=40, folder=tmp_path / "whole")
+def test_array_jobs(tmp_path: Path) -> None:
+    whole = an.sweep(SCENARIO, seeds=40, directory=tmp_path / "whole")
     recipe = f"""
-        seq 8 | xargs -P 2 -I % "$ANACHRON_PROGRAM" sweep {STORY} --seeds 0..40 --shard %/8 --threads 1 --resume part-%.jsonl
+        seq 8 | xargs -P 2 -I % "$ANACHRON_PROGRAM" sweep {SCENARIO} --seeds 0..40 --shard %/8 --threads 1 --resume part-%.jsonl
         "$ANACHRON_PROGRAM" merge part-*.jsonl --out all.jsonl
     """
     subprocess.run(["sh", "-ec", recipe], cwd=tmp_path, check=True, capture_output=True)

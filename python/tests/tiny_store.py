@@ -1,6 +1,7 @@
-"""A store in 50 lines, for tests of the lab: `python tiny_store.py HOST PORT [HOST_OF_THE_LEADER PORT]`.
+"""A minimal key-value server for lab tests: `python tiny_store.py HOST PORT [LEADER_HOST LEADER_PORT]`.
 
-It answers `get KEY` and `set KEY VALUE`, a line each. A follower asks its leader for everything fifty times a second.
+It serves `get KEY` and `set KEY VALUE`, one request per line. A follower polls its leader 50 times per
+second.
 """
 
 import asyncio

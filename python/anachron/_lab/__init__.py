@@ -1,1 +1,1 @@
-"""Tests a real store on one machine: starts its servers, lets clients work, injects faults, and judges what the clients saw."""
+"""Tests a real database on one machine: starts servers, runs a workload, injects faults and checks the history."""

@@ -1,4 +1,4 @@
-"""Lets clients work on a store: each in a thread of its own, with a connection of its own, one operation after another."""
+"""Runs a workload. Each client has its own thread and connection, and issues one operation at a time."""
 
 from __future__ import annotations
 
@@ -14,26 +14,26 @@ from typing import Any
 from .._errors import AnachronError
 from .._outcomes import Classifier
 from .._recorder import Recorder
-from .workload import ANSWERS, WEIGHTS, Asked, Client, Workload, as_written
+from .workload import HAS_RESULT, WEIGHTS, Request, RequestGenerator, Workload, normalize_result
 
-Make = Callable[[int], Any]
-"""Connects one client, by its number."""
+ClientFactory = Callable[[int], Any]
+"""Creates and connects a client, given its index."""
 
-BEFORE_NEXT_TRY = 0.1
-"""Seconds until a client that got no connection tries again."""
+RETRY_DELAY = 0.1
+"""Seconds to wait before retrying a failed connection or final read."""
 
-LAST_ANSWERS_AFTER = 15.0
-"""Seconds that a store may take to recover before the last reads count as unanswered."""
+FINAL_READ_TIMEOUT = 15.0
+"""Seconds that the database may take to recover before clients give up on the final reads."""
 
 
-def operations_of(make: Make) -> frozenset[str]:
-    """What a client can do. One is connected for a moment, since `make` may be any function."""
-    store = make(0)
-    operations = frozenset(name for name in dir(store) if name in WEIGHTS or name == "release")
-    _close(store)
+def supported_operations(make: ClientFactory) -> frozenset[str]:
+    """Returns the operations that a client implements. Connects one briefly, since `make` can be any callable."""
+    client = make(0)
+    operations = frozenset(name for name in dir(client) if name in WEIGHTS or name == "release")
+    _close(client)
     for name in sorted(operations):
         # Calling it would do nothing, and the write would be recorded as successful.
-        if inspect.iscoroutinefunction(getattr(store, name)):
+        if inspect.iscoroutinefunction(getattr(client, name)):
             raise AnachronError(
                 f"client method `{name}` is async, but clients run in threads\n"
                 "hint: call the coroutine from a regular method with `loop.run_until_complete`"
@@ -41,149 +41,150 @@ def operations_of(make: Make) -> frozenset[str]:
     return operations
 
 
-class Crowd:
-    """The clients of a test while they work."""
+class ClientPool:
+    """The client threads of one workload."""
 
     def __init__(
         self,
         workload: Workload,
         recorder: Recorder,
-        make: Make,
+        make: ClientFactory,
         number: int,
         rate: float,
         classifier: Classifier,
     ) -> None:
         self._classifier = classifier
         self._workload, self._recorder, self._make = workload, recorder, make
-        self._pause = number / rate
+        self._interval = number / rate
         self._stop = threading.Event()
-        self._settled = threading.Event()
+        self._skip_final_reads = threading.Event()
         self._threads = [
-            threading.Thread(target=self._work, args=(one,), daemon=True) for one in range(number)
+            threading.Thread(target=self._run, args=(index,), daemon=True) for index in range(number)
         ]
         self.errors: Counter[str] = Counter()
-        """What went wrong how often, in the words of the client library."""
-        self.mistake: BaseException | None = None
-        """An exception that comes from the test itself."""
+        """The number of occurrences of each error message."""
+        self.fatal_error: BaseException | None = None
+        """The first unclassified exception, which indicates a bug in the test."""
 
     def start(self) -> None:
-        """Lets them begin."""
+        """Starts the threads."""
         for thread in self._threads:
             thread.start()
 
     def wait(self, seconds: float) -> bool:
-        """Waits; false if a client stopped for a mistake in the test."""
+        """Sleeps for `seconds`. Returns `False` if a client has stopped with a fatal error."""
         return not self._stop.wait(seconds)
 
-    def finish(self, *, last_reads: bool) -> None:
-        """Ends the work. Then, with all faults over, each client reads once more what there is, so that lost writes are seen."""
-        if not last_reads:
-            self._settled.set()
+    def finish(self, *, final_reads: bool) -> None:
+        """Stops the workload. With `final_reads`, each client first reads every key, which exposes lost writes."""
+        if not final_reads:
+            self._skip_final_reads.set()
         self._stop.set()
         for thread in self._threads:
             thread.join()
 
-    def _work(self, number: int) -> None:
+    def _run(self, number: int) -> None:
         try:
-            work = _Work(self, number)
+            worker = _Worker(self, number)
             due = time.monotonic()
             while not self._stop.is_set():
-                work.ask(work.choices.next())
-                due = max(due + self._pause, time.monotonic() - self._pause)
+                worker.execute(worker.generator.next())
+                due = max(due + self._interval, time.monotonic() - self._interval)
                 self._stop.wait(due - time.monotonic())
-            if self._settled.is_set() or self.mistake:
+            if self._skip_final_reads.is_set() or self.fatal_error:
                 return
-            until = time.monotonic() + LAST_ANSWERS_AFTER
-            for asked in work.choices.last():
-                while not work.ask(asked) and time.monotonic() < until:
-                    time.sleep(BEFORE_NEXT_TRY)
-            work.close()
+            deadline = time.monotonic() + FINAL_READ_TIMEOUT
+            for request in worker.generator.final_reads():
+                while not worker.execute(request) and time.monotonic() < deadline:
+                    time.sleep(RETRY_DELAY)
+            worker.close()
         except BaseException as error:
-            self.mistake = self.mistake or error
+            self.fatal_error = self.fatal_error or error
             self._stop.set()
 
 
-class _Work:
-    """One client at work."""
+class _Worker:
+    """The connection and request generator of one client."""
 
-    def __init__(self, crowd: Crowd, number: int) -> None:
-        self._crowd, self._number = crowd, number
-        self.choices: Client = crowd._workload.client(number)
-        self._store: Any = None
+    def __init__(self, pool: ClientPool, number: int) -> None:
+        self._pool, self._number = pool, number
+        self.generator: RequestGenerator = pool._workload.client(number)
+        self._client: Any = None
 
-    def ask(self, asked: Asked) -> bool:
-        """Does one operation; true if it was answered."""
-        if self._store is None and not self._connect():
+    def execute(self, request: Request) -> bool:
+        """Executes one operation and returns whether it received a response."""
+        if self._client is None and not self._connect():
             return False
-        answered = False
-        with self._crowd._recorder._record(
-            asked.f, asked.key, asked.arg, self._number, self._crowd._classifier
+        responded = False
+        with self._pool._recorder._record(
+            request.f, request.key, request.arg, self._number, self._pool._classifier
         ) as operation:
             try:
-                answer = as_written(getattr(self._store, asked.f)(*asked.arguments))
+                result = normalize_result(getattr(self._client, request.f)(*request.arguments))
             except BaseException as error:
-                self._failed(asked, error)
+                self._on_error(request, error)
                 raise
             finally:
-                operation.node = _node(self._store)
-            if asked.f in ANSWERS:
-                operation.ret = bool(answer) if asked.f in ("cas", "contains") else answer
-            answered = True
-        if answered:
-            self.choices.heard(asked, answer)
-        return answered
+                operation.node = _node(self._client)
+            if request.f in HAS_RESULT:
+                operation.ret = bool(result) if request.f in ("cas", "contains") else result
+            responded = True
+        if responded:
+            self.generator.on_result(request, result)
+        return responded
 
     def _connect(self) -> bool:
         try:
-            self._store = self._crowd._make(self._number)
+            self._client = self._pool._make(self._number)
         except Exception as error:
-            if self._crowd._classifier.classify(error) is None:
+            if self._pool._classifier.classify(error) is None:
                 raise
-            self._crowd.errors[_said(error)] += 1
-            time.sleep(BEFORE_NEXT_TRY)
+            self._pool.errors[_describe(error)] += 1
+            time.sleep(RETRY_DELAY)
             return False
-        _warn_of_resends(self._store)
+        _warn_if_retrying(self._client)
         return True
 
-    def _failed(self, asked: Asked, error: BaseException) -> None:
-        """After an error the client connects anew: an answer that comes late must not be taken for the next one."""
-        self._crowd.errors[_said(error)] += 1
-        self.choices.failed(asked)
+    def _on_error(self, request: Request, error: BaseException) -> None:
+        """Counts the error and disconnects, so that a late response is not mistaken for that of the next request."""
+        self._pool.errors[_describe(error)] += 1
+        self.generator.on_error(request)
         self.close()
 
     def close(self) -> None:
-        """Gives up the connection."""
-        _close(self._store)
-        self._store = None
+        """Closes the connection."""
+        _close(self._client)
+        self._client = None
 
 
-def _close(store: object) -> None:
-    if hasattr(store, "close"):
+def _close(client: object) -> None:
+    if hasattr(client, "close"):
         with suppress(Exception):
-            store.close()
+            client.close()
 
 
-def _said(error: BaseException) -> str:
+def _describe(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}"[:120]
 
 
-def _node(store: object) -> str | None:
-    """The server that a client asks, if it says so in an attribute `node`."""
-    node = getattr(store, "node", None)
+def _node(client: object) -> str | None:
+    """Returns the name of the server in the client's `node` attribute, if it has one."""
+    node = getattr(client, "node", None)
     return None if node is None else str(getattr(node, "name", node))
 
 
-def _warn_of_resends(store: object) -> None:
-    """Looks for connections of redis-py that send a command again after a time-out."""
-    for value in vars(store).values() if hasattr(store, "__dict__") else ():
+def _warn_if_retrying(client: object) -> None:
+    """Warns if the client has a redis-py connection that retries commands after a timeout."""
+    for value in vars(client).values() if hasattr(client, "__dict__") else ():
         if type(value).__module__.split(".")[0] not in ("redis", "valkey") or not hasattr(value, "get_retry"):
             continue
         retry = value.get_retry()
-        times = getattr(retry, "_retries", 0) if retry is not None else 0
-        if times:
+        retries = getattr(retry, "_retries", 0) if retry is not None else 0
+        if retries:
             warnings.warn(
-                f"this client sends a command again after a time-out, {times} times: a write may take effect twice, and even one "
-                "healthy server looks broken then. Connect with retry=Retry(NoBackoff(), 0)",
+                f"this client retries a command up to {retries} times after a timeout, so a write may be applied "
+                "twice and a healthy server may look broken\n"
+                "hint: connect with retry=Retry(NoBackoff(), 0)",
                 stacklevel=2,
             )
             return

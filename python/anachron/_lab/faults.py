@@ -1,4 +1,4 @@
-"""Faults that strike the servers of a lab while clients work, and the plan that a seed draws of them."""
+"""Faults, and the seeded plan that schedules them during a workload."""
 
 from __future__ import annotations
 
@@ -21,72 +21,72 @@ LOG = logging.getLogger("anachron")
 
 
 def in_seconds(duration: float | str) -> float:
-    """A duration: seconds, or a text such as `500ms`, `3s` or `2min`."""
+    """Converts a duration, given in seconds or as a string such as `500ms`, `3s` or `2min`, to seconds."""
     if isinstance(duration, (int, float)):
         return float(duration)
     for unit, factor in (("ms", 0.001), ("min", 60.0), ("s", 1.0)):
         if duration.endswith(unit):
             with contextlib.suppress(ValueError):
                 return float(duration.removesuffix(unit)) * factor
-    raise AnachronError(f"{duration!r} is no duration such as 500ms, 3s or 2min")
+    raise AnachronError(f"invalid duration {duration!r}: expected a value such as 500ms, 3s or 2min")
 
 
-class Times:
-    """When which fault began and ended: written into the history, where the picture finds it."""
+class FaultLog:
+    """Records the start and end of each fault in the history, so that timelines can show it."""
 
     def __init__(self, journal: Journal) -> None:
         self._journal = journal
-        self._open: set[str] = set()
+        self._active: set[str] = set()
         self._lock = threading.Lock()
-        self.bands: list[dict[str, object]] = []
-        """Each fault with its `node`, and when it `began` and `ended`, in nanoseconds."""
+        self.intervals: list[dict[str, object]] = []
+        """One entry per fault, with its `node` and the times `began` and `ended` in nanoseconds."""
 
     def began(self, fault: str, *nodes: Node) -> None:
-        """A fault strikes. If it did already, nothing new begins."""
-        name = _named(fault, nodes)
+        """Records the start of a fault, unless it is already active."""
+        name = _label(fault, nodes)
         with self._lock:
-            if name in self._open:
+            if name in self._active:
                 return
-            self._open.add(name)
+            self._active.add(name)
             at = self._journal.write("fault", {"name": f"start-{name}"}, "at")
-            self.bands.append(
+            self.intervals.append(
                 {"fault": fault, "node": ", ".join(node.name for node in nodes), "began": at, "ended": None}
             )
-        LOG.info("%.3f s: %s begins", at / 1e9, name)
+        LOG.info("%.3f s: %s started", at / 1e9, name)
 
     def ended(self, fault: str, *nodes: Node) -> None:
-        """A fault is over, if it had begun."""
-        name = _named(fault, nodes)
+        """Records the end of a fault, if it is active."""
+        name = _label(fault, nodes)
         with self._lock:
-            if name not in self._open:
+            if name not in self._active:
                 return
-            self._open.remove(name)
+            self._active.remove(name)
             at = self._journal.write("fault", {"name": f"stop-{name}"}, "at")
-            for band in self.bands:
-                if band["ended"] is None and name == f"{band['fault']} {band['node']}".strip():
-                    band["ended"] = at
-        LOG.info("%.3f s: %s ends", at / 1e9, name)
+            for interval in self.intervals:
+                if interval["ended"] is None and name == f"{interval['fault']} {interval['node']}".strip():
+                    interval["ended"] = at
+        LOG.info("%.3f s: %s ended", at / 1e9, name)
 
 
-def _named(fault: str, nodes: Sequence[Node]) -> str:
+def _label(fault: str, nodes: Sequence[Node]) -> str:
     return f"{fault} {', '.join(node.name for node in nodes)}".strip()
 
 
 @dataclass(frozen=True)
 class Fault:
-    """What can happen to one of several nodes, for a while."""
+    """A temporary fault that affects one of several nodes."""
 
     name: str
     nodes: tuple[Node | None, ...]
-    """One of them is drawn each time."""
+    """The candidate targets. One is chosen at random for each injection."""
     lasts: float
     begin: Callable[[Any], Callable[[], None]] = field(repr=False)
-    """Begins it at a node, and returns what ends it."""
+    """Injects the fault at a node and returns a function that ends it."""
 
 
 @dataclass(frozen=True)
-class Strike:
-    """One entry of a plan."""
+class Injection:
+    """One scheduled fault."""
 
     at: float
     fault: Fault
@@ -95,42 +95,42 @@ class Strike:
 
 @dataclass(frozen=True)
 class Repeated:
-    """Faults of which one is drawn every so often."""
+    """A set of faults, one of which is chosen at random in each period."""
 
     period: float
     faults: tuple[Fault, ...]
 
 
-def draw(
+def generate_plan(
     seed: int, repeated: Sequence[Repeated], once: Sequence[tuple[float, Fault]], until: float
-) -> list[list[Strike]]:
-    """The plan of a test: the same seed and faults give the same one. Each list is struck one after the other."""
+) -> list[list[Injection]]:
+    """Generates a deterministic fault plan. The lists run concurrently, and each list runs in order."""
     plan = []
     for number, (at, fault) in enumerate(once):
         chosen = random.Random(f"{seed} once {number}").choice(fault.nodes)
-        plan.append([Strike(at, fault, chosen)])
+        plan.append([Injection(at, fault, chosen)])
     for number, every in enumerate(repeated):
-        choose = random.Random(f"{seed} every {number}")
-        strikes = []
+        rng = random.Random(f"{seed} every {number}")
+        injections = []
         at = every.period
         while at < until:
-            fault = choose.choice(every.faults)
-            strikes.append(Strike(at, fault, choose.choice(fault.nodes)))
+            fault = rng.choice(every.faults)
+            injections.append(Injection(at, fault, rng.choice(fault.nodes)))
             at += max(every.period, fault.lasts + every.period / 4)
-        plan.append(strikes)
+        plan.append(injections)
     return plan
 
 
 class Plan:
-    """Strikes as planned, in threads of its own, until it is stopped. Then every fault ends at once."""
+    """Executes a fault plan in background threads. Leaving the `with` block ends all active faults."""
 
-    def __init__(self, plan: Sequence[Sequence[Strike]]) -> None:
+    def __init__(self, plan: Sequence[Sequence[Injection]]) -> None:
         self._stop = threading.Event()
         self._threads = [
-            threading.Thread(target=self._strike, args=(strikes,), daemon=True) for strikes in plan
+            threading.Thread(target=self._inject, args=(injections,), daemon=True) for injections in plan
         ]
         self.errors: list[Exception] = []
-        """Why a fault could not be injected, or not be ended."""
+        """Exceptions raised while injecting or ending a fault."""
 
     def __enter__(self) -> Plan:
         for thread in self._threads:
@@ -142,14 +142,14 @@ class Plan:
         for thread in self._threads:
             thread.join()
 
-    def _strike(self, strikes: Sequence[Strike]) -> None:
+    def _inject(self, injections: Sequence[Injection]) -> None:
         began = time.monotonic()
         try:
-            for strike in strikes:
-                if self._stop.wait(max(0, began + strike.at - time.monotonic())):
+            for injection in injections:
+                if self._stop.wait(max(0, began + injection.at - time.monotonic())):
                     return
-                end = strike.fault.begin(strike.node)
-                self._stop.wait(strike.fault.lasts)
+                end = injection.fault.begin(injection.node)
+                self._stop.wait(injection.fault.lasts)
                 end()
         except Exception as error:
             self.errors.append(error)

@@ -1,154 +1,159 @@
-"""What can go wrong in a lab: a fault for each kind, to be struck at random or at a given time."""
+"""The faults that a lab can inject, and the methods that schedule them."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from typing import TypeAlias
 
-from .faults import Fault, Repeated, Times, in_seconds
+from .faults import Fault, FaultLog, Repeated, in_seconds
 from .network import CLIENTS
 from .servers import Keeper, Node
 
-Some: TypeAlias = "Node | Sequence[Node]"
+Targets: TypeAlias = "Node | Sequence[Node]"
 Duration: TypeAlias = "float | str"
 
 
 class Injector:
-    """Makes faults, and keeps what was asked for until clients work."""
+    """Creates faults and stores their schedule until a workload runs."""
 
-    def __init__(self, keeper: Keeper, times: Times) -> None:
-        self._keeper, self._times = keeper, times
+    def __init__(self, keeper: Keeper, fault_log: FaultLog) -> None:
+        self._keeper, self._fault_log = keeper, fault_log
         self._nodes: dict[str, Node] = {}
         self._repeated: list[Repeated] = []
         self._once: list[tuple[float, Fault]] = []
 
     def every(self, period: Duration, *faults: Fault) -> None:
-        """Strikes with one of the faults every so often while clients work; which one, and whom, the seed says."""
+        """Injects one of `faults` in each `period` of a workload. The seed determines the fault and its target."""
         self._repeated.append(Repeated(in_seconds(period), faults))
 
     def at(self, time: Duration, fault: Fault) -> None:
-        """Strikes once, so long after the clients have begun."""
+        """Injects `fault` once, at `time` after the start of a workload."""
         self._once.append((in_seconds(time), fault))
 
-    def pause(self, nodes: Some, lasts: Duration = "1s") -> Fault:
-        """One of the nodes stands still, as in a long garbage collection. Its connections stay open."""
+    def pause(self, nodes: Targets, lasts: Duration = "1s") -> Fault:
+        """Suspends one of `nodes`, as a long garbage collection would. Its connections stay open."""
 
         def begin(node: Node) -> Callable[[], None]:
             node.pause()
             return node.resume
 
-        return Fault("pause", _several(nodes), in_seconds(lasts), begin)
+        return Fault("pause", _as_tuple(nodes), in_seconds(lasts), begin)
 
-    def kill(self, nodes: Some, restart: Duration = "1s") -> Fault:
-        """One of the nodes dies, and is started again so much later, with the files that it had."""
+    def kill(self, nodes: Targets, restart: Duration = "1s") -> Fault:
+        """Kills one of `nodes` and restarts it after `restart`, with its data intact."""
 
         def begin(node: Node) -> Callable[[], None]:
-            def restarted() -> None:
-                if not node.runs:
+            def restart_node() -> None:
+                if not node.running:
                     node.start()
 
             node.kill()
-            return restarted
+            return restart_node
 
-        return Fault("kill", _several(nodes), in_seconds(restart), begin)
+        return Fault("kill", _as_tuple(nodes), in_seconds(restart), begin)
 
-    def cut(
+    def partition(
         self,
-        nodes: Some,
+        nodes: Targets,
         lasts: Duration = "2s",
         *,
-        off: Some | None = None,
+        off: Targets | None = None,
         clients: bool = False,
         one_way: bool = False,
     ) -> Fault:
-        """One of the nodes is cut off from all others, or from those that `off` names.
+        """Isolates one of `nodes` from all other nodes, or only from those in `off`.
 
-        Clients go on reaching it unless `clients` is true. With `one_way`, what it sends still arrives, and nothing gets to it.
+        Clients can still reach it unless `clients` is true. With `one_way`, only its incoming traffic is
+        blocked.
         """
-        return self._link("cut", nodes, lasts, off, clients, one_way, cut=True)
+        return self._network_fault("cut", nodes, lasts, off, clients, one_way, cut=True)
 
     def slow(
         self,
-        nodes: Some,
+        nodes: Targets,
         by: Duration = "100ms",
         lasts: Duration = "2s",
         *,
         jitter: Duration = 0,
-        off: Some | None = None,
+        off: Targets | None = None,
         clients: bool = False,
     ) -> Fault:
-        """All that one of the nodes sends and gets takes longer: `by`, and up to `jitter` more."""
-        return self._link(
+        """Delays the traffic to and from one of `nodes` by `by`, plus a random amount up to `jitter`."""
+        return self._network_fault(
             "slow", nodes, lasts, off, clients, False, delay=in_seconds(by), jitter=in_seconds(jitter)
         )
 
     def lose(
         self,
-        nodes: Some,
+        nodes: Targets,
         share: float = 0.05,
         lasts: Duration = "2s",
         *,
-        off: Some | None = None,
+        off: Targets | None = None,
         clients: bool = False,
     ) -> Fault:
-        """A share of the packets from and to one of the nodes is lost. TCP sends them again, so they come late."""
-        return self._link("lose", nodes, lasts, off, clients, False, loss=share)
+        """Drops the fraction `share` of the packets to and from one of `nodes`. TCP retransmits them after a delay."""
+        return self._network_fault("lose", nodes, lasts, off, clients, False, loss=share)
 
-    def does(
+    def custom(
         self,
         name: str,
         begin: Callable[[], object],
         end: Callable[[], object] | None = None,
         lasts: Duration = 0,
     ) -> Fault:
-        """A fault, or a deed, of your own: `lab.at("3s", lab.does("promote the standby", promote))`."""
+        """Creates a custom fault or action: `lab.at("3s", lab.custom("promote the standby", promote))`."""
 
-        def strike(_: Node | None) -> Callable[[], None]:
-            self._times.began(name)
+        def inject(_: Node | None) -> Callable[[], None]:
+            self._fault_log.began(name)
             begin()
 
-            def over() -> None:
+            def heal() -> None:
                 if end is not None:
                     end()
-                self._times.ended(name)
+                self._fault_log.ended(name)
 
-            return over
+            return heal
 
-        return Fault(name, (None,), in_seconds(lasts), strike)
+        return Fault(name, (None,), in_seconds(lasts), inject)
 
-    def _link(
+    # Deprecated aliases.
+    cut = partition
+    does = custom
+
+    def _network_fault(
         self,
         name: str,
-        nodes: Some,
+        nodes: Targets,
         lasts: Duration,
-        off: Some | None,
+        off: Targets | None,
         clients: bool,
         one_way: bool,
         **rule: object,
     ) -> Fault:
         def begin(node: Node) -> Callable[[], None]:
-            far = [
+            peers = [
                 other.name
-                for other in (self._nodes.values() if off is None else _several(off))
+                for other in (self._nodes.values() if off is None else _as_tuple(off))
                 if other is not node
             ]
-            far += [CLIENTS] if clients else []
-            ways = [(far, [node.name])] + ([] if one_way else [([node.name], far)])
-            self._times.began(name, node)
+            peers += [CLIENTS] if clients else []
+            directions = [(peers, [node.name])] + ([] if one_way else [([node.name], peers)])
+            self._fault_log.began(name, node)
             rules = [
-                self._keeper.ask("rule", **{"from": sources, "to": targets}, **rule)["rule"]
-                for sources, targets in ways
+                self._keeper.request("add-rule", **{"from": sources, "to": targets}, **rule)["rule"]
+                for sources, targets in directions
             ]
 
-            def over() -> None:
+            def heal() -> None:
                 for number in rules:
-                    self._keeper.ask("lift", rule=number)
-                self._times.ended(name, node)
+                    self._keeper.request("remove-rule", rule=number)
+                self._fault_log.ended(name, node)
 
-            return over
+            return heal
 
-        return Fault(name, _several(nodes), in_seconds(lasts), begin)
+        return Fault(name, _as_tuple(nodes), in_seconds(lasts), begin)
 
 
-def _several(nodes: Some) -> tuple[Node, ...]:
+def _as_tuple(nodes: Targets) -> tuple[Node, ...]:
     return (nodes,) if isinstance(nodes, Node) else tuple(nodes)

@@ -1,4 +1,4 @@
-"""Judges a history while it grows, and says as soon as a violation is certain."""
+"""Checks a history while it is being written, to detect a violation early."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from pathlib import Path
 
 from .. import _program
 
-BETWEEN_LOOKS = 0.1
-"""Seconds until what was written meanwhile is handed on."""
+POLL_INTERVAL = 0.1
+"""Seconds between reads of the history file."""
 
 
-class Judge:
-    """`anachron check -`, fed from a file."""
+class StreamingChecker:
+    """Tails a history file into `anachron check -`."""
 
     def __init__(self, history: Path, options: Sequence[str]) -> None:
         self.violated = threading.Event()
-        """Set once no order can explain what clients saw."""
-        self._over = threading.Event()
-        self._program = subprocess.Popen(
+        """Set once the history is known not to be linearizable."""
+        self._stopped = threading.Event()
+        self._process = subprocess.Popen(
             [_program.find(), "check", "-", "--output", "jsonl", *options],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -29,35 +29,35 @@ class Judge:
         )
         self._threads = [
             threading.Thread(target=self._feed, args=(history,), daemon=True),
-            threading.Thread(target=self._listen, daemon=True),
+            threading.Thread(target=self._read_verdicts, daemon=True),
         ]
         for thread in self._threads:
             thread.start()
 
     def _feed(self, history: Path) -> None:
-        assert self._program.stdin is not None
+        assert self._process.stdin is not None
         while not history.exists():
-            if self._over.wait(BETWEEN_LOOKS):
+            if self._stopped.wait(POLL_INTERVAL):
                 return
         with history.open("rb") as lines, suppress(OSError):
-            while not self._over.wait(BETWEEN_LOOKS):
-                while piece := lines.read(2**16):
-                    self._program.stdin.write(piece)
-                self._program.stdin.flush()
+            while not self._stopped.wait(POLL_INTERVAL):
+                while chunk := lines.read(2**16):
+                    self._process.stdin.write(chunk)
+                self._process.stdin.flush()
 
-    def _listen(self) -> None:
-        assert self._program.stdout is not None
-        for line in self._program.stdout:
+    def _read_verdicts(self) -> None:
+        assert self._process.stdout is not None
+        for line in self._process.stdout:
             if b'"verdict":"not-linearizable"' in line:
                 self.violated.set()
 
-    def end(self) -> None:
-        """Ends the program; what matters is judged again, as a whole."""
-        self._over.set()
-        self._program.kill()
+    def close(self) -> None:
+        """Kills the checker. The final verdict comes from a separate check of the entire file."""
+        self._stopped.set()
+        self._process.kill()
         for thread in self._threads:
             thread.join()
-        self._program.wait()
-        for pipe in (self._program.stdin, self._program.stdout):
+        self._process.wait()
+        for pipe in (self._process.stdin, self._process.stdout):
             with suppress(OSError):
                 pipe.close()  # type: ignore[union-attr]

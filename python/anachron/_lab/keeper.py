@@ -1,12 +1,12 @@
-"""Owns the servers of a lab and the links between them, in a process of its own.
+"""The supervisor process that owns a lab's servers and network.
 
-The lab writes one JSON object a line to this process, and reads one answer for each:
+The lab sends one JSON request per line and reads one response for each:
 
     {"do": "start", "node": "n1", "command": ["redis-server"], …}      {"pid": 4711}
-    {"do": "rule", "from": ["n1"], "to": ["n2"], "cut": true}          {"rule": 1}
+    {"do": "add-rule", "from": ["n1"], "to": ["n2"], "cut": true}      {"rule": 1}
 
-When the lab ends, however it ends, its end of the pipe closes. Then this process kills every server that it started, and
-ends too: a test that was killed leaves nothing behind.
+The pipe closes when the lab's process exits for any reason. The supervisor then kills every server that it
+started and exits, so even a killed test leaves no processes behind.
 """
 
 from __future__ import annotations
@@ -27,131 +27,137 @@ import psutil
 
 if __package__:
     from .namespaces import Namespaces
-    from .network import Doors
-else:  # Started as a program, by its path.
+    from .network import Proxies
+else:  # Run as a script.
     from namespaces import Namespaces  # type: ignore[import-not-found, no-redef]
-    from network import Doors  # type: ignore[import-not-found, no-redef]
+    from network import Proxies  # type: ignore[import-not-found, no-redef]
 
-NAME_IN_ENVIRONMENT = "ANACHRON_NODE"
-"""Tells which node a process belongs to that left its parent."""
+NODE_VARIABLE = "ANACHRON_NODE"
+"""The environment variable that identifies the node of a daemonized process."""
 
 SET_PARENT_DEATH_SIGNAL, SET_CHILD_SUBREAPER = 1, 36
-"""Of Linux's `prctl`."""
+"""Options of Linux's `prctl`."""
 
 SIGNALS = {"pause": signal.SIGSTOP, "resume": signal.SIGCONT, "kill": signal.SIGKILL, "stop": signal.SIGTERM}
 
 
 class Servers:
-    """The processes of each node: the one that was started, and all that came from it."""
+    """Tracks the processes of each node: the one that was started, and its descendants."""
 
     def __init__(self) -> None:
         self._started: dict[str, subprocess.Popen[bytes]] = {}
         self._libc = ctypes.CDLL(None) if sys.platform == "linux" else None
         if self._libc is not None:
-            # A server that goes into the background is then a child of this process, and not of the machine's first one.
+            # Adopt servers that daemonize, which would otherwise be reparented to init.
             self._libc.prctl(SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
     def start(self, request: dict[str, Any]) -> dict[str, Any]:
-        """Starts a node's server. What it prints is added to its log."""
+        """Starts a node's server and appends its output to the node's log."""
         name = request["node"]
-        if self.members(name):
-            raise RuntimeError(f"{name} is running already")
-        environment = {**os.environ, **request["env"], NAME_IN_ENVIRONMENT: name}
-        user, inside = request["user"], request["inside"]
-        # To enter another network takes the rights that the user has not.
-        becomes = {"user": user, "group": user, "extra_groups": []} if user and not inside else {}
+        if self.processes(name):
+            raise RuntimeError(f"{name} is already running")
+        environment = {**os.environ, **request["env"], NODE_VARIABLE: name}
+        user, prefix = request["user"], request["prefix"]
+        # Entering a namespace requires root, so in that case `nsenter` switches to the user.
+        credentials = {"user": user, "group": user, "extra_groups": []} if user and not prefix else {}
         with Path(request["log"]).open("ab") as log:
             self._started[name] = subprocess.Popen(
-                [*inside, *request["command"]],
+                [*prefix, *request["command"]],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                cwd=request["folder"],
+                cwd=request["directory"],
                 env=environment,
                 start_new_session=True,
                 preexec_fn=self._die_with_parent if self._libc else None,
-                **becomes,
+                **credentials,
             )
         return {"pid": self._started[name].pid}
 
     def _die_with_parent(self) -> None:
-        """For the case that this process is killed itself, and can't clean up."""
+        """Has the kernel kill the server if the supervisor is killed before it can clean up."""
         assert self._libc is not None
         self._libc.prctl(SET_PARENT_DEATH_SIGNAL, signal.SIGKILL, 0, 0, 0)
 
-    def everyone(self) -> dict[psutil.Process, str | None]:
-        """All processes that came from here, and the node of each. It takes one look at the processes of the machine."""
-        nodes = {one.pid: name for name, one in self._started.items() if one.poll() is None}
+    def descendants(self) -> dict[psutil.Process, str | None]:
+        """Maps every descendant of the supervisor to its node, with one scan of the process table."""
+        nodes = {entry.pid: name for name, entry in self._started.items() if entry.poll() is None}
         found: dict[psutil.Process, str | None] = {}
         for process in psutil.Process().children(recursive=True):  # Parents come first.
             with contextlib.suppress(psutil.NoSuchProcess):
-                # Without the parent that it had, it is known by its environment.
+                # A reparented process is identified by its environment.
                 found[process] = nodes.get(process.pid) or nodes.get(process.ppid()) or _node_of(process)
                 if name := found[process]:
                     nodes[process.pid] = name
         return found
 
-    def members(self, name: str) -> list[psutil.Process]:
-        """All living processes of a node."""
-        return [process for process, node in self.everyone().items() if node == name and _lives(process)]
+    def processes(self, name: str) -> list[psutil.Process]:
+        """Returns the live processes of a node."""
+        return [
+            process for process, node in self.descendants().items() if node == name and _is_alive(process)
+        ]
 
-    def signal(self, name: str, what: str) -> dict[str, Any]:
+    def signal(self, name: str, action: str) -> dict[str, Any]:
         """Pauses, resumes, stops or kills all processes of a node."""
-        told: set[psutil.Process] = set()
-        # A process may start another one while the first ones are told.
-        while new := [process for process in self.members(name) if process not in told]:
+        signalled: set[psutil.Process] = set()
+        # Repeat, because a process may fork while the others are being signalled.
+        while new := [process for process in self.processes(name) if process not in signalled]:
             for process in new:
-                told.add(process)
+                signalled.add(process)
                 with contextlib.suppress(psutil.NoSuchProcess):
-                    process.send_signal(SIGNALS[what])
-            if what == "stop":
+                    process.send_signal(SIGNALS[action])
+            if action == "stop":
                 break
-        if what == "kill":
+        if action == "kill":
             if (started := self._started.get(name)) is not None:
                 started.wait()
-            psutil.wait_procs(list(told), timeout=10)
-        return {"processes": len(told)}
+            psutil.wait_procs(list(signalled), timeout=10)
+        return {"processes": len(signalled)}
 
     def state(self, name: str) -> dict[str, Any]:
-        """Whether a node has processes, and the exit code of the one that was started."""
+        """Returns whether a node has live processes, and the exit code of its initial process."""
         started = self._started.get(name)
-        return {"runs": bool(self.members(name)), "code": None if started is None else started.poll()}
+        return {"running": bool(self.processes(name)), "code": None if started is None else started.poll()}
 
     def exposed(self, name: str) -> list[str]:
-        """The addresses at which a node listens and other machines may reach it."""
+        """Returns the non-loopback addresses on which a node listens."""
         found = set()
-        for process in self.members(name):
-            found |= {str(one.laddr.ip) for one in _connections(process) if one.status == psutil.CONN_LISTEN}
+        for process in self.processes(name):
+            found |= {
+                str(entry.laddr.ip) for entry in _connections(process) if entry.status == psutil.CONN_LISTEN
+            }
         return sorted(address for address in found if not ip_address(address).is_loopback)
 
     def owners(self) -> dict[tuple[int, int], str]:
-        """The node that opened each connection, by the ports of its two ends: its own, and the one that it went to.
+        """Maps the local and remote port of each connection to the node that opened it.
 
-        While a fault lasts, new connections wait for this. So it has to be quick: Linux has one table for the connections of all
-        processes, and reading it takes most of the time.
+        New connections wait for this lookup during a fault, so it must be fast. On Linux, most of the time
+        goes into reading the system-wide connection table, so it is read only once.
         """
-        nodes = {process: name for process, name in self.everyone().items() if name}
+        nodes = {process: name for process, name in self.descendants().items() if name}
         names = {process.pid: name for process, name in nodes.items()}
         if sys.platform == "linux":
-            known = [(one.pid, one) for one in psutil.net_connections("tcp")]
+            known = [(entry.pid, entry) for entry in psutil.net_connections("tcp")]
         else:
-            known = [(process.pid, one) for process in nodes for one in _connections(process)]
+            known = [(process.pid, entry) for process in nodes for entry in _connections(process)]
         return {
-            (one.laddr.port, one.raddr.port): names[pid]
-            for pid, one in known
-            if pid in names and one.laddr and one.raddr
+            (entry.laddr.port, entry.raddr.port): names[pid]
+            for pid, entry in known
+            if pid in names and entry.laddr and entry.raddr
         }
 
-    def end(self) -> None:
-        """Kills everything that came from here."""
+    def kill_all(self) -> None:
+        """Kills every descendant of the supervisor."""
         for _ in range(100):
-            left = [process for process in psutil.Process().children(recursive=True) if _lives(process)]
-            if not left:
+            remaining = [
+                process for process in psutil.Process().children(recursive=True) if _is_alive(process)
+            ]
+            if not remaining:
                 return
-            for process in left:
+            for process in remaining:
                 with contextlib.suppress(psutil.NoSuchProcess):
                     process.kill()
-            psutil.wait_procs(left, timeout=0.2)
+            psutil.wait_procs(remaining, timeout=0.2)
 
 
 def _connections(process: psutil.Process) -> list[Any]:
@@ -161,7 +167,7 @@ def _connections(process: psutil.Process) -> list[Any]:
         return []
 
 
-def _lives(process: psutil.Process) -> bool:
+def _is_alive(process: psutil.Process) -> bool:
     try:
         return process.status() != psutil.STATUS_ZOMBIE
     except psutil.NoSuchProcess:
@@ -170,41 +176,41 @@ def _lives(process: psutil.Process) -> bool:
 
 def _node_of(process: psutil.Process) -> str | None:
     try:
-        return process.environ().get(NAME_IN_ENVIRONMENT)
+        return process.environ().get(NODE_VARIABLE)
     except psutil.Error:
         return None
 
 
-async def answer(servers: Servers, network: Doors | Namespaces, request: dict[str, Any]) -> dict[str, Any]:
-    """Does what one line asks for."""
+async def handle(servers: Servers, network: Proxies | Namespaces, request: dict[str, Any]) -> dict[str, Any]:
+    """Handles one request."""
     match request["do"]:
         case "start":
-            return servers.start(request | {"inside": network.enter(request["at"], request["user"])})
+            return servers.start(request | {"prefix": network.enter(request["at"], request["user"])})
         case "signal":
             return servers.signal(request["node"], request["signal"])
         case "state":
             return servers.state(request["node"])
         case "exposed":
-            return {"addresses": servers.exposed(request["node"]) if isinstance(network, Doors) else []}
+            return {"addresses": servers.exposed(request["node"]) if isinstance(network, Proxies) else []}
         case "network":
             return {"path": network.path()}
         case "host":
             return {"host": network.host(request["node"])}
-        case "door":
+        case "proxy":
             return {"port": await network.open(request["node"], request["listen"])}
-        case "rule":
+        case "add-rule":
             return {"rule": network.add(request)}
-        case "lift":
+        case "remove-rule":
             network.remove(request["rule"])
             return {}
         case other:
-            raise ValueError(f"nothing is called {other!r}")
+            raise ValueError(f"unknown request {other!r}")
 
 
 async def main() -> None:
-    """Answers until the lab has ended."""
+    """Serves requests until standard input closes."""
     servers = Servers()
-    network = Namespaces() if "namespaces" in sys.argv else Doors(servers.owners)
+    network = Namespaces() if "namespaces" in sys.argv else Proxies(servers.owners)
     requests = asyncio.StreamReader(limit=2**24)
     await asyncio.get_running_loop().connect_read_pipe(
         lambda: asyncio.StreamReaderProtocol(requests), sys.stdin
@@ -212,20 +218,20 @@ async def main() -> None:
     try:
         while line := await requests.readline():
             try:
-                said = await answer(servers, network, json.loads(line))
+                response = await handle(servers, network, json.loads(line))
             except Exception as error:
-                said = {"error": str(error)}
-            print(json.dumps(said), flush=True)
+                response = {"error": str(error)}
+            print(json.dumps(response), flush=True)
     except (BrokenPipeError, ConnectionError):
         pass
     finally:
-        servers.end()
-        # What is left of connections is of no interest, and would be told as cancelled.
+        servers.kill_all()
+        # Skip asyncio's shutdown, which would report every open connection as cancelled.
         os._exit(0)
 
 
 if __name__ == "__main__":
     for ignored in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        # It ends when the lab does. What is ignored would be so by the servers, too; a handler is not handed on.
+        # Exit only when the lab does. Use a no-op handler, because the servers would inherit SIG_IGN.
         signal.signal(ignored, lambda *_: None)
     asyncio.run(main())

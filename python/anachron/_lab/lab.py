@@ -1,4 +1,4 @@
-"""A laboratory for a real store: its servers, its clients, what goes wrong, and the verdict."""
+"""The `Lab` class, which combines servers, workloads, faults and the checker."""
 
 from __future__ import annotations
 
@@ -16,59 +16,62 @@ from typing import TYPE_CHECKING
 
 from .. import _frames, _program
 from .._check import Verdict, check, initial_option
+from .._compat import keyword_aliases
 from .._errors import AnachronError
 from .._outcomes import Classifier, ExceptionTypes
 from .._recorder import Journal, Recorder
-from .._run import OPERATION
-from .clients import Crowd, Make, operations_of
-from .faults import Plan, Times, draw, in_seconds
+from .._run import OPERATION_COLUMNS
+from .clients import ClientFactory, ClientPool, supported_operations
+from .faults import FaultLog, Plan, generate_plan, in_seconds
 from .injector import Duration, Injector
-from .judge import Judge
+from .judge import StreamingChecker
 from .servers import Keeper, Node
 from .workload import Workload
 
 if TYPE_CHECKING:
     import pandas as pd
 
-KEYS = ("x", "y", "z")
-ERRORS_MAX = 5
-"""How many kinds of errors a message lists."""
-ERRORS_SHARE_MAX = 0.9
-"""With more errors than that, a verdict says nothing of the store."""
+DEFAULT_KEYS = ("x", "y", "z")
+MAX_LISTED_ERRORS = 5
+"""The number of distinct errors to list in a failure message."""
+MAX_ERROR_RATE = 0.9
+"""A test fails if more than this fraction of its operations raise, since a pass would mean little."""
 
 
 class NotLinearizable(AssertionError):
-    """What clients saw fits no order, or nothing is certain. The message has the proof, and names the files."""
+    """Raised when `Lab.check` does not pass. The message has the explanation and the paths of the artifacts."""
 
 
 class Lab(Injector):
-    """Servers on this machine, clients that ask them, faults, and the judge.
+    """Tests a real database on this machine under injected faults.
 
     with an.Lab() as lab:
         server = lab.node("redis")
-        server.start("redis-server", "--port", server.listen, "--dir", server.folder, "--save", "")
+        server.start("redis-server", "--bind", "127.0.0.1", "--port", server.listen, "--save", "")
         lab.every("3s", lab.pause(server))
-        lab.clients(6, Store, seconds=20)     # Store: a class with the methods read and write
+        lab.clients(6, Client, seconds=20)    # Client has `read` and `write` methods.
         lab.check()
 
-    At its end no server is left, whatever happened. The folder stays: it has the history, the page and the servers' logs.
+    All servers are killed on exit. The directory is kept, with the history, the HTML report and the server
+    logs.
     """
 
+    @keyword_aliases("directory")
     def __init__(
-        self, folder: str | os.PathLike[str] | None = None, *, seed: int = 0, namespaces: bool = False
+        self, directory: str | os.PathLike[str] | None = None, *, seed: int = 0, namespaces: bool = False
     ) -> None:
-        """`namespaces` gives each server a network of its own, where the test runs as root on Linux."""
-        self.folder = Path(folder or tempfile.mkdtemp(prefix="anachron-lab-")).resolve()
-        """Where everything is kept."""
-        self.folder.mkdir(parents=True, exist_ok=True)
+        """Creates a lab. With `namespaces`, each server runs in its own network namespace (Linux, as root)."""
+        self.directory = Path(directory or tempfile.mkdtemp(prefix="anachron-lab-")).resolve()
+        """The directory for the history, the report and each server's data and log."""
+        self.directory.mkdir(parents=True, exist_ok=True)
         self.seed = seed
-        """Draws the faults, and what clients ask."""
-        self.history = self.folder / "history.jsonl"
-        """Grows while clients work; `anachron check` reads it at any time."""
+        """The random seed for faults and workloads."""
+        self.history = self.directory / "history.jsonl"
+        """The history file. `anachron check` can read it while a workload is running."""
         journal = Journal(self.history)
         self.recorder = Recorder(file=journal)
-        """For operations of your own: `with lab.recorder.operation("write", key="x", arg=1): …`"""
-        super().__init__(Keeper(namespaces=namespaces), Times(journal))
+        """Records custom operations: `with lab.recorder.operation("write", key="x", arg=1): ...`"""
+        super().__init__(Keeper(namespaces=namespaces), FaultLog(journal))
         self._errors: Counter[str] = Counter()
         self._model: str | None = None
         self._initial: object = None
@@ -82,129 +85,147 @@ class Lab(Injector):
         self.end()
 
     def end(self) -> None:
-        """Kills every server that is left."""
+        """Kills all remaining servers."""
         self._keeper.end()
 
     def node(self, name: str, *, user: str | None = None) -> Node:
-        """A server, which is yet to be started. It has a folder and ports of its own; the same name gives the same one.
+        """Returns the node called `name`, creating it if necessary. Does not start the server.
 
-        `user` is whom it runs as if the test runs as root, which some servers refuse.
+        If the test runs as root, the server runs as `user`. Some databases do not run as root.
         """
         if name not in self._nodes:
-            folder = self.folder / name
-            folder.mkdir(mode=0o700, exist_ok=True)
-            self._nodes[name] = Node(name, folder, user, self._keeper, self._times)
+            directory = self.directory / name
+            directory.mkdir(mode=0o700, exist_ok=True)
+            self._nodes[name] = Node(name, directory, user, self._keeper, self._fault_log)
         return self._nodes[name]
 
     def nodes(self, *names: str, user: str | None = None) -> list[Node]:
-        """Several servers at once."""
+        """Returns one node for each name."""
         return [self.node(name, user=user) for name in names]
 
     def clients(
         self,
         number: int,
-        make: Make,
+        make: ClientFactory,
         *,
         seconds: Duration = 10,
         rate: float = 500,
-        keys: Sequence[str] = KEYS,
+        keys: Sequence[str] = DEFAULT_KEYS,
         model: str | None = None,
         initial: object = None,
         unknown: ExceptionTypes = (),
-        refused: ExceptionTypes = (),
+        failed: ExceptionTypes = (),
         stop_early: bool | None = None,
     ) -> None:
-        """Lets clients work while faults strike, until the time is over or a violation is certain.
+        """Runs `number` concurrent clients for `seconds` while injecting the scheduled faults.
 
-        `make` is called with the number of each client, and again after each of its errors. It gives an object with a method
-        for each operation: `read(key)`, `write(key, value)`, `cas(key, old, new)`, … They decide what the objects are, unless
-        `model` says it. `rate` is how many operations all clients together begin in a second. `initial` is what the objects
-        hold at the beginning; `an.ANY` if that is not certain.
+        `make` is called with each client's index, and again after each error. It returns an object with one
+        method per operation, such as `read(key)`, `write(key, value)` and `cas(key, old, new)`. The model is
+        inferred from these methods unless `model` is given.
+
+        `rate` is the total number of operations per second. `initial` is the initial value of each key, or
+        `an.ANY` if it is unknown. `unknown` and `failed` classify additional exception types, as in
+        `Recorder`.
+
+        With `stop_early`, the workload ends at the first linearizability violation. This is the default for
+        all models except transactions.
         """
-        __tracebackhide__ = True  # pytest shows the test instead.
-        workload = Workload(operations_of(make), list(keys), self.seed, self._values, model)
+        __tracebackhide__ = True  # Hide this frame in pytest's tracebacks.
+        workload = Workload(supported_operations(make), list(keys), self.seed, self._values, model)
         self._model, self._initial = workload.model, initial
-        crowd = Crowd(workload, self.recorder, make, number, rate, Classifier(unknown, refused))
+        pool = ClientPool(workload, self.recorder, make, number, rate, Classifier(unknown, failed))
         if stop_early is None:
             # The first anomaly may be one that the isolation level under test allows.
             stop_early = workload.model != "transactions"
-        plan = Plan(draw(self.seed, self._repeated, self._once, in_seconds(seconds)))
+        plan = Plan(generate_plan(self.seed, self._repeated, self._once, in_seconds(seconds)))
         options = ["--model", str(workload.model), *initial_option(initial)]
-        judge = Judge(self.history, options) if stop_early else None
-        violated = judge.violated if judge else threading.Event()
-        until = time.monotonic() + in_seconds(seconds)
+        checker = StreamingChecker(self.history, options) if stop_early else None
+        violated = checker.violated if checker else threading.Event()
+        deadline = time.monotonic() + in_seconds(seconds)
         try:
             with plan:
-                crowd.start()
-                while time.monotonic() < until and not violated.is_set() and crowd.wait(0.1):
+                pool.start()
+                while time.monotonic() < deadline and not violated.is_set() and pool.wait(0.1):
                     pass
-            crowd.finish(last_reads=not violated.is_set())
+            pool.finish(final_reads=not violated.is_set())
         finally:
-            crowd.finish(last_reads=False)
-            if judge:
-                judge.end()
-        self._errors += crowd.errors
-        if crowd.mistake is not None:
-            raise crowd.mistake
+            pool.finish(final_reads=False)
+            if checker:
+                checker.close()
+        self._errors += pool.errors
+        if pool.fatal_error is not None:
+            raise pool.fatal_error
         if plan.errors:
             raise plan.errors[0]
 
     def verdict(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
     ) -> Verdict:
-        """Judges all that clients saw, whatever comes out. Without `model` and `initial`, those of `clients` count."""
+        """Checks the history and returns the verdict. `model` and `initial` default to those of the last workload."""
         if len(self.recorder) == 0:
-            raise AnachronError("no client has asked anything yet: `lab.clients(…)` comes before the verdict")
+            raise AnachronError("no operations have been recorded\nhint: call `lab.clients(...)` first")
         initial = self._initial if initial is None else initial
         return check(self.history, model=model or self._model, initial=initial, options=options)
 
     def check(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
     ) -> Verdict:
-        """Judges all that clients saw, and raises `NotLinearizable` with the proof unless one order explains it."""
+        """Checks the history and raises `NotLinearizable` unless it is linearizable.
+
+        To require an isolation level instead, pass `options=["--expect", "snapshot-isolation"]`.
+        """
         __tracebackhide__ = True
         verdict = self.verdict(model=model, initial=initial, options=options)
-        asked = len(self.recorder)
+        total = len(self.recorder)
         expectation = verdict._expectation
         passed = bool(verdict) if expectation is None else verdict._exit_code == 0
-        if passed and self._errors.total() > asked * ERRORS_SHARE_MAX:
-            answered = asked - self._errors.total()
+        if passed and self._errors.total() > total * MAX_ERROR_RATE:
+            responded = total - self._errors.total()
             raise NotLinearizable(
-                f"only {answered} of {asked} operations were answered\n{self._told_of_errors()}"
+                f"only {responded} of {total} operations received a response\n{self._error_summary()}"
             )
         if passed:
             return verdict
-        page = self.folder / "page.html"
-        verdict.report(page)
+        report = self.directory / "page.html"
+        verdict.report(report)
         program = "anachron" if shutil.which("anachron") else _program.find()
-        again = shlex.join([program, *verdict.arguments, str(self.history)])
-        struck = "" if self._times.bands else "No fault had struck yet.\n"
+        recheck = shlex.join([program, *verdict.arguments, str(self.history)])
+        fault_note = "" if self._fault_log.intervals else "No faults had been injected.\n"
         headline = verdict.headline if expectation is None else f"`--expect {expectation}` was not met"
         raise NotLinearizable(
-            f"{headline}\n\n{verdict.text}\n{self._told_of_errors()}{struck}"
-            f"history  {self.history}\npage     {page}\nagain    {again}\n"
-            f"A real store can't be replayed: seed {self.seed} gives the same faults and questions, at other moments."
+            f"{headline}\n\n{verdict.text}\n{self._error_summary()}{fault_note}"
+            f"history  {self.history}\nreport   {report}\nrecheck  {recheck}\n"
+            f"Seed {self.seed} reproduces the fault plan and the workload, but not the database's timing."
         )
 
-    def _told_of_errors(self) -> str:
+    def _error_summary(self) -> str:
         if not self._errors:
             return ""
-        lines = "".join(f"  {times} × {said}\n" for said, times in self._errors.most_common(ERRORS_MAX))
-        return f"{self._errors.total()} operations ended with an error:\n{lines}"
+        lines = "".join(
+            f"  {total} × {message}\n" for message, total in self._errors.most_common(MAX_LISTED_ERRORS)
+        )
+        return f"{self._errors.total()} operations raised an error:\n{lines}"
 
     @property
     def operations(self) -> pd.DataFrame:
-        """What the clients saw: a row for each operation, with the `node` that answered, if clients tell it."""
+        """The history, one row per operation, including the `node` that responded if clients report it."""
         lines = [
             {"outcome": "unknown" if line["return"] is None else "ok", **line}
             for line in self.recorder._lines()
         ]
-        return _frames.table(lines, [*OPERATION, "node"], whole=["call", "return"])
+        return _frames.table(lines, [*OPERATION_COLUMNS, "node"], integer_columns=["call", "return"])
 
     @property
     def faults(self) -> pd.DataFrame:
-        """What went wrong when: `fault`, `node`, and the times `began` and `ended` in nanoseconds, on the clock of the history."""
-        return _frames.table(self._times.bands, ["fault", "node", "began", "ended"], whole=["began", "ended"])
+        """The injected faults: `fault`, `node`, and the times `began` and `ended` in nanoseconds on the history's clock."""
+        return _frames.table(
+            self._fault_log.intervals, ["fault", "node", "began", "ended"], integer_columns=["began", "ended"]
+        )
+
+    @property
+    def folder(self) -> Path:
+        """Deprecated alias of `directory`."""
+        return self.directory
 
     def __repr__(self) -> str:
-        return f"<Lab with {len(self._nodes)} servers in {self.folder}>"
+        return f"<Lab with {len(self._nodes)} servers in {self.directory}>"

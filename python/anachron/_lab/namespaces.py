@@ -1,12 +1,12 @@
-"""Gives each node a network of its own, with an address of its own: for Linux, as root.
+"""Runs each node in its own network namespace. Requires root on Linux.
 
     node n1  10.23.0.2 ── bridge ── 10.23.0.3  node n2
                             │
                         10.23.0.1  the test and its clients
 
-Faults are then done by the kernel to single packets. So connections over a cut link do not even begin, and UDP is struck, too.
-All of it lies in network namespaces that only the processes of the lab hold open; nothing on the machine's own network changes,
-and nothing is left when they end.
+The kernel applies faults to individual packets, so a partition also blocks TCP handshakes and UDP. Only the
+lab's processes keep the namespaces alive. The host's network is never modified, and nothing remains after
+they exit.
 """
 
 from __future__ import annotations
@@ -22,73 +22,77 @@ ADDRESS = "10.23.0.{}"
 
 
 class Namespaces:
-    """The networks of all nodes. It offers what `network.Doors` does."""
+    """The namespaces of all nodes, with the same interface as `network.Proxies`."""
 
     def __init__(self) -> None:
         self._holders: dict[str, subprocess.Popen[bytes]] = {}
         self._addresses = {CLIENTS: ADDRESS.format(1)}
         self._rules: dict[int, dict[str, Any]] = {}
-        self._numbers = 0
-        self._add(HUB)
-        self._in(HUB, "ip", "link", "add", "bridge", "type", "bridge")
-        self._in(HUB, "ip", "address", "add", f"{ADDRESS.format(1)}/24", "dev", "bridge")
-        self._in(HUB, "ip", "link", "set", "bridge", "up")
+        self._last_rule_id = 0
+        self._create_namespace(HUB)
+        self._run_in(HUB, "ip", "link", "add", "bridge", "type", "bridge")
+        self._run_in(HUB, "ip", "address", "add", f"{ADDRESS.format(1)}/24", "dev", "bridge")
+        self._run_in(HUB, "ip", "link", "set", "bridge", "up")
 
     def path(self) -> str:
-        """The network that reaches all nodes, for the test to enter."""
+        """Returns the path of the namespace from which the test can reach every node."""
         return f"/proc/{self._holders[HUB].pid}/ns/net"
 
     def host(self, node: str) -> str:
-        """The address of a node, which gets its network when it is first asked for."""
+        """Returns a node's address, creating its namespace on first use."""
         if node not in self._addresses:
             number = len(self._addresses) + 1
-            self._add(node)
+            self._create_namespace(node)
             link, inside = f"to{number}", str(self._holders[node].pid)
-            self._in(HUB, "ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", inside)
-            self._in(HUB, "ip", "link", "set", link, "master", "bridge", "up")
-            self._in(node, "ip", "address", "add", f"{ADDRESS.format(number)}/24", "dev", "eth0")
-            self._in(node, "ip", "link", "set", "eth0", "up")
-            self._in(node, "nft", "add table inet lab")
+            self._run_in(
+                HUB, "ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", inside
+            )
+            self._run_in(HUB, "ip", "link", "set", link, "master", "bridge", "up")
+            self._run_in(node, "ip", "address", "add", f"{ADDRESS.format(number)}/24", "dev", "eth0")
+            self._run_in(node, "ip", "link", "set", "eth0", "up")
+            self._run_in(node, "nft", "add table inet lab")
             for hook, chain in (("input", "in"), ("output", "out")):
-                self._in(node, "nft", f"add chain inet lab {chain} {{ type filter hook {hook} priority 0; }}")
+                self._run_in(
+                    node, "nft", f"add chain inet lab {chain} {{ type filter hook {hook} priority 0; }}"
+                )
             self._addresses[node] = ADDRESS.format(number)
         return self._addresses[node]
 
     async def open(self, node: str, listen: int) -> int:
-        """The port itself: nothing stands between a node and the others."""
+        """Returns `listen` unchanged, since no proxy is needed."""
         self.host(node)
         return listen
 
     def enter(self, node: str, user: str | None) -> list[str]:
-        """What stands before a command, so that it runs in the network of a node, as this user."""
+        """Returns the command prefix that runs a process in a node's namespace as `user`."""
         self.host(node)
-        known = pwd.getpwnam(user) if user else None
-        ids = [f"--setgid={known.pw_gid}", f"--setuid={known.pw_uid}"] if known else []
+        account = pwd.getpwnam(user) if user else None
+        ids = [f"--setgid={account.pw_gid}", f"--setuid={account.pw_uid}"] if account else []
         return ["nsenter", f"--net=/proc/{self._holders[node].pid}/ns/net", *ids, "--"]
 
     def add(self, request: dict[str, Any]) -> int:
-        """A rule from now on; its number ends it."""
+        """Activates a rule and returns its ID."""
         if request.get("delay") or request.get("jitter"):
             for node in {*request["from"]} - {CLIENTS}:
                 delay, jitter = (f"{request.get(name, 0) * 1000:.0f}ms" for name in ("delay", "jitter"))
-                self._in(
+                self._run_in(
                     node, "tc", "qdisc", "replace", "dev", "eth0", "root", "netem", "delay", delay, jitter
                 )
-        self._numbers += 1
-        self._rules[self._numbers] = request
-        self._write()
-        return self._numbers
+        self._last_rule_id += 1
+        self._rules[self._last_rule_id] = request
+        self._apply_rules()
+        return self._last_rule_id
 
     def remove(self, rule: int) -> None:
-        """Ends a rule."""
+        """Deactivates a rule."""
         request = self._rules.pop(rule, None)
         if request and (request.get("delay") or request.get("jitter")):
             for node in {*request["from"]} - {CLIENTS}:
-                self._in(node, "tc", "qdisc", "delete", "dev", "eth0", "root")
-        self._write()
+                self._run_in(node, "tc", "qdisc", "delete", "dev", "eth0", "root")
+        self._apply_rules()
 
-    def _write(self) -> None:
-        """Has the kernel drop what the rules say: at the node that would get a packet, or else at the one that sends it."""
+    def _apply_rules(self) -> None:
+        """Rebuilds the nftables rules. Packets are dropped at the receiver, or at the sender if they go to a client."""
         lines = {
             node: ["flush chain inet lab in", "flush chain inet lab out"]
             for node in self._addresses
@@ -96,22 +100,22 @@ class Namespaces:
         }
         for rule in self._rules.values():
             loss = 1.0 if rule.get("cut") else rule.get("loss", 0.0)
-            chance = "" if loss == 1 else f"numgen random mod 1000 < {loss * 1000:.0f} "
+            sampling = "" if loss == 1 else f"numgen random mod 1000 < {loss * 1000:.0f} "
             for source, target in product(rule["from"], rule["to"]):
                 if loss and source != target:
-                    at, chain, side, far = (
+                    at, chain, side, peer = (
                         (source, "out", "daddr", target)
                         if target == CLIENTS
                         else (target, "in", "saddr", source)
                     )
                     lines[at].append(
-                        f"add rule inet lab {chain} ip {side} {self._addresses[far]} {chance}drop"
+                        f"add rule inet lab {chain} ip {side} {self._addresses[peer]} {sampling}drop"
                     )
-        for node, written in lines.items():
-            self._in(node, "nft", "-f", "-", text="\n".join(written))
+        for node, commands in lines.items():
+            self._run_in(node, "nft", "-f", "-", text="\n".join(commands))
 
-    def _add(self, name: str) -> None:
-        """A network with nothing but the loopback address. It lives as long as the process that holds it."""
+    def _create_namespace(self, name: str) -> None:
+        """Creates a namespace with only a loopback interface, and a process that keeps it alive."""
         holder = subprocess.Popen(
             ["unshare", "--net", "sh", "-c", "ip link set lo up && echo up && exec sleep infinity"],
             stdout=subprocess.PIPE,
@@ -119,12 +123,12 @@ class Namespaces:
         assert holder.stdout is not None
         if not holder.stdout.readline():
             raise RuntimeError(
-                "no network of its own can be made: that needs root on Linux, and `ip` of the package iproute2"
+                "cannot create a network namespace: this requires root on Linux and `ip` from iproute2"
             )
         self._holders[name] = holder
 
-    def _in(self, name: str, *command: str, text: str | None = None) -> None:
+    def _run_in(self, name: str, *command: str, text: str | None = None) -> None:
         inside = ["nsenter", f"--net=/proc/{self._holders[name].pid}/ns/net", *command]
-        done = subprocess.run(inside, input=text, capture_output=True, text=True)
-        if done.returncode != 0:
-            raise RuntimeError(f"{' '.join(command)}: {done.stderr.strip()}")
+        result = subprocess.run(inside, input=text, capture_output=True, text=True)
+        if result.returncode != 0:
+            raise RuntimeError(f"{' '.join(command)}: {result.stderr.strip()}")

@@ -1,11 +1,10 @@
-"""Carries the connections between nodes, and cuts, delays or loses what goes over them.
+"""TCP proxies that inject partitions, delays and packet loss without special privileges.
 
-Each port of a node has a *door*: another port on the loopback address, to which the clients and the other nodes connect. What
-comes in at the door goes on to the port at which the server listens. So the door sees all traffic to its node, and no rights are
-needed. Who opened a connection is told by the processes that have it open.
+Each port of a node has a proxy on the loopback interface, through which clients and other nodes connect. The
+source of a connection is identified by the process that owns its socket.
 
-What a fault does is done to the stream of bytes, as TCP would show it: what is sent over a cut link arrives after the cut has
-ended, if the connection still stands then; a lost packet is sent again, and comes later.
+Faults act on the byte stream and imitate TCP. Data sent during a partition is delivered after it heals, if
+the connection is still open. A lost packet appears as a retransmission delay.
 """
 
 from __future__ import annotations
@@ -17,23 +16,23 @@ from dataclasses import dataclass, field
 from typing import Any
 
 CLIENTS = "clients"
-"""Who has opened a connection if no node has."""
+"""The source of any connection that was not opened by a node."""
 
-Piece = tuple[float, bytes]
-"""When it is to arrive, and what it is."""
+Chunk = tuple[float, bytes]
+"""A delivery time and the data to deliver."""
 
-PIECE = 2**16
-WAITING_MAX = 64
-"""How many pieces may be under way on a slow link, before the sender has to wait."""
+CHUNK_BYTES = 2**16
+MAX_IN_FLIGHT = 64
+"""The number of chunks that can be in flight on a link before the sender blocks."""
 
-SENT_AGAIN_AFTER = 0.2
-"""Seconds until TCP sends a lost packet again, at first. Each time it waits twice as long."""
-SENT_AGAIN_MAX = 60.0
+INITIAL_RTO = 0.2
+"""The initial TCP retransmission timeout in seconds. It doubles with each attempt."""
+MAX_RTO = 60.0
 
 
 @dataclass(frozen=True)
 class Rule:
-    """What happens to bytes from some nodes to others."""
+    """A fault that applies to traffic from `sources` to `targets`."""
 
     sources: frozenset[str]
     targets: frozenset[str]
@@ -42,177 +41,179 @@ class Rule:
     jitter: float = 0.0
     loss: float = 0.0
 
-    def concerns(self, source: str, target: str) -> bool:
-        """True for this direction of this link."""
+    def applies_to(self, source: str, target: str) -> bool:
+        """Returns whether the rule applies to traffic from `source` to `target`."""
         return source != target and source in self.sources and target in self.targets
 
 
 @dataclass(eq=False)
 class Connection:
-    """A connection that came in at a door."""
+    """A connection that a proxy has accepted."""
 
     ends: tuple[int, int]
-    """The ports from which and to which it was opened."""
+    """The source and destination ports."""
     target: str
     source: str | None = field(default=None)
-    """Looked up once a rule needs it."""
+    """The node that opened the connection. Looked up when a rule first needs it."""
 
 
-class Doors:
-    """All doors, and the rules that hold at the moment."""
+class Proxies:
+    """The proxies of all nodes, and the active rules."""
 
     def __init__(self, owners: Callable[[], dict[tuple[int, int], str]]) -> None:
         self._owners = owners
         self._rules: dict[int, Rule] = {}
-        self._numbers = 0
+        self._last_rule_id = 0
         self._changed = asyncio.Condition()
-        self._doors: list[asyncio.Server] = []
+        self._proxies: list[asyncio.Server] = []
         self._tasks: set[asyncio.Task[None]] = set()
-        """Kept here, since the event loop forgets tasks to which nothing else leads."""
+        """Strong references to running tasks, since the event loop keeps only weak ones."""
         self._open: set[Connection] = set()
-        self._looks = asyncio.Lock()
+        self._lookup_lock = asyncio.Lock()
         self._random = random.Random(0)
 
     def path(self) -> None:
-        """There is no other network to enter."""
+        """Returns `None`, since there is no namespace to enter."""
 
     def host(self, _: str) -> str:
-        """All share the loopback address."""
+        """Returns the loopback address, which all nodes share."""
         return "127.0.0.1"
 
     def enter(self, _node: str, _user: str | None) -> list[str]:
-        """Nothing has to stand before a command."""
+        """Returns an empty command prefix."""
         return []
 
     async def open(self, node: str, listen: int) -> int:
-        """Opens a door to the port at which a node's server listens."""
+        """Starts a proxy for a node's `listen` port and returns the proxy's port."""
 
         async def enter(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             ends = writer.get_extra_info("peername")[1], writer.get_extra_info("sockname")[1]
             connection = Connection(ends, node)
             self._open.add(connection)
             try:
-                await self._keep(asyncio.create_task(self._carry(connection, listen, reader, writer)))
+                await self._track(asyncio.create_task(self._forward(connection, listen, reader, writer)))
             finally:
                 self._open.discard(connection)
 
-        door = await asyncio.start_server(enter, "127.0.0.1", 0, limit=PIECE)
-        self._doors.append(door)
-        port: int = door.sockets[0].getsockname()[1]
+        proxy = await asyncio.start_server(enter, "127.0.0.1", 0, limit=CHUNK_BYTES)
+        self._proxies.append(proxy)
+        port: int = proxy.sockets[0].getsockname()[1]
         return port
 
     def add(self, request: dict[str, Any]) -> int:
-        """A rule from now on; its number ends it."""
-        self._numbers += 1
+        """Activates a rule and returns its ID."""
+        self._last_rule_id += 1
         values = {name: request[name] for name in ("cut", "delay", "jitter", "loss") if name in request}
-        self._rules[self._numbers] = Rule(frozenset(request["from"]), frozenset(request["to"]), **values)
-        self._tell()
-        return self._numbers
+        self._rules[self._last_rule_id] = Rule(frozenset(request["from"]), frozenset(request["to"]), **values)
+        self._notify_changed()
+        return self._last_rule_id
 
     def remove(self, rule: int) -> None:
-        """Ends a rule."""
+        """Deactivates a rule."""
         self._rules.pop(rule, None)
-        self._tell()
+        self._notify_changed()
 
-    def _keep(self, task: asyncio.Task[None]) -> asyncio.Task[None]:
+    def _track(self, task: asyncio.Task[None]) -> asyncio.Task[None]:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
-    def _tell(self) -> None:
-        async def tell() -> None:
+    def _notify_changed(self) -> None:
+        async def notify() -> None:
             async with self._changed:
                 self._changed.notify_all()
 
-        self._keep(asyncio.create_task(tell()))
+        self._track(asyncio.create_task(notify()))
 
-    async def _rules_for(self, connection: Connection, inwards: bool) -> list[Rule]:
+    async def _rules_for(self, connection: Connection, inbound: bool) -> list[Rule]:
         if not self._rules:
             return []
         if connection.source is None:
-            await self._look()
+            await self._identify_sources()
         source = connection.source or CLIENTS
-        ends = (source, connection.target) if inwards else (connection.target, source)
-        return [rule for rule in self._rules.values() if rule.concerns(*ends)]
+        ends = (source, connection.target) if inbound else (connection.target, source)
+        return [rule for rule in self._rules.values() if rule.applies_to(*ends)]
 
-    async def _look(self) -> None:
-        """Finds out who has opened the connections that stand. One look serves all of them, for it takes a while."""
-        asked = {connection for connection in self._open if connection.source is None}
-        async with self._looks:
-            if asked := {connection for connection in asked if connection.source is None}:
+    async def _identify_sources(self) -> None:
+        """Identifies the sources of all open connections in one batch, because the lookup is slow."""
+        unidentified = {connection for connection in self._open if connection.source is None}
+        async with self._lookup_lock:
+            if unidentified := {connection for connection in unidentified if connection.source is None}:
                 owners = await asyncio.get_running_loop().run_in_executor(None, self._owners)
-                for connection in asked:
+                for connection in unidentified:
                     connection.source = owners.get(connection.ends, CLIENTS)
 
-    async def _passes(self, connection: Connection, inwards: bool) -> None:
-        """Waits until the link is not cut."""
-        while any(rule.cut for rule in await self._rules_for(connection, inwards)):
+    async def _wait_until_healed(self, connection: Connection, inbound: bool) -> None:
+        """Waits until the link is not partitioned."""
+        while any(rule.cut for rule in await self._rules_for(connection, inbound)):
             async with self._changed:
                 await self._changed.wait()
 
-    async def _delay(self, connection: Connection, inwards: bool) -> float:
+    async def _delay(self, connection: Connection, inbound: bool) -> float:
         delay = 0.0
-        for rule in await self._rules_for(connection, inwards):
+        for rule in await self._rules_for(connection, inbound):
             delay += rule.delay + rule.jitter * self._random.random()
-            again = SENT_AGAIN_AFTER
-            while self._random.random() < rule.loss and again < SENT_AGAIN_MAX:
-                delay += again
-                again *= 2
+            rto = INITIAL_RTO
+            while self._random.random() < rule.loss and rto < MAX_RTO:
+                delay += rto
+                rto *= 2
         return delay
 
-    async def _carry(
+    async def _forward(
         self, connection: Connection, listen: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        """Connects to the server, and carries what both sides say until both have ended."""
+        """Connects to the server and forwards data in both directions until both sides have closed."""
         try:
-            await self._passes(connection, True)
-            server_reader, server_writer = await asyncio.open_connection("127.0.0.1", listen, limit=PIECE)
+            await self._wait_until_healed(connection, True)
+            server_reader, server_writer = await asyncio.open_connection(
+                "127.0.0.1", listen, limit=CHUNK_BYTES
+            )
         except OSError:
-            # The connection is refused, as far as it still can be.
+            # The proxy has already accepted the connection, so a reset is the closest thing to a refusal.
             writer.transport.abort()
             return
-        steps: list[asyncio.Task[None]] = []
-        for inwards, source, target in ((True, reader, server_writer), (False, server_reader, writer)):
-            under_way: asyncio.Queue[Piece] = asyncio.Queue(WAITING_MAX)
-            steps.append(self._keep(asyncio.create_task(self._send(connection, inwards, source, under_way))))
-            steps.append(
-                self._keep(asyncio.create_task(self._arrive(connection, inwards, under_way, target)))
+        tasks: list[asyncio.Task[None]] = []
+        for inbound, source, target in ((True, reader, server_writer), (False, server_reader, writer)):
+            in_flight: asyncio.Queue[Chunk] = asyncio.Queue(MAX_IN_FLIGHT)
+            tasks.append(self._track(asyncio.create_task(self._send(connection, inbound, source, in_flight))))
+            tasks.append(
+                self._track(asyncio.create_task(self._deliver(connection, inbound, in_flight, target)))
             )
-        await asyncio.wait(steps, return_when=asyncio.FIRST_EXCEPTION)
-        for step in steps:
-            step.cancel()
-        await asyncio.gather(*steps, return_exceptions=True)
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION)
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
         writer.transport.abort()
         server_writer.transport.abort()
 
     async def _send(
         self,
         connection: Connection,
-        inwards: bool,
+        inbound: bool,
         reader: asyncio.StreamReader,
-        under_way: asyncio.Queue[Piece],
+        in_flight: asyncio.Queue[Chunk],
     ) -> None:
-        """Takes what one side says, and tells when each piece is to arrive. The last piece is empty."""
+        """Reads chunks from one side and queues each with its delivery time. An empty chunk marks the end."""
         while True:
-            data = await reader.read(PIECE)
-            due = asyncio.get_running_loop().time() + await self._delay(connection, inwards)
-            await under_way.put((due, data))
+            data = await reader.read(CHUNK_BYTES)
+            due = asyncio.get_running_loop().time() + await self._delay(connection, inbound)
+            await in_flight.put((due, data))
             if not data:
                 return
 
-    async def _arrive(
+    async def _deliver(
         self,
         connection: Connection,
-        inwards: bool,
-        under_way: asyncio.Queue[Piece],
+        inbound: bool,
+        in_flight: asyncio.Queue[Chunk],
         writer: asyncio.StreamWriter,
     ) -> None:
-        """Hands the pieces over, each when its time has come, in their order."""
+        """Delivers queued chunks in order, each at its delivery time."""
         while True:
-            due, data = await under_way.get()
-            if (rest := due - asyncio.get_running_loop().time()) > 0:
-                await asyncio.sleep(rest)
-            await self._passes(connection, inwards)
+            due, data = await in_flight.get()
+            if (remaining := due - asyncio.get_running_loop().time()) > 0:
+                await asyncio.sleep(remaining)
+            await self._wait_until_healed(connection, inbound)
             if not data:
                 writer.write_eof()
                 return

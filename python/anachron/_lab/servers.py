@@ -1,4 +1,4 @@
-"""The servers of a lab, as a test sees them: start, pause, kill, restart, and the ports at which they are reached."""
+"""The `Node` API for controlling servers, and the connection to the supervisor process."""
 
 from __future__ import annotations
 
@@ -23,22 +23,22 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from .._errors import AnachronError
 
 if TYPE_CHECKING:
-    from .faults import Times
+    from .faults import FaultLog
 
-LAST_LINES = 12
-"""How much of a server's log an error shows."""
+LOG_TAIL_LINES = 12
+"""The number of lines of a server's log to include in an error."""
 
-BETWEEN_LOOKS = 0.05
+POLL_INTERVAL = 0.05
 
 
 class Keeper:
-    """The process that owns the servers and the links. See `keeper.py`."""
+    """A handle to the supervisor process in `keeper.py`."""
 
     def __init__(self, *, namespaces: bool) -> None:
         if os.name == "nt":
-            raise AnachronError("a lab needs Linux or macOS")
+            raise AnachronError("`Lab` requires Linux or macOS")
         if find_spec("psutil") is None:
-            raise AnachronError("a lab needs psutil: pip install psutil")
+            raise AnachronError("`Lab` requires psutil\nhint: pip install psutil")
         program = Path(__file__).with_name("keeper.py")
         self._process = subprocess.Popen(
             [sys.executable, str(program), *(["namespaces"] if namespaces else [])],
@@ -49,107 +49,109 @@ class Keeper:
             start_new_session=True,
         )
         self._lock = threading.Lock()
-        self._own_network: int | None = None
-        if path := self.ask("network")["path"]:
-            self._own_network = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
-            _enter(os.open(path, os.O_RDONLY))
+        self._original_network: int | None = None
+        if path := self.request("network")["path"]:
+            self._original_network = os.open("/proc/thread-self/ns/net", os.O_RDONLY)
+            _enter_namespace(os.open(path, os.O_RDONLY))
 
-    def ask(self, do: str, **request: object) -> dict[str, Any]:
-        """Has one thing done, and waits until it is."""
+    def request(self, do: str, **fields: object) -> dict[str, Any]:
+        """Sends a request and waits for the response."""
         assert self._process.stdin is not None and self._process.stdout is not None
         with self._lock:
             try:
-                self._process.stdin.write(json.dumps({"do": do, **request}) + "\n")
+                self._process.stdin.write(json.dumps({"do": do, **fields}) + "\n")
                 self._process.stdin.flush()
                 line = self._process.stdout.readline()
             except (OSError, ValueError):
                 line = ""
         if not line:
-            raise AnachronError("the lab has ended, and its servers with it")
-        said: dict[str, Any] = json.loads(line)
-        if "error" in said:
-            raise AnachronError(said["error"])
-        return said
+            raise AnachronError("the lab has been shut down")
+        response: dict[str, Any] = json.loads(line)
+        if "error" in response:
+            raise AnachronError(response["error"])
+        return response
 
     def end(self) -> None:
-        """Returns once no server is left."""
+        """Shuts down the supervisor and waits until it has killed every server."""
         assert self._process.stdin is not None and self._process.stdout is not None
         with self._lock:
             self._process.stdin.close()
             self._process.wait()
             self._process.stdout.close()
-            if self._own_network is not None:
-                _enter(self._own_network)
-                self._own_network = None
+            if self._original_network is not None:
+                _enter_namespace(self._original_network)
+                self._original_network = None
 
 
-def _enter(network: int) -> None:
-    """Has this thread, and all that it starts from now on, use another network."""
+def _enter_namespace(network: int) -> None:
+    """Moves this thread, and any thread or process that it starts, into a network namespace."""
     if ctypes.CDLL(None, use_errno=True).setns(network, 0) != 0:
-        raise AnachronError(f"the lab's network can't be entered: {os.strerror(ctypes.get_errno())}")
+        raise AnachronError(f"cannot enter the lab's network namespace: {os.strerror(ctypes.get_errno())}")
     os.close(network)
 
 
 class Ports(NamedTuple):
-    """The two ends of a way to a server."""
+    """A server's listening port and the proxy port that forwards to it."""
 
     public: int
-    """Where clients and other nodes connect. Faults of the network strike here."""
+    """The port that clients and other nodes connect to. Network faults are injected here."""
     listen: int
-    """Where the server itself listens."""
+    """The port that the server binds to."""
 
 
 class Node:
-    """A server of the store under test: a name, a folder, ports, and the processes that its command starts."""
+    """One server of the database under test, with its data directory, ports and processes."""
 
-    def __init__(self, name: str, folder: Path, user: str | None, keeper: Keeper, times: Times) -> None:
+    def __init__(
+        self, name: str, directory: Path, user: str | None, keeper: Keeper, fault_log: FaultLog
+    ) -> None:
         self.name = name
-        self.folder = folder
-        """Empty at first; for the server's data."""
-        self.log = folder.with_suffix(".log")
-        """All that the server printed."""
-        self._keeper, self._times = keeper, times
+        self.directory = directory
+        """The data directory, initially empty."""
+        self.log = directory.with_suffix(".log")
+        """The file that receives the server's standard output and standard error."""
+        self._keeper, self._fault_log = keeper, fault_log
         self._ports: dict[str, Ports] = {}
         self._command: list[str] = []
         self._environment: dict[str, str] = {}
         self._ready: Callable[[], object] | None = None
         self._timeout = 0.0
         self._busy = threading.RLock()
-        """Held while the server starts, so that a fault strikes one that is ready."""
-        self._user = _user(user, folder)
+        """Held during startup, so that faults are injected only into a server that is ready."""
+        self._run_as = _run_as(user, directory)
 
     @property
     def host(self) -> str:
-        """Its address: where it listens, and where others connect."""
-        return str(self._keeper.ask("host", node=self.name)["host"])
+        """The address that the server binds to and that others connect to."""
+        return str(self._keeper.request("host", node=self.name)["host"])
 
     @property
     def port(self) -> int:
-        """Where clients and other nodes connect. A server that tells others where it is has to name this port."""
+        """The port that clients and other nodes connect to. The server must advertise this port."""
         return self.ports().public
 
     @property
     def listen(self) -> int:
-        """Where the server itself has to listen."""
+        """The port that the server must bind to."""
         return self.ports().listen
 
     def ports(self, name: str = "") -> Ports:
-        """A further pair of ports, for a server that has several: `node.ports("peers").listen`."""
+        """Returns a named pair of ports, for servers that need several: `node.ports("peers").listen`."""
         if name not in self._ports:
             listen = _free_port()
-            public = self._keeper.ask("door", node=self.name, listen=listen)["port"]
+            public = self._keeper.request("proxy", node=self.name, listen=listen)["port"]
             self._ports[name] = Ports(public, listen)
         return self._ports[name]
 
     def run(self, *command: object) -> None:
-        """Runs a program to its end, such as one that prepares the server's folder."""
-        once = f"{self.name} {command[0]}"
-        self._launch(once, _words(command))
-        while (state := self._keeper.ask("state", node=once))["runs"]:
-            time.sleep(BETWEEN_LOOKS)
+        """Runs a command to completion, for example to initialize the data directory."""
+        job = f"{self.name} {command[0]}"
+        self._launch(job, _to_argv(command))
+        while (state := self._keeper.request("state", node=job))["running"]:
+            time.sleep(POLL_INTERVAL)
         if state["code"] != 0:
             raise AnachronError(
-                f"{self.name}: {command[0]} ended with code {state['code']}{self._last_lines()}"
+                f"{self.name}: {command[0]} exited with code {state['code']}{self._log_tail()}"
             )
 
     def start(
@@ -160,123 +162,141 @@ class Node:
         timeout: float = 30,
         **environment: str,
     ) -> None:
-        """Starts the server, and waits until it is ready.
+        """Starts the server and waits until it is ready.
 
-        `command` is the program and its arguments, or all of it as one text. Without one, the last command is started again.
-        The server is ready once something listens at each of its ports, and `ready()`, if it is given, neither raises nor returns
-        `False`. Servers that need each other to become ready are started with `wait=False`, and then waited for with `wait()`.
+        `command` is the executable and its arguments, either separately or as one string. If it is omitted,
+        the previous command is used. Extra keyword arguments are environment variables.
+
+        The server is ready when all of its ports accept connections and `ready()`, if given, neither raises
+        nor returns `False`. If servers need each other to become ready, start them with `wait=False` and then
+        call `wait()`.
         """
         if command:
-            self._command, self._environment = _words(command), environment
+            self._command, self._environment = _to_argv(command), environment
             self._ready, self._timeout = ready, timeout
         if not self._command:
-            raise AnachronError(f"{self.name} has not been started with a command yet")
+            raise AnachronError(
+                f"{self.name} has no previous command to restart\nhint: pass a command to `start`"
+            )
         with self._busy:
             self._launch(self.name, self._command)
-            self._times.ended("kill", self)
+            self._fault_log.ended("kill", self)
             if wait:
                 self.wait()
 
     def _launch(self, name: str, command: list[str]) -> None:
         if shutil.which(command[0]) is None:
-            raise AnachronError(f"{self.name}: there is no program {command[0]}")
-        self._keeper.ask(
+            raise AnachronError(f"{self.name}: executable not found: {command[0]}")
+        self._keeper.request(
             "start",
             node=name,
             at=self.name,
             command=command,
-            folder=str(self.folder),
+            directory=str(self.directory),
             log=str(self.log),
             env=self._environment,
-            user=self._user,
+            user=self._run_as,
         )
 
     def wait(self) -> None:
         """Waits until the server is ready."""
-        until, why = time.monotonic() + self._timeout, ""
-        while time.monotonic() < until:
-            state = self._keeper.ask("state", node=self.name)
-            if not state["runs"]:
-                raise AnachronError(f"{self.name} ended with code {state['code']}{self._last_lines()}")
+        deadline, reason = time.monotonic() + self._timeout, ""
+        while time.monotonic() < deadline:
+            state = self._keeper.request("state", node=self.name)
+            if not state["running"]:
+                raise AnachronError(f"{self.name} exited with code {state['code']}{self._log_tail()}")
             try:
                 for ports in self._ports.values():
-                    why = f"nothing listens at port {ports.listen}"
+                    reason = f"port {ports.listen} is not accepting connections"
                     socket.create_connection((self.host, ports.listen), 1).close()
-                why = "`ready` says that it is not"
+                reason = "the `ready` check failed"
                 if self._ready is None or self._ready() is not False:
                     self._warn_if_exposed()
                     return
             except Exception as error:
-                why += f" ({error})"
-            time.sleep(BETWEEN_LOOKS)
-        raise AnachronError(f"{self.name} is not ready after {self._timeout:g} s: {why}{self._last_lines()}")
+                reason += f" ({error})"
+            time.sleep(POLL_INTERVAL)
+        raise AnachronError(f"{self.name} is not ready after {self._timeout:g} s: {reason}{self._log_tail()}")
 
     def _warn_if_exposed(self) -> None:
-        if addresses := self._keeper.ask("exposed", node=self.name)["addresses"]:
+        if addresses := self._keeper.request("exposed", node=self.name)["addresses"]:
             warnings.warn(
-                f"{self.name} listens at {', '.join(addresses)}, where other machines may reach it; tell it to listen at 127.0.0.1",
+                f"{self.name} is listening on {', '.join(addresses)}, which other machines may be able to reach\n"
+                "hint: bind it to 127.0.0.1",
                 stacklevel=4,
             )
 
-    def _last_lines(self) -> str:
+    def _log_tail(self) -> str:
         try:
-            lines = self.log.read_text(encoding="utf-8", errors="replace").splitlines()[-LAST_LINES:]
+            lines = self.log.read_text(encoding="utf-8", errors="replace").splitlines()[-LOG_TAIL_LINES:]
         except OSError:
             lines = []
-        return "".join(f"\n  {line}" for line in lines) if lines else "; it printed nothing"
+        return "".join(f"\n  {line}" for line in lines) if lines else " (no output)"
 
     def pause(self) -> None:
-        """Stops all its processes where they are. Connections stay open, and nothing answers."""
+        """Suspends the server's processes with SIGSTOP. Its connections stay open."""
         self._signal("pause", begins="pause")
 
     def resume(self) -> None:
-        """Lets a paused server go on."""
+        """Resumes a paused server."""
         self._signal("resume", ends="pause")
 
     def kill(self) -> None:
-        """Ends its processes at once, as a crash does. `start()` starts it again, with the same folder."""
+        """Kills the server's processes with SIGKILL. `start()` restarts it with the same data directory."""
         self._signal("kill", begins="kill")
 
     def stop(self, timeout: float = 30) -> None:
-        """Asks the server to end, and waits until it has."""
+        """Sends SIGTERM and waits for the server to exit."""
         self._signal("stop", begins="kill")
-        until = time.monotonic() + timeout
-        while self.runs:
-            if time.monotonic() > until:
-                raise AnachronError(f"{self.name} did not end within {timeout:g} s of being asked to")
-            time.sleep(BETWEEN_LOOKS)
+        deadline = time.monotonic() + timeout
+        while self.running:
+            if time.monotonic() > deadline:
+                raise AnachronError(f"{self.name} did not exit within {timeout:g} s of SIGTERM")
+            time.sleep(POLL_INTERVAL)
 
     def _signal(self, signal: str, *, begins: str | None = None, ends: str | None = None) -> None:
         with self._busy:
             if begins is not None:
-                self._times.began(begins, self)
-            self._keeper.ask("signal", node=self.name, signal=signal)
+                self._fault_log.began(begins, self)
+            self._keeper.request("signal", node=self.name, signal=signal)
             if ends is not None:
-                self._times.ended(ends, self)
+                self._fault_log.ended(ends, self)
+
+    @property
+    def running(self) -> bool:
+        """Whether any of the server's processes is alive, including paused ones."""
+        return bool(self._keeper.request("state", node=self.name)["running"])
 
     @property
     def runs(self) -> bool:
-        """True while one of its processes lives, paused or not."""
-        return bool(self._keeper.ask("state", node=self.name)["runs"])
+        """Deprecated alias of `running`."""
+        return self.running
+
+    @property
+    def folder(self) -> Path:
+        """Deprecated alias of `directory`."""
+        return self.directory
 
     def __repr__(self) -> str:
         return f"<Node {self.name}>"
 
 
-def _words(command: tuple[object, ...]) -> list[str]:
+def _to_argv(command: tuple[object, ...]) -> list[str]:
     return shlex.split(str(command[0])) if len(command) == 1 else [str(word) for word in command]
 
 
-def _user(name: str | None, folder: Path) -> str | None:
-    """Whom the server runs as, if that is another one; its folder is given to it."""
+def _run_as(name: str | None, directory: Path) -> str | None:
+    """Returns the user to run the server as, if a switch is needed, and gives that user the data directory."""
     if name is None or os.geteuid() != 0:
         return None
-    shutil.chown(folder, name, name)
+    shutil.chown(directory, name, name)
     temporary = Path(tempfile.gettempdir()).resolve()
-    for parent in folder.parents:
+    for parent in directory.parents:
         if not parent.stat().st_mode & stat.S_IXOTH:
             if not parent.is_relative_to(temporary):
-                raise AnachronError(f"{name} can't reach {folder}: {parent} is closed to others")
+                raise AnachronError(
+                    f"user {name} cannot access {directory}: {parent} lacks execute permission for others"
+                )
             parent.chmod(parent.stat().st_mode | stat.S_IXOTH)
     return name
 

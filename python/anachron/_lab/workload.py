@@ -1,7 +1,7 @@
-"""Draws what clients ask, from the operations that they can do.
+"""Generates random requests from the operations that a client implements.
 
-A client is an object with a method for each operation of its store, named as in histories: `read(key)`, `write(key, value)`, …
-Values are whole numbers, and each is written once, so that a read tells which write it saw.
+A client has one method per operation, named as in histories: `read(key)`, `write(key, value)` and so on. Each
+written value is a unique integer, so a read identifies the write that it observed.
 """
 
 from __future__ import annotations
@@ -24,34 +24,36 @@ MODELS: tuple[tuple[str, set[str], set[str]], ...] = (
     ("cas-register", {"read", "write", "cas"}, set()),
     ("key-value", {"read", "write", "delete"}, {"cas"}),
 )
-"""What an object is whose clients have these methods, and perhaps some of the others."""
+"""Each model with its required and optional client methods."""
 
 WEIGHTS = {
-    **{
-        "read": 5,
-        "write": 3,
-        "cas": 2,
-        "delete": 1,
-        "add": 3,
-        "remove": 1,
-        "contains": 3,
-        "increment": 3,
-        "txn": 1,
-    },
-    **{"enqueue": 1, "dequeue": 1, "push": 1, "pop": 1, "acquire": 1},
+    "read": 5,
+    "write": 3,
+    "cas": 2,
+    "delete": 1,
+    "add": 3,
+    "remove": 1,
+    "contains": 3,
+    "increment": 3,
+    "txn": 1,
+    "enqueue": 1,
+    "dequeue": 1,
+    "push": 1,
+    "pop": 1,
+    "acquire": 1,
 }
-"""How often each is asked for, beside the others. `release` follows `acquire`."""
+"""The relative frequency of each operation. A `release` always follows a successful `acquire`."""
 
-ANSWERS = frozenset({"read", "cas", "contains", "dequeue", "pop", "txn", "acquire", "remove"})
-"""Operations whose answer is judged."""
+HAS_RESULT = frozenset({"read", "cas", "contains", "dequeue", "pop", "txn", "acquire", "remove"})
+"""Operations whose result is checked."""
 
-STEPS_MAX = 4
-"""How many objects a transaction touches at most."""
+MAX_STEPS = 4
+"""The maximum number of steps in a transaction."""
 
 
 @dataclass
-class Asked:
-    """One operation: what the client's method gets, and what the history tells of it."""
+class Request:
+    """One operation, with the `arguments` for the client's method and the `arg` for the history."""
 
     f: str
     key: str | None
@@ -61,7 +63,7 @@ class Asked:
 
 @dataclass
 class Workload:
-    """What the clients of one test ask. They share the values, so that each is written once."""
+    """The configuration that all clients share, including the source of unique values."""
 
     operations: frozenset[str]
     keys: list[str]
@@ -69,108 +71,110 @@ class Workload:
     values: Iterator[int]
 
     model: str | None = None
-    """What the objects are; told by the operations if it is not said."""
+    """The data type of the objects. Inferred from `operations` by default."""
 
     def __post_init__(self) -> None:
         if self.model is None:
-            self.model = self._told()
-        # A client that is said to use a counter may have more methods than that.
-        if known := {f for name, needed, more in MODELS if name == self.model for f in needed | more}:
+            self.model = self._infer_model()
+        # Ignore methods that are not part of the model.
+        if known := {
+            f for name, required, optional in MODELS if name == self.model for f in required | optional
+        }:
             self.operations &= known
 
-    def _told(self) -> str:
-        for model, needed, more in MODELS:
-            if needed <= self.operations <= needed | more:
+    def _infer_model(self) -> str:
+        for model, required, optional in MODELS:
+            if required <= self.operations <= required | optional:
                 return model
-        known = "; ".join(" and ".join(sorted(needed)) for _, needed, _ in MODELS)
-        has = ", ".join(sorted(self.operations)) or "none"
-        fitting = [model for model, needed, _ in MODELS if needed <= self.operations]
-        tip = f"; say which of them counts: model={fitting[0]!r}" if fitting else ""
+        known = "; ".join(" and ".join(sorted(required)) for _, required, _ in MODELS)
+        found = ", ".join(sorted(self.operations)) or "none"
+        candidates = [model for model, required, _ in MODELS if required <= self.operations]
+        hint = f"\nhint: select a model, for example model={candidates[0]!r}" if candidates else ""
         raise AnachronError(
-            f"a client needs the methods of one of these sets: {known}; this one has {has}{tip}"
+            f"cannot infer a model from the client's methods ({found}); expected one of: {known}{hint}"
         )
 
-    def client(self, number: int) -> Client:
-        """What one client asks; its choices depend on the seed alone."""
-        return Client(self, random.Random(f"{self.seed} client {number}"))
+    def client(self, number: int) -> RequestGenerator:
+        """Returns the request generator for one client, seeded from the workload's seed and the client's index."""
+        return RequestGenerator(self, random.Random(f"{self.seed} client {number}"))
 
 
-class Client:
-    """The choices of one client, which depend on what it was told."""
+class RequestGenerator:
+    """Generates one client's requests, taking earlier results into account."""
 
-    def __init__(self, workload: Workload, choose: random.Random) -> None:
-        self._workload, self._choose = workload, choose
+    def __init__(self, workload: Workload, rng: random.Random) -> None:
+        self._workload, self._rng = workload, rng
         self._seen: dict[str, object] = {}
-        self._holds: str | None = None
+        self._held_lock: str | None = None
 
-    def next(self) -> Asked:
-        """Draws an operation."""
-        if self._holds is not None:
-            return Asked("release", self._holds, (self._holds,), None)
+    def next(self) -> Request:
+        """Returns a random request."""
+        if self._held_lock is not None:
+            return Request("release", self._held_lock, (self._held_lock,), None)
         names = sorted(self._workload.operations & WEIGHTS.keys())
-        f = self._choose.choices(names, [WEIGHTS[name] for name in names])[0]
-        return self._drawn(f, self._choose.choice(self._workload.keys))
+        f = self._rng.choices(names, [WEIGHTS[name] for name in names])[0]
+        return self._request(f, self._rng.choice(self._workload.keys))
 
-    def _drawn(self, f: str, key: str) -> Asked:
+    def _request(self, f: str, key: str) -> Request:
         values = self._workload.values
         if f == "txn":
             return self._transaction()
         if f in ("write", "add", "enqueue", "push"):
             value = next(values)
-            return Asked(f, key, (key, value), value)
+            return Request(f, key, (key, value), value)
         if f in ("contains", "remove"):
             seen = self._seen.get(key, 1)
-            return Asked(f, key, (key, seen), seen)
+            return Request(f, key, (key, seen), seen)
         if f == "cas":
             old, new = self._seen.get(key), next(values)
-            return Asked(f, key, (key, old, new), [old, new])
+            return Request(f, key, (key, old, new), [old, new])
         if f == "increment":
-            return Asked(f, key, (key, 1), 1)
-        return Asked(f, key, (key,), None)
+            return Request(f, key, (key, 1), 1)
+        return Request(f, key, (key,), None)
 
-    def _transaction(self) -> Asked:
-        keys = self._choose.choices(self._workload.keys, k=self._choose.randint(1, STEPS_MAX))
+    def _transaction(self) -> Request:
+        keys = self._rng.choices(self._workload.keys, k=self._rng.randint(1, MAX_STEPS))
         steps: list[list[object]] = [
-            ["append", key, next(self._workload.values)] if self._choose.random() < 0.5 else ["r", key, None]
+            ["append", key, next(self._workload.values)] if self._rng.random() < 0.5 else ["r", key, None]
             for key in keys
         ]
-        return Asked("txn", None, (steps,), steps)
+        return Request("txn", None, (steps,), steps)
 
-    def heard(self, asked: Asked, answer: object) -> None:
-        """Takes note of an answer."""
-        if asked.f == "acquire":
-            self._holds = asked.key if answer else None
-        elif asked.f == "release":
-            self._holds = None
-        elif asked.key is not None and asked.f in ("read", "write", "add", "cas"):
-            if asked.f == "read" and isinstance(answer, int):
-                self._seen[asked.key] = answer
-            elif asked.f == "write" or (asked.f == "cas" and answer):
-                self._seen[asked.key] = asked.arguments[-1]
-            elif asked.f == "add":
-                self._seen[asked.key] = asked.arg
+    def on_result(self, request: Request, result: object) -> None:
+        """Updates the generator's state with the result of a request."""
+        if request.f == "acquire":
+            self._held_lock = request.key if result else None
+        elif request.f == "release":
+            self._held_lock = None
+        elif request.key is not None and request.f in ("read", "write", "add", "cas"):
+            if request.f == "read" and isinstance(result, int):
+                self._seen[request.key] = result
+            elif request.f == "write" or (request.f == "cas" and result):
+                self._seen[request.key] = request.arguments[-1]
+            elif request.f == "add":
+                self._seen[request.key] = request.arg
 
-    def failed(self, asked: Asked) -> None:
-        """The answer never came. Who gave a lock back doesn't try again."""
-        if asked.f == "release":
-            self._holds = None
+    def on_error(self, request: Request) -> None:
+        """Handles a request that raised an exception. A `release` is never retried."""
+        if request.f == "release":
+            self._held_lock = None
 
-    def last(self) -> list[Asked]:
-        """What is asked when all faults are over: everything that can be read."""
+    def final_reads(self) -> list[Request]:
+        """Returns requests that read every key, to be issued after all faults have ended."""
         if "read" in self._workload.operations:
-            return [Asked("read", key, (key,), None) for key in self._workload.keys]
+            return [Request("read", key, (key,), None) for key in self._workload.keys]
         if "txn" in self._workload.operations:
             steps: list[list[object]] = [["r", key, None] for key in self._workload.keys]
-            return [Asked("txn", None, (steps,), steps)]
+            return [Request("txn", None, (steps,), steps)]
         return []
 
 
-def as_written(answer: object) -> object:
-    """An answer as the number that was written, where the store keeps texts."""
-    if isinstance(answer, (bytes, bytearray, memoryview)):
-        answer = bytes(answer).decode()
-    if isinstance(answer, str):
-        return int(answer) if answer.lstrip("-").isdecimal() else answer
-    if isinstance(answer, (list, tuple, set, frozenset)):
-        return [as_written(part) for part in answer]
-    return answer
+def normalize_result(result: object) -> object:
+    """Converts a result to the integer that was written, for databases that return strings or bytes."""
+    if isinstance(result, (bytes, bytearray, memoryview)):
+        result = bytes(result).decode()
+    if isinstance(result, str):
+        return int(result) if result.lstrip("-").isdecimal() else result
+    if isinstance(result, (list, tuple, set, frozenset)):
+        return [normalize_result(item) for item in result]
+    return result

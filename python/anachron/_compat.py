@@ -1,0 +1,37 @@
+"""Support for the deprecated names of keyword arguments."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import ParamSpec, TypeVar
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+RENAMED = {
+    "folder": "directory",
+    "measure": "metric",
+    "refused": "failed",
+    "story": "scenario",
+    "weaken": "inject_bug",
+}
+
+
+def keyword_aliases(*names: str) -> Callable[[Callable[P, R]], Callable[P, R]]:
+    """Makes a function also accept the deprecated aliases of the parameters in `names`."""
+    aliases = {old: new for old, new in RENAMED.items() if new in names}
+
+    def decorate(function: Callable[P, R]) -> Callable[P, R]:
+        @wraps(function)
+        def wrapper(*args: P.args, **kwargs: P.kwargs) -> R:
+            for old in aliases.keys() & kwargs.keys():
+                new = aliases[old]
+                if new in kwargs:
+                    raise TypeError(f"{function.__qualname__}() got both `{new}` and its alias `{old}`")
+                kwargs[new] = kwargs.pop(old)
+            return function(*args, **kwargs)
+
+        return wrapper
+
+    return decorate
