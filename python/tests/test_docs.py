@@ -1,4 +1,4 @@
-"""What the docs show works. `BLESS=1 pytest -k notebook` writes down what the notebook shows."""
+"""Runs the code in the documentation. `BLESS=1 pytest -k notebook` updates the notebook's outputs."""
 
 import os
 import re
@@ -14,18 +14,18 @@ import pytest
 import anachron as an
 
 
-def test_the_notebook_shows_what_it_says(root: Path, tmp_path: Path) -> None:
+def test_notebook_outputs_are_current(root: Path, tmp_path: Path) -> None:
     nbformat = pytest.importorskip("nbformat")
     nbclient = pytest.importorskip("nbclient")
     file = root / "docs/python.ipynb"
     notebook = nbformat.read(file, as_version=4)
     before = [_shown(cell) for cell in notebook.cells]
-    # A reader may have nothing but the notebook and the package.
+    # Run outside the repository: users may have only the notebook and the package.
     elsewhere = {"metadata": {"path": str(tmp_path)}}
     nbclient.NotebookClient(notebook, timeout=100, resources=elsewhere, record_timing=False).execute()
     for cell in notebook.cells:
         if "outputs" in cell:
-            # Progress is shown where the machine is slow.
+            # A progress bar appears on slow machines.
             cell["outputs"] = [output for output in cell["outputs"] if output.get("name") != "stderr"]
     if os.environ.get("BLESS"):
         nbformat.write(notebook, file)
@@ -34,16 +34,29 @@ def test_the_notebook_shows_what_it_says(root: Path, tmp_path: Path) -> None:
     assert {"text/html", "image/svg+xml"} <= {kind for cell in notebook.cells for kind in _shown(cell)}
 
 
-def test_the_lines_of_the_readme_work(root: Path) -> None:
+def test_readme_example(root: Path) -> None:
     (lines,) = re.findall(r"```python\n(.*?)```", (root / "README.md").read_text(encoding="utf-8"), re.DOTALL)
     assert "import anachron as an" in lines
     exec(lines, {})
 
 
-def test_the_whole_test_of_a_real_store_finds_stale_reads(root: Path, tmp_path: Path) -> None:
+def test_python_reference_examples(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    text = (root / "docs/reference/python.md").read_text(encoding="utf-8")
+    monkeypatch.chdir(tmp_path)
+    names: dict[str, Any] = {}
+    for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL):
+        exec(block, names)
+    assert names["verdict"].anomaly == "stale-read"
+    (script,) = re.findall(r"```sh\n(.*?)```", text, re.DOTALL)
+    script = script.replace("anachron ", '"$ANACHRON_PROGRAM" ')
+    subprocess.run(["sh", "-ec", script], check=True, capture_output=True)
+    assert (tmp_path / "all.jsonl").read_bytes() == names["sweep"].file.read_bytes()
+
+
+def test_redis_example_finds_stale_reads(root: Path, tmp_path: Path) -> None:
     pytest.importorskip("redis")
     if shutil.which("redis-server") is None:
-        pytest.skip("redis-server is missing; `apt-get install redis-server` brings it")
+        pytest.skip("redis-server not found; run `apt-get install redis-server`")
     text = (root / "docs/guides/test-a-database.md").read_text(encoding="utf-8")
     test = re.findall(r"```python\n(.*?)```", text, re.DOTALL)[0]
     assert len(test.splitlines()) < 60
@@ -52,13 +65,13 @@ def test_the_whole_test_of_a_real_store_finds_stale_reads(root: Path, tmp_path: 
         test.replace("self.replica.get", "self.master.get"), encoding="utf-8"
     )
     command = [sys.executable, "-m", "pytest", "-p", "anachron._pytest", "-q", "--tb=short", str(tmp_path)]
-    said = subprocess.run(command, capture_output=True, text=True, timeout=120).stdout
-    assert "1 failed, 1 passed" in said, said
-    assert "NotLinearizable: " in said
-    assert "history  " in said
+    output = subprocess.run(command, capture_output=True, text=True, timeout=120).stdout
+    assert "1 failed, 1 passed" in output, output
+    assert "NotLinearizable: " in output
+    assert "history  " in output
 
 
-def test_the_standby_of_postgresql_follows(root: Path, lab: an.Lab) -> None:
+def test_postgresql_example_replicates(root: Path, lab: an.Lab) -> None:
     pytest.importorskip("psycopg")
     text = (root / "docs/guides/test-a-database.md").read_text(encoding="utf-8")
     (code,) = (block for block in re.findall(r"```python\n(.*?)```", text, re.DOTALL) if "initdb" in block)
@@ -76,11 +89,11 @@ def test_the_standby_of_postgresql_follows(root: Path, lab: an.Lab) -> None:
 
 
 VARIES = re.compile(r"anachron \d[\w.]*|(took|in) [\d.,]+ [mµn]?s(, [\d,]+ a second)?")
-"""The version, and how long things took."""
+"""Matches the version and timings."""
 
 
 def _shown(cell: dict[str, Any]) -> dict[str, str]:
-    """The outputs of a cell by their kind. Cells with the tag `varies` show times of threads."""
+    """Returns a cell's outputs by MIME type. Cells tagged `varies` depend on thread timing, so their text is ignored."""
     outputs = [output.get("data", {"stream": output.get("text", "")}) for output in cell.get("outputs", [])]
     varies = "varies" in cell["metadata"].get("tags", [])
     return {kind: "" if varies else VARIES.sub("", text) for data in outputs for kind, text in data.items()}
