@@ -37,7 +37,7 @@ fn scenario(text: &str) -> Result<Scenario, String> {
     Scenario::parse(text).map_err(|errors| errors.to_string())
 }
 
-/// A variant, ready to run under any seed.
+/// Prepares a variant to run with any seed.
 fn experiment(text: &str, scenario: &Scenario, variant: &Variant) -> Result<Experiment, String> {
     Experiment::with_strategies(&table::STRATEGIES, scenario, variant).map_err(|error| {
         let number = scenario.variants.iter().position(|other| other.name == variant.name);

@@ -42,14 +42,14 @@ pub(crate) struct Config {
     pub(crate) reads_before_sync: bool,
 }
 
-/// What hosts say to each other.
+/// Messages between the two hosts.
 #[derive(Clone, Hash, Debug)]
 pub(crate) enum Message {
-    /// The primary has a write for the backup.
+    /// Replicates a write to the backup.
     Update { number: u64, request: Request },
-    /// The backup has all writes up to this one, on its disk.
+    /// Acknowledges that all writes up to this one are durable on the backup.
     Have { number: u64 },
-    /// A client asked the wrong host.
+    /// Forwards a client request to the other host.
     Pass(Request),
 }
 
@@ -62,11 +62,11 @@ pub(crate) struct PrimaryBackup {
     config: Config,
     /// `primary` or `backup`.
     role: &'static str,
-    /// Every write, in the order that the primary gave them. The first one is number 1.
+    /// All writes, in the order chosen by the primary. Sequence numbers start at 1.
     log: Vec<Request>,
-    /// What the log amounts to.
+    /// The result of applying the log.
     values: BTreeMap<Key, Value>,
-    /// How many writes the backup certainly has. Only the primary counts them.
+    /// The number of writes that the backup has acknowledged. Used only by the primary.
     backup_has: u64,
 }
 
@@ -90,9 +90,9 @@ impl PrimaryBackup {
         self.apply(request);
     }
 
-    /// The primary: gives a write its number and sends it on.
+    /// On the primary: assigns a sequence number to a write and replicates it.
     fn order(&mut self, request: Request, cx: &mut Context<'_, Self>) {
-        // A retry has its number already, and is answered again by the backup.
+        // A retry keeps its sequence number, and the backup responds to it again.
         let known = self.log.iter().position(|before| before.id == request.id);
         let number = known.map_or(self.last() + 1, |index| index as u64 + 1);
         let id = request.id;
@@ -106,23 +106,23 @@ impl PrimaryBackup {
         }
     }
 
-    /// The backup: takes the next write, and answers for both.
+    /// On the backup: stores a write if it is next in sequence, and responds to the client.
     fn take(&mut self, number: u64, request: Request, cx: &mut Context<'_, Self>) {
         let id = request.id;
         if number == self.last() + 1 {
             self.accept(request, cx);
         }
         if number <= self.last() {
-            // Before this there may be a write that is on no disk yet.
+            // Even a duplicate must wait, because the original may not be durable yet.
             cx.reply_after_sync(cx.appended(), id, Answer::Ok(Reply::Done));
         }
         cx.send_after_sync(cx.appended(), PRIMARY, Message::Have { number: self.last() });
     }
 
-    /// Answers a read from what this host has.
+    /// Serves a read from local state.
     fn answer(&self, request: &Request, cx: &mut Context<'_, Self>) {
         let value = self.values.get(&request.key).unwrap_or(self.config.initial.of(request.key)).clone();
-        // What is shown must not be taken back: not even by a crash.
+        // Wait until the value is durable, so that a crash cannot undo what the client saw.
         let shown = if self.config.reads_before_sync { Position(0) } else { cx.appended() };
         cx.reply_after_sync(shown, request.id, Answer::Ok(Reply::Value(value)));
     }
@@ -164,7 +164,7 @@ impl Replica for PrimaryBackup {
         }
         if !disk.records.is_empty() {
             cx.note(|| format!("starts again with {} writes", disk.records.len()));
-            // What a crash has left may be in a cache only.
+            // Records that survived a process crash may still be only in the page cache.
             cx.sync();
             if cx.me() == PRIMARY {
                 cx.set_timer(Resend, config.resend_interval);
@@ -244,8 +244,8 @@ mod tests {
         }
     }
 
-    /// What comes of a script: its lines, and answers.
-    fn told(config: Config, script: &str) -> String {
+    /// Runs a script and returns its lines, interleaved with the responses.
+    fn run_script(config: Config, script: &str) -> String {
         Driver::<PrimaryBackup>::new(config, 2, 1)
             .run(&format!("show answers\nboot all\n{script}"))
             .unwrap_or_else(|error| panic!("{error}"))
@@ -254,9 +254,9 @@ mod tests {
     #[test]
     fn the_backup_answers_once_both_disks_have_the_write() {
         let script = "request n1 c1#1 write x 5\nsync n1\ndeliver n1 n2\n# now the backup's disk\nsync n2";
-        let story = told(config(), script);
-        assert!(story.ends_with("# now the backup's disk\n> sync n2\n  n2 answers c1#1 ok\n"), "{story}");
-        let soon = told(Config { answers_too_soon: true, ..config() }, script);
+        let output = run_script(config(), script);
+        assert!(output.ends_with("# now the backup's disk\n> sync n2\n  n2 answers c1#1 ok\n"), "{output}");
+        let soon = run_script(Config { answers_too_soon: true, ..config() }, script);
         assert!(soon.contains("> sync n1\n  n1 answers c1#1 ok\n"), "{soon}");
     }
 
@@ -264,36 +264,36 @@ mod tests {
     fn a_write_that_overtakes_another_waits_for_the_resend() {
         let script = "autosync on\nrequest n1 c1#1 write x 1\nrequest n1 c2#1 write x 2\ndrop n1 n2\n\
                       deliver all\ntimer n1 Resend\ndeliver all\nrequest n1 c1#2 read x\ndeliver all\ncontents";
-        let story = told(config(), script);
-        let answers: Vec<&str> = story.lines().filter(|line| line.starts_with("  n2 answers")).collect();
+        let output = run_script(config(), script);
+        let answers: Vec<&str> = output.lines().filter(|line| line.starts_with("  n2 answers")).collect();
         assert_eq!(
             answers,
             ["  n2 answers c1#1 ok", "  n2 answers c2#1 ok", "  n2 answers c1#2 ok 2"],
-            "{story}"
+            "{output}"
         );
-        assert!(story.ends_with("  n1 holds x=2\n  n2 holds x=2\n"), "{story}");
+        assert!(output.ends_with("  n1 holds x=2\n  n2 holds x=2\n"), "{output}");
     }
 
     #[test]
     fn a_read_waits_for_the_disk_too() {
         let script = "request n1 c1#1 write x 5\nsync n1\ndeliver n1 n2\nrequest n2 c2#1 read x\ncrash n2\n\
                       boot n2\nrequest n2 c2#2 read x";
-        assert!(!told(config(), script).contains("c2#1 ok"));
-        let story = told(Config { reads_before_sync: true, ..config() }, script);
+        assert!(!run_script(config(), script).contains("c2#1 ok"));
+        let output = run_script(Config { reads_before_sync: true, ..config() }, script);
         assert!(
-            story.contains("n2 answers c2#1 ok 5") && story.contains("n2 answers c2#2 ok null"),
-            "{story}"
+            output.contains("n2 answers c2#1 ok 5") && output.contains("n2 answers c2#2 ok null"),
+            "{output}"
         );
     }
 
     #[test]
     fn a_retry_runs_once_and_is_answered_twice() {
-        let story = told(
+        let output = run_script(
             config(),
             "autosync on\nrequest n1 c1#1 write x 1\ndeliver all\nrequest n1 c2#1 write x 2\ndeliver all\n\
              request n1 c1#1 write x 1\ndeliver all\ncontents",
         );
-        assert_eq!(story.matches("n2 answers c1#1 ok").count(), 2, "{story}");
-        assert!(story.ends_with("  n1 holds x=2\n  n2 holds x=2\n"), "{story}");
+        assert_eq!(output.matches("n2 answers c1#1 ok").count(), 2, "{output}");
+        assert!(output.ends_with("  n1 holds x=2\n  n2 holds x=2\n"), "{output}");
     }
 }

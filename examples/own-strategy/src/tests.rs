@@ -62,7 +62,7 @@ fn what_a_scenario_may_not_say_is_named_with_its_place() {
 }
 
 /// Every code block of the page is a part of this example, or what it says. A block says where it is from by the line
-/// before it: `[text](../examples/own-strategy/FILE):`, or is the output of the command in its first line.
+/// before it: `[text](../../examples/own-strategy/FILE):`, or is the output of the command in its first line.
 #[test]
 fn the_page_says_what_the_example_does() {
     let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
@@ -85,7 +85,7 @@ fn the_page_says_what_the_example_does() {
             let said = obey(&arguments).expect("the page's commands work");
             assert_eq!(output, said, "`{command}` says something else:\n{said}");
         } else {
-            let link = before.trim_end().rsplit_once("](../").expect("a block is introduced by its file").1;
+            let link = before.trim_end().rsplit_once("](../../").expect("a block is introduced by its file").1;
             let (path, _) = link.split_once(')').expect("a link ends");
             let source = read(path);
             assert!(dedented(&source).contains(&dedented(block)), "this is not in {path}:\n{block}");
