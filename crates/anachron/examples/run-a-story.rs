@@ -11,7 +11,7 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("{}", run.explanation().expect("a violation").headline);
     println!("{} operations, {} events", run.history().records.len(), run.trace().len());
 
-    let cured = anachron::run(&scenario, "raft", 1)?;
-    assert!(cured.is_linearizable());
+    let fixed = anachron::run(&scenario, "raft", 1)?;
+    assert!(fixed.is_linearizable());
     Ok(())
 }
