@@ -85,7 +85,8 @@ fn the_page_says_what_the_example_does() {
             let said = obey(&arguments).expect("the page's commands work");
             assert_eq!(output, said, "`{command}` says something else:\n{said}");
         } else {
-            let link = before.trim_end().rsplit_once("](../../").expect("a block is introduced by its file").1;
+            let link =
+                before.trim_end().rsplit_once("](../../").expect("a block is introduced by its file").1;
             let (path, _) = link.split_once(')').expect("a link ends");
             let source = read(path);
             assert!(dedented(&source).contains(&dedented(block)), "this is not in {path}:\n{block}");
