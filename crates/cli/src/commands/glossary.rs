@@ -1,10 +1,12 @@
-//! The words of the course: `anachron explain quorum` shows what `docs/course/glossary.md` says.
+//! Looks up terms for `anachron explain` in the tables of `docs/course/glossary.md`.
 //!
 //! ```text
-//! | quorum | the number of nodes that … | [3](3-multi-leader-and-leaderless.md#quorums), `lamport-1-5-1` |
+//! | quorum | A set of nodes … | [3](3-multi-leader-and-leaderless.md#quorums), `lamport-1-5-1` |
 //! ```
 //!
-//! The last cell names the chapter, and a story that shows the word at work.
+//! The cells are the term and its synonyms, the definition, and an optional chapter and example scenario.
+
+mod renamed;
 
 use std::fmt::Write as _;
 
@@ -15,22 +17,22 @@ use super::paragraph;
 
 const GLOSSARY: &str = include_str!("../../../../docs/course/glossary.md");
 
-/// A line of the glossary.
+/// One row of the glossary.
 pub(super) struct Entry {
-    /// The word, and other forms of it.
+    /// The term, followed by its synonyms.
     words: Vec<&'static str>,
     meaning: String,
-    /// Where the course has it: the chapter's number and its file.
+    /// The number of the chapter that introduces the term, and a link to it.
     chapter: Option<(&'static str, &'static str)>,
-    /// A story that shows it.
-    story: Option<&'static str>,
+    /// The ID of a scenario that demonstrates the term.
+    scenario: Option<&'static str>,
 }
 
 fn entries() -> impl Iterator<Item = Entry> {
     GLOSSARY.lines().filter_map(|line| {
         let mut cells = line.strip_prefix("| ")?.strip_suffix(" |")?.split(" | ");
         let (words, meaning, see) = (cells.next()?, cells.next()?, cells.next()?);
-        if words == "word" {
+        if words == "Term" {
             return None;
         }
         let link = see.split_once('[').and_then(|(_, rest)| rest.split_once(']'));
@@ -40,41 +42,43 @@ fn entries() -> impl Iterator<Item = Entry> {
             words: words.split(", ").collect(),
             meaning: without_links(meaning),
             chapter,
-            story: see.split('`').nth(1),
+            scenario: see.split('`').nth(1),
         })
     })
 }
 
-/// The first form of each word.
+/// Returns the main term of every entry.
 pub(super) fn words() -> impl Iterator<Item = &'static str> {
     entries().filter_map(|entry| entry.words.first().copied())
 }
 
-/// A word whatever its case, with spaces for hyphens.
+/// Normalizes a term: lowercase, with spaces in place of hyphens and underscores.
 pub(super) fn plain(word: &str) -> String {
     word.to_lowercase().replace(['-', '_'], " ")
 }
 
-/// The entry of a word, whatever its case, with hyphens or spaces, in the singular or the plural.
+/// Finds the entry for a term or deprecated alias, ignoring case, hyphens and a plural `s`.
 pub(super) fn find(word: &str) -> Option<Entry> {
     let asked = plain(word);
     let singular = asked.strip_suffix('s').unwrap_or(&asked);
     let is = |known: &str| plain(known) == asked || plain(known) == singular;
-    entries().find(|entry| entry.words.iter().any(|known| is(known)))
+    let replacement = renamed::ALIASES.iter().find(|(alias, _)| is(alias)).map(|&(_, term)| term);
+    entries().find(|entry| entry.words.iter().any(|&known| is(known) || replacement == Some(known)))
 }
 
 impl Entry {
     pub(super) fn text(&self, style: Style) -> String {
         let mut out = paragraph("", &self.words.join(", "), style);
         out += &paragraph("  ", &self.meaning, style);
-        if self.chapter.is_some() || self.story.is_some() {
+        if self.chapter.is_some() || self.scenario.is_some() {
             out.push('\n');
         }
         if let Some((number, file)) = self.chapter {
-            writeln!(out, "course  chapter {number}: docs/course/{file}").expect("a string takes everything");
+            writeln!(out, "course  chapter {number}: docs/course/{file}")
+                .expect("writing to a String cannot fail");
         }
-        if let Some(story) = self.story {
-            writeln!(out, "see it  anachron run {story}").expect("a string takes everything");
+        if let Some(scenario) = self.scenario {
+            writeln!(out, "example anachron run {scenario}").expect("writing to a String cannot fail");
         }
         out
     }
@@ -86,13 +90,13 @@ impl Entry {
                 "words": self.words,
                 "text": self.meaning,
                 "chapter": self.chapter.map(|(_, file)| format!("docs/course/{file}")),
-                "story": self.story,
+                "story": self.scenario,
             }),
         )
     }
 }
 
-/// A text of Markdown as a terminal shows it: of a link its words, of code the code.
+/// Converts inline Markdown to plain text.
 fn without_links(markdown: &str) -> String {
     let mut out = String::new();
     let mut rest = markdown;
@@ -116,24 +120,52 @@ mod tests {
     use crate::library;
 
     #[test]
-    fn a_word_is_found_however_it_is_written() {
+    fn lookup_ignores_case_separators_and_plurals() {
         let found = |word: &str| find(word).map(|entry| entry.words[0]);
         assert_eq!(found("Quorums"), Some("quorum"));
         assert_eq!(found("version_vector"), Some("version vector"));
-        assert_eq!(found("linearizability"), Some("linearizable"));
+        assert_eq!(found("linearizability"), Some("linearizability"));
         assert_eq!(found("zebra"), None);
     }
 
     #[test]
-    fn the_stories_of_the_glossary_are_there() {
-        let named: Vec<&str> = entries().filter_map(|entry| entry.story).collect();
-        assert!(named.len() > 20, "{named:?}");
-        for story in named {
-            assert!(library::find(story).is_some(), "the glossary names {story}, and there is no such story");
+    fn every_released_term_is_accepted() {
+        for term in include_str!("../../tests/data/glossary-terms-0.1.txt").lines() {
+            assert!(find(term).is_some(), "{term} not found");
         }
     }
 
-    /// The part of a page below the heading that a link names; all of it for a link without one.
+    #[test]
+    fn deprecated_aliases_resolve_but_are_not_listed() {
+        for &(alias, term) in renamed::ALIASES {
+            let entry = find(alias).unwrap_or_else(|| panic!("{alias} not found"));
+            assert_eq!(entry.words[0], term);
+            assert!(!entry.words.contains(&alias), "{alias} is listed");
+        }
+    }
+
+    #[test]
+    fn no_term_shadows_another_term_or_a_scenario() {
+        for entry in entries() {
+            for term in &entry.words {
+                assert_eq!(find(term).map(|found| found.words[0]), Some(entry.words[0]), "{term}");
+            }
+        }
+        for scenario in library::STORIES {
+            assert!(find(scenario.id).is_none(), "a term shadows the scenario {}", scenario.id);
+        }
+    }
+
+    #[test]
+    fn example_scenarios_exist() {
+        let examples: Vec<&str> = entries().filter_map(|entry| entry.scenario).collect();
+        assert!(examples.len() > 20, "{examples:?}");
+        for id in examples {
+            assert!(library::find(id).is_some(), "scenario {id} not found");
+        }
+    }
+
+    /// Returns the section that a link points to, or the entire page if the link has no anchor.
     fn linked(link: &str) -> String {
         let (file, heading) = link.split_once('#').unwrap_or((link, ""));
         let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/course").join(file);
@@ -155,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn every_word_stands_where_its_link_leads() {
+    fn every_term_appears_in_its_linked_section() {
         let spaced =
             |text: &str| plain(text).replace(['*', '`'], "").split_whitespace().collect::<Vec<_>>().join(" ");
         for entry in entries() {
