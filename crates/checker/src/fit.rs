@@ -7,6 +7,7 @@
 //! | `acquire` by client c7 | owned-lock | taken by owner c7 |
 //! | `drain → [4, 5]` | queue | `dequeue → 4`, `dequeue → 5`, `dequeue → null` |
 //! | `push-back 4`, `pop-front → 4` | queue | `enqueue 4`, `dequeue → 4` |
+//! | `write 5`, `read → [5, 6]` | set, multiset, list | `add 5` or `append 5` |
 //! | `write x=1`, `multi-read x y` | multi-register | `multi-write x=1`, `multi-read x y`, on one object |
 //!
 //! The same file means different things to different models, so this happens once the model is known. What a model can't
@@ -18,7 +19,7 @@ mod drains;
 
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Key, Operation, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use crate::Model;
 
@@ -41,7 +42,11 @@ pub fn fit(history: &mut History, model: Model) -> bool {
             _ => false,
         }),
         Model::MultiRegister => join(history, several_registers),
-        Model::Transactions => join(history, as_transaction),
+        Model::Transactions => join(history, Record::make_transaction),
+        Model::Set | Model::Multiset => {
+            writes_add_elements(history) && rewrite_writes(history, Operation::Add)
+        }
+        Model::List => writes_add_elements(history) && rewrite_writes(history, Operation::Append),
         _ => false,
     }
 }
@@ -49,6 +54,40 @@ pub fn fit(history: &mut History, model: Model) -> bool {
 fn each(history: &mut History, mut change: impl FnMut(&mut Record) -> bool) -> bool {
     let changed = history.records.iter_mut().filter_map(|record| change(record).then_some(())).count();
     changed > 0
+}
+
+/// Returns whether each write adds an element to a collection that reads return in full, as in Jepsen's causal-reverse workload.
+///
+/// This holds if the history has only reads and writes, no write is of a list, every read returns a list or `null`, and some
+/// read returns an element that was written. A register could not explain any of those lists.
+pub fn writes_add_elements(history: &History) -> bool {
+    let mut written = Vec::new();
+    let mut lists = Vec::new();
+    for record in &history.records {
+        match (&record.operation, &record.outcome) {
+            (Operation::Write(value), _) if !matches!(value, Value::List(_)) => written.push(value),
+            (Operation::Read, Outcome::Ok(Reply::Value(Value::List(elements)))) => lists.push(elements),
+            (
+                Operation::Read,
+                Outcome::Ok(Reply::Value(Value::Null)) | Outcome::Failed | Outcome::Unknown,
+            ) => {}
+            _ => return false,
+        }
+    }
+    let written: SortedSet<&Value> = written.into_iter().collect();
+    lists.iter().any(|elements| elements.iter().any(|element| written.contains(&element)))
+}
+
+/// Replaces each write with `insert`, and each read of `null` with a read of the empty collection.
+fn rewrite_writes(history: &mut History, insert: fn(Value) -> Operation) -> bool {
+    each(history, |record| {
+        match (&record.operation, &mut record.outcome) {
+            (Operation::Write(element), _) => record.operation = insert(element.clone()),
+            (_, Outcome::Ok(Reply::Value(result @ Value::Null))) => *result = Value::List([].into()),
+            _ => return false,
+        }
+        true
+    })
 }
 
 /// What a deque is used as, if all elements are put in at one end, and all are taken at one.
@@ -167,32 +206,6 @@ fn several_registers(record: &mut Record, register: &str) -> bool {
     if let (Operation::MultiRead(_), Outcome::Ok(Reply::Value(seen))) = (&record.operation, &record.outcome) {
         record.outcome = Outcome::Ok(Reply::Value(Value::from_iter([seen.clone()])));
     }
-    true
-}
-
-/// Rewrites an operation on one or several registers as a transaction.
-fn as_transaction(record: &mut Record, register: &str) -> bool {
-    let steps: Vec<Step> = match &record.operation {
-        Operation::Read => vec![Step::Read(register.into())],
-        Operation::Write(value) => vec![Step::Write(register.into(), value.clone())],
-        Operation::Delete => vec![Step::Write(register.into(), Value::Null)],
-        Operation::Append(value) => vec![Step::Append(register.into(), value.clone())],
-        Operation::MultiRead(names) => names.iter().map(|name| Step::Read(name.clone())).collect(),
-        Operation::MultiWrite(pairs) => {
-            pairs.iter().map(|(name, value)| Step::Write(name.clone(), value.clone())).collect()
-        }
-        _ => return false,
-    };
-    record.outcome = match (&record.operation, &record.outcome) {
-        (Operation::Read, Outcome::Ok(Reply::Value(seen))) => {
-            Outcome::Ok(Reply::Value(Value::from_iter([seen.clone()])))
-        }
-        (_, Outcome::Ok(Reply::Done)) => {
-            Outcome::Ok(Reply::Value(steps.iter().map(|_| Value::Null).collect()))
-        }
-        (_, outcome) => outcome.clone(),
-    };
-    record.operation = Operation::Transaction(steps.into());
     true
 }
 

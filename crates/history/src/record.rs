@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome};
+use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Step, Value};
 
 use crate::Names;
 
@@ -52,6 +52,33 @@ impl Record {
     /// True if this operation returned strictly before `later` was called.
     pub fn precedes(&self, later: &Self) -> bool {
         self.returned().is_some_and(|returned| returned < later.call)
+    }
+
+    /// Rewrites an operation on one or several registers as a transaction. `register` names the register of a single-register
+    /// operation. Returns false, and changes nothing, for any other operation.
+    pub fn make_transaction(&mut self, register: &str) -> bool {
+        let steps: Vec<Step> = match &self.operation {
+            Operation::Read => vec![Step::Read(register.into())],
+            Operation::Write(value) => vec![Step::Write(register.into(), value.clone())],
+            Operation::Delete => vec![Step::Write(register.into(), Value::Null)],
+            Operation::Append(value) => vec![Step::Append(register.into(), value.clone())],
+            Operation::MultiRead(names) => names.iter().map(|name| Step::Read(name.clone())).collect(),
+            Operation::MultiWrite(pairs) => {
+                pairs.iter().map(|(name, value)| Step::Write(name.clone(), value.clone())).collect()
+            }
+            _ => return false,
+        };
+        self.outcome = match (&self.operation, &self.outcome) {
+            (Operation::Read, Outcome::Ok(Reply::Value(seen))) => {
+                Outcome::Ok(Reply::Value(Value::from_iter([seen.clone()])))
+            }
+            (_, Outcome::Ok(Reply::Done)) => {
+                Outcome::Ok(Reply::Value(steps.iter().map(|_| Value::Null).collect()))
+            }
+            (_, outcome) => outcome.clone(),
+        };
+        self.operation = Operation::Transaction(steps.into());
+        true
     }
 }
 
@@ -238,7 +265,6 @@ impl ClientOrder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use anachron_vocabulary::Reply;
 
     fn record(client: u32, call: i64, end: Option<i64>, outcome: Outcome) -> Record {
         Record {

@@ -69,6 +69,7 @@ impl Workload {
                 _ => {}
             }
         }
+        workload.has_elements |= writes_add_to_a_set(events);
         workload.has_versions &= !plain_reads;
         workload.tells_counts = tells_counts(events);
         workload
@@ -93,6 +94,14 @@ impl Workload {
             _ => value,
         }
     }
+}
+
+/// Returns whether a read returns an EDN set although no operation writes one, so that each write must add an element.
+fn writes_add_to_a_set(events: &[Stored]) -> bool {
+    let has_set =
+        |event: &Stored| matches!(&event.value, Some(Value::Literal(text)) if text.starts_with("#{"));
+    events.iter().any(|event| event.verb == Verb::Read && has_set(event))
+        && events.iter().all(|event| event.verb == Verb::Read || event.verb == Verb::Write && !has_set(event))
 }
 
 /// True if some increment answers another number than the amount that it was called with.

@@ -1,57 +1,118 @@
-//! Reads the accounts of a bank as what has to stay the same: their total.
+//! Reduces Jepsen's bank workload to its invariant: the total of all balances never changes.
 //!
 //! ```text
-//! :transfer {:from 0, :to 1, :amount 5}       moves money, and leaves the total as it is
-//! :read     {0 10, 1 15}                      a read of `total` that shows 25
-//! :read     {0 10, 1 -5}                      shows "account 1 at -5": none may be below zero, unless it is allowed
+//! :transfer {:from 0, :to 1, :amount 5}       does not change the total
+//! :read     {0 10, 1 15}  or  [10 15]         a read of `total` that returns 25
+//! :read     {0 10, 1 -5}                      returns "account 1 at -5", unless negative balances are allowed
 //! ```
 //!
-//! So the total is a register that is never written, and a read of anything else is a violation. It holds at first what most reads
-//! show.
+//! The total is a register that is never written, so any two reads that disagree are a violation. The initial value only
+//! determines which of them is reported.
 
-use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::edn::map_entries;
 use super::error::{Fault, Read};
 use super::keys::name;
+use super::pairing::{Kind, Span};
 use crate::History;
 
-/// What the total is called.
+/// The name of the register.
 const TOTAL: &str = "total";
 
-/// True if an operation of this name moves money from one account to another.
+/// The number of early reads from which the total is inferred.
+const EARLY_READS: usize = 10;
+
+/// Returns whether an operation with this name moves money between accounts.
 pub(super) fn is_transfer(name: &str) -> bool {
     name == "transfer"
 }
 
-/// Turns reads of all balances into reads of their total, and answers what it is.
+/// The position in the file of each transfer event, and the number of transfers in progress after it.
+#[derive(Default)]
+pub(super) struct Transfers(Vec<(usize, usize)>);
+
+impl Transfers {
+    pub(super) fn push(&mut self, at: usize, kind: Kind) {
+        let open = self.0.last().map_or(0, |&(_, open)| open);
+        self.0.push((at, if kind == Kind::Invoke { open + 1 } else { open.saturating_sub(1) }));
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    fn count_before(&self, at: usize) -> usize {
+        self.0.partition_point(|&(event, _)| event < at)
+    }
+
+    fn overlap(&self, read: Span) -> bool {
+        let before = self.count_before(read.call);
+        before != self.count_before(read.end) || self.0[..before].last().is_some_and(|&(_, open)| open > 0)
+    }
+}
+
+/// Replaces each read of all balances with a read of their total, and returns the initial total.
 ///
 /// # Errors
-/// When a read shows something else than balances. `at` is where a transfer stands.
-pub(super) fn settle(history: &mut History, at: usize, may_be_negative: bool) -> Read<Option<Value>> {
-    let mut times: SortedMap<i64, usize> = SortedMap::new();
-    for record in &mut history.records {
-        let Outcome::Ok(Reply::Value(shown)) = &mut record.outcome else { continue };
-        let told = (record.operation == Operation::Read).then(|| total(shown, may_be_negative)).flatten();
-        *shown = told.ok_or_else(|| {
-            Fault::expected(at, "a bank, whose other operations read all balances, as {0 10, 1 15}")
+/// If a read returns anything but balances.
+pub(super) fn settle(
+    history: &mut History,
+    spans: &[Span],
+    transfers: &Transfers,
+    may_be_negative: bool,
+) -> Read<Option<Value>> {
+    let mut reads: Vec<(Span, i64)> = Vec::new();
+    for (record, &span) in history.records.iter_mut().zip(spans) {
+        let Outcome::Ok(Reply::Value(result)) = &mut record.outcome else { continue };
+        let sum = (record.operation == Operation::Read).then(|| total(result, may_be_negative)).flatten();
+        *result = sum.ok_or_else(|| {
+            Fault::expected(span.end, "a read of all balances, such as {0 10, 1 15} or [10 15]")
+                .found("another result")
+                .note("the history contains transfers, so it is checked as a bank")
         })?;
-        if let Value::Integer(total) = shown {
-            *times.entry(*total).or_insert(0) += 1;
+        if let Value::Integer(sum) = result {
+            reads.push((span, *sum));
         }
     }
     if history.keys.len() == 1 && history.keys.name(0).is_empty() {
         history.keys = std::iter::once(TOTAL).collect();
     }
-    Ok(times.iter().max_by_key(|(_, times)| **times).map(|(total, _)| Value::Integer(*total)))
+    Ok(initial_total(reads, transfers).map(Value::Integer))
 }
 
-/// The total of all balances, or the account that has none that is allowed.
+/// Infers the true total from the earliest reads. A majority of all reads would be wrong whenever money is lost for good.
+fn initial_total(mut reads: Vec<(Span, i64)>, transfers: &Transfers) -> Option<i64> {
+    // A total of 0 is usually a read of accounts that have not been created yet.
+    if reads.iter().any(|&(_, total)| total != 0) {
+        reads.retain(|&(_, total)| total != 0);
+    }
+    reads.sort_by_key(|(span, _)| span.end);
+    reads.truncate(EARLY_READS);
+    let votes = |reads: &[(Span, i64)], total: i64| reads.iter().filter(|read| read.1 == total).count();
+    let before_transfers = &reads[..reads.partition_point(|(span, _)| transfers.count_before(span.end) == 0)];
+    let trusted = before_transfers.iter().rev().max_by_key(|read| votes(before_transfers, read.1));
+    // A read that overlaps a transfer may have seen half of it, so it counts only if another read agrees.
+    let trusted =
+        trusted.or_else(|| reads.iter().find(|read| !transfers.overlap(read.0) || votes(&reads, read.1) > 1));
+    trusted.or(reads.first()).map(|&(_, total)| total)
+}
+
+/// Returns the accounts and balances of a map, a vector of balances or a vector of `[account balance]` pairs.
+fn accounts(balances: &Value) -> Option<Vec<(Value, Value)>> {
+    let Value::List(balances) = balances else { return map_entries(balances) };
+    let account = |(index, entry): (i64, &Value)| match entry {
+        Value::List(pair) if pair.len() == 2 => (pair[0].clone(), pair[1].clone()),
+        balance => (index.into(), balance.clone()),
+    };
+    Some((0..).zip(balances.iter()).map(account).collect())
+}
+
+/// Returns the total of all balances, or a description of the first invalid balance.
 fn total(balances: &Value, may_be_negative: bool) -> Option<Value> {
     let mut total = 0_i64;
-    for (account, balance) in map_entries(balances)? {
-        let wrong = match balance {
+    for (account, balance) in accounts(balances)? {
+        let problem = match balance {
             Value::Integer(balance) if balance >= 0 || may_be_negative => {
                 total = total.checked_add(balance)?;
                 continue;
@@ -60,7 +121,7 @@ fn total(balances: &Value, may_be_negative: bool) -> Option<Value> {
             Value::Null => "without a balance".to_owned(),
             _ => return None,
         };
-        return Some(Value::from(&*format!("account {} {wrong}", name(&account))));
+        return Some(Value::from(&*format!("account {} {problem}", name(&account))));
     }
     Some(Value::Integer(total))
 }

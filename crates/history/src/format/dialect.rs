@@ -20,11 +20,13 @@ use anachron_vocabulary::Value;
 
 use super::answers;
 use super::clock::{Clock, is_time};
+use super::conditions::Condition;
 use super::error::{Fault, Read, quoted};
 use super::json::Json;
 use super::json_fields::{Field, Fields, OutcomeWord, find, members};
+use super::json_steps::StepReader;
 use super::lookalikes::{Rank, Ranks, Said, outcome, ranks, said, simplified};
-use super::naming::Naming;
+use super::naming::{IF_VERSION, Naming};
 use super::note::{Note, Unjudged};
 use super::verb::{Answer, Argument, Verb};
 use crate::Names;
@@ -72,6 +74,8 @@ struct Known {
     opens: Option<Scope>,
     /// Whose version it is, if it is one.
     version: Option<Version>,
+    /// How it may change the meaning of a write.
+    condition: Option<Condition>,
     /// What it was taken for, for the notes.
     taken_for: Option<Field>,
     was_ignored: bool,
@@ -108,6 +112,17 @@ pub(super) struct Other {
     is_used: bool,
 }
 
+/// Whether operations have call and return times.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum Timing {
+    /// Every operation must have them, because an earlier one did or because the input is a stream.
+    #[default]
+    Required,
+    /// The first operation decides.
+    Undetermined,
+    Clockless,
+}
+
 /// What a file calls the fields of its operations.
 #[derive(Default, Debug)]
 pub(super) struct Dialect {
@@ -117,6 +132,10 @@ pub(super) struct Dialect {
     known: Vec<Known>,
     /// How times are written.
     pub(super) clock: Clock,
+    pub(super) timing: Timing,
+    pub(super) step_reader: StepReader,
+    /// Whether transactions have their results in their steps instead of in `ret`, once one has been read.
+    pub(super) has_inline_results: Option<bool>,
     /// True once an object of its own said what was asked, as in Porcupine's operations.
     pub(super) has_go: bool,
     /// True once a line said so.
@@ -166,11 +185,21 @@ impl Dialect {
                 ranks.iter().any(Option::is_some).then_some(ranks)
             });
             let opens = if scope == Scope::Line { Scope::opened_by(name) } else { None };
-            let version = Version::of(scope, name);
-            self.known.push(Known { scope, ranks, opens, version, taken_for: None, was_ignored: false });
+            let is_ignored = self.naming.ignores(path);
+            let version = Version::of(scope, name).filter(|_| !is_ignored);
+            let condition = Condition::named(name).filter(|_| scope != Scope::Output && !is_ignored);
+            self.known.push(Known {
+                scope,
+                ranks,
+                opens,
+                version,
+                condition,
+                taken_for: None,
+                was_ignored: false,
+            });
         }
         let known = &mut self.known[number as usize];
-        if known.version.is_some() {
+        if known.version.is_some() || known.condition.is_some() && known.ranks.is_none() {
             known.was_ignored = true;
         } else if known.ranks.is_none() && known.opens.is_none() {
             known.was_ignored = true;
@@ -253,7 +282,8 @@ impl Dialect {
         for field in [Field::Client, Field::Key, Field::Event, Field::Call, Field::Return, Field::F] {
             line.find(field);
         }
-        line.take_versions();
+        line.take_versions(start)?;
+        line.find_invalid_times();
         let verb = match line.fields.at(Field::F) {
             Some(place) => line.dialect.verb(Json::new(text, place))?.map(|verb| verb.with(line.fields)),
             None => None,
@@ -261,6 +291,7 @@ impl Dialect {
         line.find_argument(verb);
         line.find_reply(verb);
         line.find_outcome(verb)?;
+        line.reject_conditions(verb)?;
         line.refuse_contradictions(verb)
     }
 }
@@ -330,7 +361,7 @@ impl<'a> Line<'a, '_> {
     }
 
     /// Takes the versions of keys.
-    fn take_versions(&mut self) {
+    fn take_versions(&mut self, start: usize) -> Read<()> {
         for index in 0..self.others.len() {
             let other = &self.others[index];
             let Some(version) = self.dialect.known[other.name as usize].version else { continue };
@@ -339,6 +370,39 @@ impl<'a> Line<'a, '_> {
             }
             self.others[index].is_used = true;
         }
+        if let Some(path) = self.dialect.naming.field(IF_VERSION) {
+            let place = find(self.json(start), path)?;
+            self.fields.versions[Version::Asked as usize] =
+                place.filter(|&place| !self.json(place).word("null"));
+        }
+        Ok(())
+    }
+
+    /// Records the fields that are named like a missing time but do not hold one.
+    fn find_invalid_times(&mut self) {
+        for (index, field) in [Field::Call, Field::Return].into_iter().enumerate() {
+            if self.fields.at(field).is_none() && !self.is_settled(field) {
+                let invalid =
+                    self.others.iter().find(|other| !other.is_used && self.rank(other, field).is_some());
+                self.fields.invalid_times[index] = invalid.map(|other| other.at);
+            }
+        }
+    }
+
+    /// Rejects a field that would change the meaning of a write if it were checked.
+    fn reject_conditions(&self, verb: Option<Verb>) -> Read<()> {
+        let Some(verb) = verb else { return Ok(()) };
+        for other in &self.others {
+            let Some(condition) = self.dialect.known[other.name as usize].condition else { continue };
+            let value = self.json(other.at).value()?;
+            // Go writes every field of a struct, with 0 for those that are unset.
+            let is_unset = self.fields.is_go && value == Value::Integer(0);
+            let is_taken = Field::ALL.into_iter().any(|field| self.fields.at(field) == Some(other.at));
+            if !is_unset && !is_taken && condition.affects(verb, &value) {
+                return Err(condition.reject(self.dialect.names.name(other.name), other.name_at, verb, true));
+            }
+        }
+        Ok(())
     }
 
     /// Takes the best name whose value fits, if the field is missing.

@@ -26,7 +26,7 @@ use super::error::{Fault, Read, newlines};
 use super::keys;
 use super::lookalikes::moment;
 use super::naming::Naming;
-use super::pairing::{Event, Events, Kind, Paired, Process};
+use super::pairing::{Event, Events, Extras, Kind, Paired, Process};
 use super::verb::Verb;
 use super::{Note, ReadOptions, edn_transactions};
 
@@ -114,6 +114,7 @@ struct Fields {
     index: Option<usize>,
     time: Option<usize>,
     has_reason: bool,
+    extras: Extras,
 }
 
 impl<'a> Reader<'a> {
@@ -159,7 +160,12 @@ impl<'a> Reader<'a> {
         let repeats_argument = kind == Kind::Fail && Verb::named(&f) == Some(Verb::CompareAndSet);
         let counts =
             process == Process::Nemesis || matches!(kind, Kind::Invoke | Kind::Ok) || repeats_argument;
-        let value = fields.value.filter(|_| counts).map(value).transpose()?;
+        let value = match fields.value {
+            Some(place) if counts => Some(value(place)?),
+            // Without invocations, only the completion says what a failed or indeterminate operation tried to do.
+            Some(place) if !self.events.has_invocations() => value(place).ok(),
+            _ => None,
+        };
         self.events.push(Event {
             at: open,
             process,
@@ -176,6 +182,7 @@ impl<'a> Reader<'a> {
                 .and_then(|place| Edn::new(text, place).token().parse().ok())
                 .filter(|index| *index >= 0),
             time: fields.time.and_then(|place| Edn::new(text, place).token().parse().ok()),
+            extras: fields.extras,
         })
     }
 
@@ -217,6 +224,9 @@ impl<'a> Reader<'a> {
                 Some("time") => fields.time = Some(edn.at),
                 Some("error" | "exception") => fields.has_reason = true,
                 Some(name) if fields.time.is_none() && moment(name).is_some() => fields.time = Some(edn.at),
+                Some(name) if Extras::wants(name) && !self.names.ignores(name) => {
+                    fields.extras.add(name, Edn::new(edn.text, edn.at).value()?, at);
+                }
                 _ => {}
             }
             edn.skip()?;

@@ -22,6 +22,7 @@ use super::lookalikes::moment;
 use super::nemesis::FaultEvent;
 use super::order::Clock;
 use super::pairing::{Kind, Paired};
+use super::registers::IntegerIds;
 use crate::{History, Names, Record, TimeUnit, Timestamp};
 
 /// Reads a file that has only transactions, and events of a nemesis. `None` if anything in it is unusual.
@@ -73,27 +74,6 @@ enum Process<'a> {
     Nemesis,
 }
 
-/// What was numbered by the names of small numbers: so processes and most registers are called.
-#[derive(Default)]
-struct Numbered(Vec<Option<u32>>);
-
-impl Numbered {
-    const MOST: usize = 1 << 20;
-
-    #[inline]
-    fn get(&self, name: i64) -> Option<u32> {
-        *self.0.get(usize::try_from(name).ok()?)?
-    }
-
-    fn keep(&mut self, name: i64, number: u32) {
-        let Some(name) = usize::try_from(name).ok().filter(|name| *name < Self::MOST) else { return };
-        if name >= self.0.len() {
-            self.0.resize(name + 1, None);
-        }
-        self.0[name] = Some(number);
-    }
-}
-
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Does {
     Read,
@@ -122,8 +102,8 @@ struct Reader<'a> {
     faults: Vec<FaultEvent>,
     names: Names,
     registers: Vec<Register<'a>>,
-    numbered_clients: Numbered,
-    numbered_registers: Numbered,
+    numbered_clients: IntegerIds,
+    numbered_registers: IntegerIds,
     /// The steps of the event at hand, and room to read the elements of a list.
     steps: Vec<WrittenStep>,
     elements: Vec<Value>,
@@ -148,8 +128,8 @@ impl<'a> Reader<'a> {
             faults: Vec::new(),
             names: Names::default(),
             registers: Vec::new(),
-            numbered_clients: Numbered::default(),
-            numbered_registers: Numbered::default(),
+            numbered_clients: IntegerIds::default(),
+            numbered_registers: IntegerIds::default(),
             steps: Vec::new(),
             elements: Vec::new(),
             open: Vec::new(),
@@ -249,7 +229,7 @@ impl<'a> Reader<'a> {
         }
         let client = self.numbered_clients.get(process).unwrap_or_else(|| {
             let client = self.history.clients.number(name);
-            self.numbered_clients.keep(process, client);
+            self.numbered_clients.insert(process, client);
             client
         });
         let client = ClientId(client);
@@ -392,7 +372,7 @@ impl<'a> Reader<'a> {
                 return Some(number);
             }
             let number = self.names.number(&self.text[start..self.at]);
-            self.numbered_registers.keep(name, number);
+            self.numbered_registers.insert(name, number);
             number
         } else {
             let name = keys::name(&self.value()?);

@@ -83,6 +83,18 @@ impl Fault {
         self
     }
 
+    /// Sets what was found, unless it is already set.
+    pub(super) fn or_found(mut self, found: String) -> Self {
+        self.0.found.get_or_insert(found);
+        self
+    }
+
+    /// Rewrites the description of what was expected.
+    pub(super) fn reworded(mut self, reword: impl FnOnce(&str) -> String) -> Self {
+        self.0.expected = reword(&self.0.expected);
+        self
+    }
+
     /// Adds a note.
     pub(super) fn note(mut self, note: impl Into<String>) -> Self {
         self.0.note = Some((note.into(), None));

@@ -33,9 +33,9 @@ use std::borrow::Cow;
 use super::edn::Edn;
 use super::error::{Fault, Read, newlines};
 use super::naming::Naming;
-use super::pairing::{Event, Events, Kind, Paired, Process};
-use super::verb::{Answer, Argument, Verb};
-use super::{Note, ReadOptions};
+use super::pairing::{Event, Events, Extras, Kind, Paired, Process};
+use super::verb::{Answer, Argument, Verb, is_aside};
+use super::{Note, ReadOptions, bank};
 use line::{Line, classify, skip_blank, trim_end};
 use runs::Runs;
 
@@ -125,10 +125,14 @@ fn event<'a>(text: &'a str, at: usize, names: &Naming) -> Read<Event<'a>> {
         has_reason: false,
         index: None,
         time: None,
+        extras: Extras::default(),
     };
     if event.process == Process::Nemesis {
         // Words of any kind may follow.
         event.value = Some(Edn::new(text, value_at).value().unwrap_or_else(|_| text[value_at..].into()));
+        return Ok(event);
+    }
+    if is_aside(&event.f) || bank::is_transfer(&event.f) {
         return Ok(event);
     }
     let verb = Verb::named(&event.f).ok_or_else(|| columns.fault(f_at, &Verb::expectation()))?;
@@ -148,6 +152,9 @@ fn event<'a>(text: &'a str, at: usize, names: &Naming) -> Read<Event<'a>> {
         if event.has_reason && kind != Kind::Fail && !gap.contains('\t') && gap.len() < 2 {
             return Err(Fault::expected(after, "the end of the line or a tab"));
         }
+    } else if verb == Verb::Transaction {
+        // Without invocations, only the completion says what a failed or indeterminate transaction tried to do.
+        event.value = Edn::new(text, value_at).value().ok();
     }
     // A compare-and-set that failed without a word is cut off: we can't tell what its `:fail` means.
     let needs_value = match kind {

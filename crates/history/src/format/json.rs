@@ -308,7 +308,8 @@ impl<'a> Json<'a> {
     }
 
     /// Reads a value that stands this deep in lists.
-    fn value_at(&mut self, depth: usize) -> Read<Value> {
+    #[inline]
+    pub(super) fn value_at(&mut self, depth: usize) -> Read<Value> {
         let at = self.at;
         match self.peek() {
             Some(b'"') => return Ok(Value::Text(self.string("a string")?.into())),
@@ -333,25 +334,31 @@ impl<'a> Json<'a> {
         Ok(Value::Literal(out.into()))
     }
 
-    fn list(&mut self, depth: usize) -> Read<Value> {
-        self.at += 1;
-        let mut values = Vec::new();
+    /// Reads an array by calling `element` at the start of each element, which it must consume.
+    #[inline]
+    pub(super) fn elements(
+        &mut self,
+        expected: &'static str,
+        mut element: impl FnMut(&mut Self) -> Read<()>,
+    ) -> Read<()> {
+        self.eat(b'[', expected)?;
         self.skip_space();
-        if self.peek() == Some(b']') {
-            self.at += 1;
-            return Ok(Value::List(values.into()));
+        if self.word("]") {
+            return Ok(());
         }
         loop {
             self.skip_space();
-            values.push(self.value_at(depth + 1)?);
+            element(self)?;
             self.skip_space();
-            match self.peek() {
-                Some(b',') => self.at += 1,
-                Some(b']') => break,
-                _ => return Err(Fault::expected(self.at, "`,` or `]`")),
+            if !self.word(",") {
+                return self.eat(b']', "`,` or `]`");
             }
         }
-        self.at += 1;
+    }
+
+    fn list(&mut self, depth: usize) -> Read<Value> {
+        let mut values = Vec::new();
+        self.elements("`[`", |json| json.value_at(depth + 1).map(|value| values.push(value)))?;
         Ok(Value::List(values.into()))
     }
 

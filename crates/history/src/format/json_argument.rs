@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use anachron_vocabulary::{Operation, Step, Value};
+use anachron_vocabulary::{Operation, Value};
 
 use super::error::{Fault, Read};
 use super::json::Json;
 use super::json_fields::{Field, Fields, members};
+use super::json_steps::StepReader;
 use super::lookalikes::ranks;
 use super::verb::{Argument, Verb};
 
@@ -15,7 +16,13 @@ use super::verb::{Argument, Verb};
 type Assignment = (Arc<str>, Value);
 
 /// The operation that the fields of an object ask for; the object ends at `end`.
-pub(super) fn operation(text: &str, verb: Verb, fields: &Fields, end: usize) -> Read<Operation> {
+pub(super) fn operation(
+    text: &str,
+    verb: Verb,
+    fields: &mut Fields,
+    end: usize,
+    step_reader: &mut StepReader,
+) -> Read<Operation> {
     let arg = fields.at(Field::Arg);
     let argument = || {
         arg.map(|place| Json::new(text, place)).ok_or_else(|| {
@@ -59,7 +66,10 @@ pub(super) fn operation(text: &str, verb: Verb, fields: &Fields, end: usize) -> 
             owner => owner.map_or(Operation::Release, Operation::ReleaseAs),
         },
         Verb::Acquire => named(text, arg)?.map_or(Operation::Acquire, Operation::AcquireAs),
-        Verb::Transaction => Operation::Transaction(steps(argument()?)?),
+        Verb::Transaction => Operation::Transaction(match fields.steps.take() {
+            Some(steps) => steps,
+            None => step_reader.steps(&mut argument()?)?,
+        }),
         Verb::AcquirePermits => Operation::AcquirePermits(amount(text, arg)?.unwrap_or(1)),
         Verb::ReleasePermits => Operation::ReleasePermits(amount(text, arg)?.unwrap_or(1)),
         _ => verb.alone(),
@@ -131,31 +141,6 @@ fn registers<'t, T>(
             _ => return Err(Fault::expected(json.at, brackets.next).note_line(brackets.start, open)),
         }
     }
-}
-
-/// The steps of a transaction.
-fn steps(mut json: Json<'_>) -> Read<Arc<[Step]>> {
-    let at = json.at;
-    let wrong = || {
-        Fault::expected(at, "the steps of a txn: [[\"r\",\"x\",null],[\"w\",\"y\",1],[\"append\",\"z\",2]]")
-    };
-    let Value::List(steps) = json.value()? else { return Err(wrong()) };
-    let step = |step: &Value| {
-        let Value::List(parts) = step else { return None };
-        let [Value::Text(name), register, value @ ..] = &**parts else { return None };
-        let register: Arc<str> = match register {
-            Value::Text(register) => Arc::clone(register),
-            Value::Integer(register) => register.to_string().into(),
-            _ => return None,
-        };
-        match (&**name, value) {
-            ("r" | "read", [] | [_]) => Some(Step::Read(register)),
-            ("w" | "write", [value]) => Some(Step::Write(register, value.clone())),
-            ("append", [value]) => Some(Step::Append(register, value.clone())),
-            _ => None,
-        }
-    };
-    steps.iter().map(step).collect::<Option<_>>().ok_or_else(wrong)
 }
 
 /// The argument of a compare-and-set.

@@ -23,7 +23,7 @@ use super::json_lines::JsonFile;
 use super::json_objects::{Layout, for_each};
 use super::lookalikes::{is_span, moment, simplified};
 use super::naming::Naming;
-use super::pairing::{Event, Events, Kind, Process};
+use super::pairing::{Event, Events, Extras, Kind, Process};
 use super::{Note, ReadOptions};
 use crate::{Names, Servers};
 
@@ -71,10 +71,28 @@ type Places = [Option<usize>; NAMES.len()];
 /// True if this object is an event; nothing if it may be a remark among events or among operations.
 pub(super) fn is_event(text: &str, mut json: Json<'_>, naming: &Naming) -> Option<bool> {
     let mut dialect = Dialect::new(naming.clone());
+    if is_operation_without_times(text, json.clone(), naming) {
+        return Some(false);
+    }
     let places = dialect.places(text, &mut json).ok()?;
     let has = |part: Part| places[part as usize].is_some();
     let is_event = has(Part::Type) && !dialect.has_span;
     (dialect.has_span || has(Part::Process) || has(Part::F)).then_some(is_event)
+}
+
+/// Returns whether this object is a finished operation with a separate argument or result, rather than an event with a value.
+fn is_operation_without_times(text: &str, mut json: Json<'_>, naming: &Naming) -> bool {
+    let (mut has_operation, mut has_operand, mut is_event) = (false, false, false);
+    let read = members(&mut json, |_, name, at| {
+        let name = simplified(&name);
+        let is = |part: Part| NAMES[part as usize].2.contains(&&*name);
+        let kind = is(Part::Type).then(|| kind(text, at, naming)).flatten();
+        is_event |= kind == Some(Kind::Invoke) || kind == Some(Kind::Info) && name == "type";
+        has_operation |= is(Part::F) && kind.is_none();
+        has_operand |= is(Part::Value) && !matches!(&*name, "value" | "val" | "v");
+        Ok(())
+    });
+    read.is_ok() && has_operation && has_operand && !is_event
 }
 
 /// Reads a whole file, whose text [`Layout::of`] gave.
@@ -94,6 +112,7 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> Read<J
 }
 
 /// What a file calls the parts of its events.
+#[derive(Default)]
 struct Dialect {
     naming: Naming,
     /// Names that were met, and how well each fits each part.
@@ -102,11 +121,14 @@ struct Dialect {
     /// True once an object had the time of a call or a return.
     has_span: bool,
     clock: Clock,
+    /// Whether each name is one of the [`Extras`], and those of the current event.
+    is_extra: Vec<bool>,
+    extras: Extras,
 }
 
 impl Dialect {
     fn new(naming: Naming) -> Self {
-        Self { naming, names: Names::default(), ranks: Vec::new(), has_span: false, clock: Clock::default() }
+        Self { naming, ..Self::default() }
     }
 
     fn notes(&self) -> Option<Note> {
@@ -124,7 +146,11 @@ impl Dialect {
         let mut unfit = None;
         let naming = self.naming.clone();
         members(json, |name_at, name, at| {
-            for (part, rank) in self.ranks(&name).into_iter().enumerate() {
+            let number = self.number(&name);
+            if self.is_extra[number] {
+                self.extras.add(&name, Json::new(text, at).value()?, name_at);
+            }
+            for (part, rank) in self.ranks[number].into_iter().enumerate() {
                 let Some(rank) = rank else { continue };
                 if rank == best[part] && NAMES[part].0 == Part::Time {
                     continue;
@@ -179,23 +205,27 @@ impl Dialect {
         Ok(places)
     }
 
-    fn ranks(&mut self, name: &str) -> [Option<usize>; NAMES.len()] {
+    /// Returns the number of a field name, and classifies the name if it is new.
+    fn number(&mut self, name: &str) -> usize {
         let number = self.names.number(name) as usize;
         if number == self.ranks.len() {
             let simple = simplified(name);
             self.has_span |= is_span(name);
+            let is_renamed = NAMES.iter().any(|(_, known, _)| self.naming.field(known) == Some(name));
+            self.is_extra.push(Extras::wants(name) && !is_renamed && !self.naming.ignores(name));
             self.ranks.push(NAMES.map(|(part, _, names)| match part {
                 Part::Time => moment(name),
                 _ => names.iter().position(|known| *known == simple),
             }));
         }
-        self.ranks[number]
+        number
     }
 
     /// Reads an event, or says what a remark lacks to be one.
     fn event<'a>(&mut self, text: &'a str, json: &mut Json<'a>) -> Read<Result<Event<'a>, Fault>> {
         let start = json.at;
         let places = self.places(text, json)?;
+        let extras = std::mem::take(&mut self.extras);
         let end = json.at - 1;
         let missing = |part: Part| {
             Fault::expected(end, format!("a field `{}` before the end of the event", NAMES[part as usize].1))
@@ -251,6 +281,7 @@ impl Dialect {
             has_reason,
             index,
             time,
+            extras,
         }))
     }
 }

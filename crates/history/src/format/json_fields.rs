@@ -4,6 +4,9 @@
 //! `arg` means and may come last. Fields with other names are left to [`Dialect`].
 
 use std::borrow::Cow;
+use std::sync::Arc;
+
+use anachron_vocabulary::{Step, Value};
 
 use super::dialect::{Dialect, Other};
 use super::error::{Fault, Read};
@@ -132,6 +135,11 @@ pub(super) struct Fields {
     pub(super) versions: [Option<usize>; 2],
     /// True if this is a fault that somebody injected.
     pub(super) is_fault: bool,
+    /// Positions of values that are named like the call time and the return time but are not times.
+    pub(super) invalid_times: [Option<usize>; 2],
+    /// The parsed `arg` and `ret` of a transaction whose `f` precedes them. Parsing them at once avoids a second pass.
+    pub(super) steps: Option<Arc<[Step]>>,
+    pub(super) results: Option<Arc<[Value]>>,
 }
 
 impl Fields {
@@ -156,12 +164,24 @@ impl Fields {
             Some(field) => Ok(Name::Known(field)),
             None => json.string(NAME).map(|name| Field::named(&name).map_or(Name::Other(name), Name::Known)),
         };
-        members_by(json, name, |name_at, name, at| {
+        let mut is_transaction = false;
+        members_by(json, name, |name_at, name, json| {
+            let at = json.at;
             match name {
                 Name::Known(field) => {
                     fields.is_fault |= field == Field::Event && text[at..].starts_with("\"fault\"");
                     if fields.places[field as usize].replace(at).is_some() {
                         return Err(Fault::expected(name_at, "each field once").note("the field came before"));
+                    }
+                    match field {
+                        Field::F => is_transaction = !dialect.has_naming() && json.word("\"txn\""),
+                        Field::Arg if is_transaction && json.peek() == Some(b'[') => {
+                            fields.steps = Some(dialect.step_reader.steps(json)?);
+                        }
+                        Field::Ret if is_transaction && json.peek() == Some(b'[') => {
+                            fields.results = Some(dialect.step_reader.results(json)?);
+                        }
+                        _ => {}
                     }
                 }
                 Name::Other(name) if name == "time_unit" && text[at..].starts_with("\"ns\"") => {
@@ -172,6 +192,9 @@ impl Fields {
                     version = Some((name_at, at));
                 }
                 Name::Other(name) => others.extend(dialect.meet(&name, name_at, at)),
+            }
+            if json.at == at {
+                json.skip()?;
             }
             Ok(())
         })?;
@@ -221,17 +244,29 @@ enum Name<'a> {
 /// Reads an object and tells of each member: where its name stands, the name, and where its value stands.
 pub(super) fn members<'a>(
     json: &mut Json<'a>,
-    tell: impl FnMut(usize, Cow<'a, str>, usize) -> Read<()>,
+    mut tell: impl FnMut(usize, Cow<'a, str>, usize) -> Read<()>,
 ) -> Read<()> {
-    members_by(json, |json| json.string(NAME), tell)
+    members_by(
+        json,
+        |json| json.string(NAME),
+        |name_at, name, json| tell(name_at, name, json.at).and_then(|()| json.skip()),
+    )
 }
 
-/// The same with names as `read_name` reads them.
+/// Reads an object by calling `member` with each name and the parser at its value, which it must consume.
+pub(super) fn read_members<'a>(
+    json: &mut Json<'a>,
+    mut member: impl FnMut(&str, &mut Json<'a>) -> Read<()>,
+) -> Read<()> {
+    members_by(json, |json| json.string(NAME), |_, name, json| member(&name, json))
+}
+
+/// Reads an object with a custom parser for names. `member` receives the position of each name and must consume its value.
 #[inline]
 fn members_by<'a, N>(
     json: &mut Json<'a>,
     read_name: impl Fn(&mut Json<'a>) -> Read<N>,
-    mut tell: impl FnMut(usize, N, usize) -> Read<()>,
+    mut member: impl FnMut(usize, N, &mut Json<'a>) -> Read<()>,
 ) -> Read<()> {
     json.at += 1;
     json.skip_space();
@@ -246,8 +281,7 @@ fn members_by<'a, N>(
         json.skip_space();
         json.eat(b':', "`:`")?;
         json.skip_space();
-        tell(name_at, name, json.at)?;
-        json.skip()?;
+        member(name_at, name, json)?;
         json.skip_space();
         match json.peek() {
             Some(b',') => json.at += 1,

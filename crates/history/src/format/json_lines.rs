@@ -26,6 +26,8 @@
 //! A return belongs to the operation that its client has open; what is open at the end is of unknown outcome. A line
 //! with `call` and `return` is a whole operation, whatever else it calls itself.
 //!
+//! If no operation has `call` or `return`, the history has no clock: see [`clockless`].
+//!
 //! Blank lines and unknown fields are ignored; a field that comes twice is an error. So is a missing `return`: a
 //! typo there would turn an operation into one of unknown outcome, and a violation into a pass.
 //!
@@ -37,8 +39,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::ReadOptions;
-use super::dialect::Dialect;
+use super::dialect::{Dialect, Timing};
 use super::error::{Fault, Read, newlines, quoted};
 use super::json::Json;
 use super::json_objects::{Layout, for_each};
@@ -48,6 +49,7 @@ use super::pairing::Paired;
 use super::retold::Retold;
 use super::settle::{hangs_on_others, settle};
 use super::verb::Verb;
+use super::{Note, ReadOptions, clockless};
 use crate::record::{ClientOrder, Place};
 use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
 
@@ -83,6 +85,7 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> Read<J
         faults: Vec::new(),
         servers: Servers::default(),
     };
+    reader.dialect.timing = Timing::Undetermined;
     let was_cut = for_each(text, layout, |json| reader.record(json))?;
     if reader.history.records.is_empty() {
         let no_operation = || Fault::expected(text.len(), "at least one operation");
@@ -228,6 +231,25 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
+    /// Checks that a history without times can be read as transactions, and converts it.
+    fn accept_without_clock(&mut self, notes: &mut Vec<Note>) -> Read<()> {
+        const MISSING: &str = "the times `call` and `return`";
+        self.retold.require_no_rewrites(&self.places, MISSING)?;
+        let converted = clockless::make_transactional(&mut self.history, &self.places, MISSING)?;
+        if converted.is_some()
+            && let Some(unread) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
+        {
+            // Times under unknown names are far more likely than a register test without a clock.
+            return Err(Fault::expected(self.places[0], MISSING)
+                .found("neither")
+                .note(format!("{unread}; if these hold the times, pass `--names call=FIELD,return=FIELD`")));
+        }
+        notes.extend(converted);
+        clockless::erase_times(&mut self.history);
+        self.faults.clear();
+        Ok(())
+    }
+
     fn finish(mut self, was_cut: bool) -> Read<JsonFile> {
         if self.out_of_order {
             match self.history.validate() {
@@ -247,7 +269,15 @@ impl<'a> Reader<'a> {
             self.history.time_unit = TimeUnit::Nanoseconds;
         }
         let mut notes = self.dialect.notes();
-        notes.extend(self.retold.finish(&mut self.history)?);
+        let is_clockless = self.dialect.timing == Timing::Clockless;
+        if is_clockless {
+            self.accept_without_clock(&mut notes)?;
+        } else {
+            notes.extend(self.retold.finish(&mut self.history)?);
+        }
+        if is_clockless || clockless::has_only_zero_times(&self.history) {
+            notes.push(Note::NoClock);
+        }
         if self.hangs_on_others {
             notes.extend(settle(&mut self.history));
         }

@@ -5,9 +5,9 @@
 
 use std::borrow::Cow;
 
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
-use super::dialect::Dialect;
+use super::dialect::{Dialect, Timing};
 use super::error::{Fault, Read, quoted};
 use super::json::Json;
 use super::json_answer::reply;
@@ -64,7 +64,7 @@ fn missing(end: usize, field: &str) -> Fault {
 /// What the object at `json` tells.
 pub(super) fn line<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect) -> Read<Line<'a>> {
     let start = json.at;
-    let fields = Fields::read(text, json, dialect)?;
+    let mut fields = Fields::read(text, json, dialect)?;
     let end = json.at - 1;
     if fields.is_fault {
         return fault(text, start, dialect).map(Line::Fault);
@@ -113,9 +113,11 @@ pub(super) fn line<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect
     let verb = dialect.verb(at(verb_at))?;
     let verb = verb.ok_or_else(|| Fault::expected(verb_at, Verb::expectation()))?.with(&fields);
     dialect.has_versions |= verb == Verb::WriteIfVersion;
-    let operation = operation(text, verb, &fields, end)?;
-    let call_at = fields.at(Field::Call).ok_or_else(|| missing(end, "call"))?;
-    let call = dialect.clock.read(&mut at(call_at), "the time of the call, an integer")?;
+    let operation = operation(text, verb, &mut fields, end, &mut dialect.step_reader)?;
+    let (call, call_at) = match call_time(&fields, event.is_some(), end, dialect)? {
+        Some(place) => (dialect.clock.read(&mut at(place), "the time of the call, an integer")?, place),
+        None => (0, start),
+    };
     let asked = Asked { key, verb, operation, call, call_at };
     if is_event("call") && fields.at(Field::Return).is_none() && fields.at(Field::Outcome).is_none() {
         return Ok(Line::Called { client, asked });
@@ -125,6 +127,35 @@ pub(super) fn line<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect
     let version = ending.fields.versions[1].filter(|_| verb == Verb::Read);
     let version = version.and_then(|place| at(place).integer("a version").ok());
     Ok(Line::Whole { client, asked, end, outcome, version })
+}
+
+/// Returns the position of the call time, or `None` in a history without a clock.
+#[inline]
+fn call_time(fields: &Fields, is_event: bool, end: usize, dialect: &mut Dialect) -> Read<Option<usize>> {
+    match (fields.at(Field::Call), dialect.timing) {
+        (Some(place), Timing::Clockless) => {
+            Err(Fault::expected(place, "times on every operation or on none")
+                .note("the operations before this one have no times"))
+        }
+        (Some(place), _) => {
+            dialect.timing = Timing::Required;
+            Ok(Some(place))
+        }
+        (None, Timing::Undetermined | Timing::Clockless)
+            if !is_event && fields.at(Field::Return).is_none() && fields.invalid_times == [None; 2] =>
+        {
+            dialect.timing = Timing::Clockless;
+            Ok(None)
+        }
+        (None, _) => {
+            Err(fields.invalid_times[0].map_or_else(|| missing(end, "call"), |at| invalid_time(at, "call")))
+        }
+    }
+}
+
+#[cold]
+fn invalid_time(at: usize, field: &str) -> Fault {
+    Fault::expected(at, format!("the time of the {field}: a number or an RFC 3339 date"))
 }
 
 /// The fault that the object at `start` tells of: `{"event":"fault","name":"start-pause n1","at":5}`.
@@ -173,8 +204,12 @@ impl Ending {
                 }
                 Some(time)
             }
+            None if dialect.timing == Timing::Clockless => Some(0),
             None if told.is_some_and(|told| told != OutcomeWord::Ok) => None,
             None => {
+                if let Some(place) = fields.invalid_times[1] {
+                    return Err(invalid_time(place, "return"));
+                }
                 return Err(missing(end, "return").note("write \"return\":null if nobody knows the outcome"));
             }
         };
@@ -205,10 +240,40 @@ impl Ending {
             (Some(OutcomeWord::Ok) | None, Some(_)) => match (fields.found, verb.answer(), ret) {
                 (Some(found), Answer::Truth, None) => Outcome::Ok(Reply::Answer(found)),
                 (Some(false), Answer::Value, _) => self.nothing_found(text)?,
-                _ => reply(text, verb, operation, ret, end, dialect)?,
+                _ => match self.transaction_results(text, operation, dialect)? {
+                    Some(results) => Outcome::Ok(Reply::Value(results)),
+                    None => reply(text, verb, operation, ret, end, dialect)?,
+                },
             },
         };
         Ok((returned, outcome))
+    }
+
+    /// Returns the results of a transaction if they have already been parsed or are part of its steps.
+    #[inline]
+    fn transaction_results(
+        &self,
+        text: &str,
+        operation: &Operation,
+        dialect: &mut Dialect,
+    ) -> Read<Option<Value>> {
+        let Operation::Transaction(steps) = operation else { return Ok(None) };
+        if dialect.timing == Timing::Clockless
+            && let Some(arg) = self.fields.at(Field::Arg)
+        {
+            // One forgotten `ret` must not turn the placeholders in `arg` into reads of null.
+            let is_inline = self.fields.at(Field::Ret).is_none();
+            let reads = steps.iter().any(|step| matches!(step, Step::Read(_)));
+            if reads && *dialect.has_inline_results.get_or_insert(is_inline) != is_inline {
+                let fault =
+                    Fault::expected(self.start, "a field `ret` in every transaction that reads, or in none");
+                return Err(fault.found("a mixture"));
+            }
+            if is_inline {
+                return dialect.step_reader.inline_results(&mut Json::new(text, arg)).map(Some);
+            }
+        }
+        Ok(self.fields.results.clone().filter(|results| results.len() == steps.len()).map(Value::List))
     }
 
     /// The answer where another field says that there was nothing to be found.

@@ -197,6 +197,12 @@ const DIFFERS: [&str; 9] = [
 
 /// What a word says of an operation's end.
 pub(super) fn outcome(word: &str) -> Option<OutcomeWord> {
+    match word {
+        "ok" => return Some(OutcomeWord::Ok),
+        "fail" => return Some(OutcomeWord::Fail),
+        "unknown" => return Some(OutcomeWord::Unknown),
+        _ => {}
+    }
     let word = simplified(word);
     let bare = word.strip_prefix("err").map_or(&*word, |rest| rest.strip_prefix("or").unwrap_or(rest));
     if bare == "maybe" {

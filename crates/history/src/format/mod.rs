@@ -1,34 +1,37 @@
-//! Reads the histories of other tools, and reads and writes the native format. The content tells which format it is.
+//! Reads histories in the native format and in those of other tools, and writes the native format.
 //!
-//! | name | what | module |
-//! |---|---|---|
-//! | `jsonl` | native JSON Lines, one operation a line | `json_lines`, written by [`write_json_lines`] |
-//! | `edn` | Jepsen's and Knossos' events in EDN, in both layouts; Porcupine's key-value data | `edn_history`; in their usual form, transactions: `edn_transactions` |
-//! | `jepsen-log` | Jepsen's console log, `history.txt` too | `jepsen_log` |
+//! The format is detected from the content:
 //!
-//! The first object of a JSON file tells whose it is:
-//!
-//! | written by | module |
+//! | input | module |
 //! |---|---|
-//! | this project, your own program, Go's `porcupine.Operation` | `json_lines` |
-//! | Jepsen, as events | `json_events` |
-//! | Porcupine, as events | `porcupine_events` |
+//! | native JSON Lines and Go's `porcupine.Operation` | `json_lines`; written by [`write_json_lines`] |
+//! | Jepsen's and Knossos's events in EDN; Porcupine's key-value data | `edn_history`, with a fast path in `edn_transactions` |
+//! | Jepsen's console log and `history.txt` | `jepsen_log` |
+//! | Jepsen's events in JSON | `json_events` |
+//! | Porcupine's events in JSON | `porcupine_events` |
 //! | etcd's robustness tests | `etcd` |
+//! | CSV and other tables | `table` |
+//! | `r(key,value,session,transaction)` lines | `plume` |
+//! | dbcop's JSON | `dbcop` |
 //!
-//! A table whose first line names its columns becomes JSON Lines (`table`); a log whose lines are JSON objects, a plain one.
+//! For any bytes, the result is a history that passes [`History::validate`] or an error with a line and column. Time and memory
+//! grow with the length of the input, and the stack depth is bounded. Nothing that looks like an operation is skipped silently.
+//! A file without operations is an error, except for EDN that is explicitly empty (`[]`) or has only nemesis events.
 //!
-//! Promises, for any bytes: an answer or an error that names line and column, in time and memory that grow with the
-//! length of the input, on a stack of bounded depth. What is read passes [`History::validate`]. Nothing that looks
-//! like an operation is passed over in silence. A file without any operation is an error: an empty recording is
-//! never a pass. (An EDN file that says so, `[]`, or holds only the nemesis's events, has told its story.)
+//! A history without a clock has `call = end = 0` in every record, lists each client's records in session order, and comes with
+//! [`Note::NoClock`].
 //!
-//! A stream that has no end is read line by line ([`LineReader`]), in native JSON Lines only.
+//! [`LineReader`] reads an unbounded stream of native JSON Lines.
 
 mod answers;
 mod arguments;
 mod bank;
 mod canonical;
 mod clock;
+mod clockless;
+mod completions;
+mod conditions;
+mod dbcop;
 mod dialect;
 mod edn;
 mod edn_atom;
@@ -47,6 +50,7 @@ mod json_fields;
 mod json_lines;
 mod json_objects;
 mod json_operation;
+mod json_steps;
 mod json_write;
 mod keys;
 mod lookalikes;
@@ -56,7 +60,9 @@ mod note;
 mod offsets;
 mod order;
 mod pairing;
+mod plume;
 mod porcupine_events;
+mod registers;
 mod retold;
 mod settle;
 mod stream;
@@ -85,6 +91,7 @@ use error::{Fault, Read};
 use json_lines::JsonFile;
 use json_objects::Layout;
 use pairing::Paired;
+use table::Table;
 
 /// A text format of histories.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -145,7 +152,7 @@ impl FromStr for Format {
 pub struct Parsed {
     /// What the clients saw.
     pub history: History,
-    /// The format it was in.
+    /// The format that it was in. Tables and session formats count as JSON Lines: see [`Self::format_name`].
     pub format: Format,
     /// What every object holds at the start, where the format implies it: `""` for key-value data as Porcupine's
     /// (every event has a `:key` and is a `:get`, `:put` or `:append`). An explicit choice of the user wins.
@@ -156,6 +163,19 @@ pub struct Parsed {
     pub faults: Vec<FaultEvent>,
     /// Who answered, where the file tells it.
     pub servers: Servers,
+}
+
+impl Parsed {
+    /// Returns the name of the file's format, including the formats that [`Format`] does not distinguish.
+    pub fn format_name(&self) -> &'static str {
+        let name = |note: &Note| match note {
+            Note::Table(_) => Some("table"),
+            Note::Plume => Some("plume"),
+            Note::Dbcop => Some("dbcop"),
+            _ => None,
+        };
+        self.notes.iter().find_map(name).unwrap_or(self.format.name())
+    }
 }
 
 /// How a history is to be read. The default finds out by itself.
@@ -188,71 +208,75 @@ pub fn parse(bytes: &[u8], format: Option<Format>) -> Result<Parsed, ParseError>
 /// As [`parse`].
 pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseError> {
     let read = encoding::read(bytes)?;
-    let text = Plain::of(&read.text, options.format).map_err(|fault| fault.locate(&read.text))?;
-    let mut parsed = parse_text(&text, options).map_err(|fault| fault.locate(&text.text))?;
-    parsed.notes.extend(text.note);
-    parsed.notes.extend(read.was_cut.then_some(Note::PackedFileCut));
+    let mut parsed = parse_text(&read.text, options)?;
+    if read.was_cut {
+        // Sessions are stored one after another, so the part that is missing may hold the writes that the rest has read.
+        if parsed.notes.contains(&Note::Plume) {
+            let fault = Fault::expected(read.text.len(), "the rest of the compressed file");
+            return Err(fault.note("a history without a clock cannot be checked in part").locate(&read.text));
+        }
+        parsed.notes.push(Note::PackedFileCut);
+    }
     Ok(parsed)
 }
 
-/// A text in one of the formats, which may have been made from another one line by line.
-struct Plain<'a> {
-    text: Cow<'a, str>,
-    /// The format that it was made to have.
-    format: Option<Format>,
-    note: Option<Note>,
-}
-
-impl<'a> Plain<'a> {
-    fn of(text: &'a str, format: Option<Format>) -> Read<Self> {
-        let as_it_is = Self { text: Cow::Borrowed(text), format, note: None };
-        let first = text.trim_start().bytes().next();
-        if matches!(format, None | Some(Format::JepsenLog))
-            && first == Some(b'{')
-            && let Some(log) = jepsen_log::json::unwrapped(text)
-        {
-            return Ok(Self { text: Cow::Owned(log), format: Some(Format::JepsenLog), note: None });
-        }
-        // `# ` begins a comment; without a space it is EDN.
-        let is_edn = first == Some(b'#') && !text.trim_start().starts_with("# ");
-        let is_other = is_edn || matches!(first, None | Some(b'{' | b'[' | b'(' | b';'));
-        if format.is_some() || is_other {
-            return Ok(as_it_is);
-        }
-        if jepsen_log::is_log(text) {
-            return Ok(Self { format: Some(Format::JepsenLog), ..as_it_is });
-        }
-        Ok(match table::read(text)? {
-            Some(table::Table { lines, columns }) => Self {
-                text: Cow::Owned(lines),
-                format: Some(Format::JsonLines),
-                note: Some(Note::Table(columns)),
-            },
-            None => as_it_is,
-        })
+/// Selects the reader for a decoded text. Formats that [`Format`] cannot name are read only when they are detected.
+fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
+    let locate = |fault: Fault| fault.locate(text);
+    let start = text.trim_start();
+    if options.format.is_none() && plume::is_plume(text) {
+        return plume::parse(text).map(|paired| paired.into_parsed(Format::JsonLines)).map_err(locate);
     }
+    if matches!(options.format, None | Some(Format::JsonLines)) && dbcop::is_dbcop(text) {
+        return dbcop::parse(text).map(|paired| paired.into_parsed(Format::JsonLines)).map_err(locate);
+    }
+    if matches!(options.format, None | Some(Format::JepsenLog))
+        && start.starts_with('{')
+        && let Some(log) = jepsen_log::json::unwrapped(text)
+    {
+        return parse_as(Format::JepsenLog, &log, options).map_err(|fault| fault.locate(&log));
+    }
+    // `# ` starts a comment in a table, and `;` is either an EDN comment or an empty first cell.
+    let is_edn = start.starts_with('#') && !start.starts_with("# ")
+        || start.starts_with(';') && [":type", ":invoke"].iter().any(|keyword| text.contains(keyword));
+    let format = match options.format {
+        Some(format) => format,
+        None if is_edn || start.starts_with(['{', '[', '(']) => detect(text).map_err(locate)?,
+        None if jepsen_log::is_log(text) => Format::JepsenLog,
+        None => match Table::read(text).map_err(locate)? {
+            Some(table) => {
+                let parsed = parse_as(Format::JsonLines, &table.json, options);
+                let mut parsed = parsed.map_err(|fault| locate(table.translate(fault)))?;
+                parsed.notes.extend(table.notes());
+                return Ok(parsed);
+            }
+            None => detect(text).map_err(locate)?,
+        },
+    };
+    parse_as(format, text, options).map_err(locate)
 }
 
-fn parse_text(plain: &Plain<'_>, options: &ReadOptions) -> Read<Parsed> {
-    let text = &*plain.text;
-    let format = match plain.format {
-        Some(format) => format,
-        None => detect(text)?,
-    };
-    let mut servers = Servers::default();
-    let paired = match format {
+fn parse_as(format: Format, text: &str, options: &ReadOptions) -> Read<Parsed> {
+    Ok(match format {
         Format::JsonLines => {
-            let mut file = read_json(text, options)?;
-            servers = file.servers;
-            let line = error::newlines(text.trim_end()) + 1;
-            file.paired.notes.extend(file.was_cut.then_some(Note::LastLineCut { line }));
-            file.paired
+            let JsonFile { mut paired, servers, was_cut } = read_json(text, options)?;
+            paired
+                .notes
+                .extend(was_cut.then(|| Note::LastLineCut { line: error::newlines(text.trim_end()) + 1 }));
+            Parsed { servers, ..paired.into_parsed(format) }
         }
-        Format::JepsenLog => jepsen_log::parse(text, options)?,
-        Format::Edn => edn_history::parse(text, options)?,
-    };
-    let Paired { history, faults, notes, initial_hint } = paired;
-    Ok(Parsed { history, format, initial_hint, notes, faults, servers })
+        Format::JepsenLog => jepsen_log::parse(text, options)?.into_parsed(format),
+        Format::Edn => edn_history::parse(text, options)?.into_parsed(format),
+    })
+}
+
+impl Paired {
+    fn into_parsed(self, format: Format) -> Parsed {
+        let Self { history, faults, notes, initial_hint } = self;
+        // A log starts empty, so no other initial value should be suggested for the register that represents it.
+        let initial_hint = initial_hint.or_else(|| notes.contains(&Note::Log).then_some(Value::Null));
+        Parsed { history, format, initial_hint, notes, faults, servers: Servers::default() }
+    }
 }
 
 /// Reads a JSON file. Its first object tells what its objects are.
@@ -309,7 +333,8 @@ fn detect(text: &str) -> Read<Format> {
     guess.ok_or_else(|| {
         Fault::expected(
             at,
-            "a history: JSON Lines (`{\"client\":…`), EDN (`{:process …`, `[{…`) or a Jepsen log",
+            "a history: JSON Lines (`{\"client\":…`), EDN (`{:process …`, `[{…`), a Jepsen log, a table with a header \
+             or `r(key,value,session,transaction)` lines",
         )
     })
 }

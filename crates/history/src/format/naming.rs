@@ -11,10 +11,16 @@ use std::str::FromStr;
 use super::verb::Verb;
 
 /// The fields of an operation, then those that only Jepsen's events have.
-const FIELDS: [&str; 15] = [
+const FIELDS: [&str; 16] = [
     "client", "key", "f", "arg", "ret", "call", "return", "outcome", "event", "process", "type", "value",
-    "time", "index", "error",
+    "time", "index", "error", IF_VERSION,
 ];
+
+/// The field that holds the version which a conditional write requires.
+pub(super) const IF_VERSION: &str = "if-version";
+
+/// Marks a field as having no effect on the meaning of an operation. It may be given several times.
+const IGNORE: &str = "ignore";
 
 /// What may stand in `outcome` and `type`.
 const OUTCOMES: [&str; 5] = ["ok", "fail", "unknown", "info", "invoke"];
@@ -37,6 +43,11 @@ impl Naming {
     /// Where the file keeps a known field: names with dots between them, or nothing at all if it has none.
     pub(super) fn field(&self, known: &str) -> Option<&str> {
         self.fields.iter().find(|(name, _)| *name == known).map(|(_, path)| &**path)
+    }
+
+    /// Returns whether the user asked to ignore the field at this path.
+    pub(super) fn ignores(&self, path: &str) -> bool {
+        self.fields.iter().any(|(name, ignored)| *name == IGNORE && ignored == path)
     }
 
     /// True if a field is found within the one at this path.
@@ -84,7 +95,9 @@ impl FromStr for Naming {
                 )));
             };
             let (known, file) = (known.trim(), file.trim());
-            if let Some(field) = FIELDS.into_iter().find(|field| *field == known) {
+            if known == IGNORE {
+                naming.fields.push((IGNORE, file.to_owned()));
+            } else if let Some(field) = FIELDS.into_iter().find(|field| *field == known) {
                 if naming.field(field).is_some() {
                     return Err(NamingError(format!("`{field}` has two names")));
                 }

@@ -82,14 +82,24 @@ pub enum Note {
     Table(Vec<String>),
     /// The file tells of a bank: reads are judged by the total of all accounts.
     Bank,
+    /// The file has `r(key,value,session,transaction)` lines, as Plume and related checkers read them.
+    Plume,
+    /// The file is dbcop's JSON.
+    Dbcop,
+    /// The history has no timestamps, so only the order of each client's operations is known.
+    NoClock,
+    /// Reads, writes and appends without timestamps were converted to single-step transactions.
+    SingleStepTransactions,
+    /// A description of the first poll that skipped messages or went backwards.
+    PollAnomaly(String),
 }
 
 impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::IndependentKeys => f.write_str(
-                "values are read as Jepsen's independent keys, [key value]; `--keys none` reads them as they stand",
-            ),
+            Self::IndependentKeys => {
+                f.write_str("values are read as Jepsen's independent keys, [key value]; `--keys none` disables this")
+            }
             Self::Understood(names) => {
                 let names: Vec<String> =
                     names.iter().map(|(name, known)| format!("{} as {known}", quoted(name))).collect();
@@ -101,52 +111,56 @@ impl fmt::Display for Note {
             }
             Self::LastLineCut { line } => write!(f, "line {line}, the last, is cut off and was left out"),
             Self::LeftOut { count, what } => write!(f, "left out: {count} {what}"),
-            Self::PackedFileCut => f.write_str("the file ends in the middle; what was packed before is read"),
-            Self::Versions => f.write_str("values are read as [version value], and versions are not judged"),
-            Self::OneProcess => f.write_str("no event names its process, so all are read as those of one"),
-            Self::Runs(runs) => write!(f, "the file holds {runs} test runs, each with objects of its own"),
+            Self::PackedFileCut => f.write_str("the compressed file is truncated; only the part before the cut is read"),
+            Self::Versions => f.write_str("values are read as [version value], and versions are not checked"),
+            Self::OneProcess => f.write_str("no event names its process, so all are assigned to one process"),
+            Self::Runs(runs) => write!(f, "the file contains {runs} test runs, each with separate objects"),
             Self::Unclosed => f.write_str("the file ends before the bracket that closes the history"),
-            Self::Report => f.write_str("the report behind the history repeats operations and was left out"),
-            Self::NoClients => f.write_str("no operation names its client, so each is read as that of one's own"),
-            Self::Remarks(1) => f.write_str("1 line tells of no operation and was left out"),
-            Self::Remarks(lines) => write!(f, "{lines} lines tell of no operation and were left out"),
+            Self::Report => f.write_str("the report after the history repeats operations and was left out"),
+            Self::NoClients => f.write_str("no operation names its client, so each is assigned to a separate client"),
+            Self::Remarks(1) => f.write_str("1 line is not an operation and was left out"),
+            Self::Remarks(lines) => write!(f, "{lines} lines are not operations and were left out"),
             Self::NotJudged { operation, answers, example } => {
-                write!(f, "not judged: what {operation} answered ({answers} times, first {example})")
+                write!(f, "not checked: the results of {operation} ({answers} in all, the first is {example})")
             }
-            Self::Refused(1) => f.write_str("1 operation on a lock was refused; whether rightly so is not judged"),
-            Self::Refused(times) => {
-                write!(f, "{times} operations on locks were refused; whether rightly so is not judged")
-            }
-            Self::OneAndZero => f.write_str("locks that answer 1 and 0 are read as saying yes and no"),
+            Self::Refused(1) => f.write_str("1 lock operation was rejected; the rejection is not checked"),
+            Self::Refused(times) => write!(f, "{times} lock operations were rejected; rejections are not checked"),
+            Self::OneAndZero => f.write_str("lock results 1 and 0 are read as success and failure"),
             Self::Empty(word) => {
-                write!(f, "{} was taken and never put in, so it is read as *there was nothing*", quoted(word))
+                write!(f, "{} was returned but never inserted, so it is read as an empty collection", quoted(word))
             }
             Self::FailedCas(ids) => write!(
                 f,
-                "{} cas failed without a reason and count as not done; `--failed-cas observed` takes them for the answer \
-                 *no*: the value was another one",
+                "{} cas failed without a reason and count as not executed; `--failed-cas observed` treats them as \
+                 having found another value",
                 ids.len()
             ),
             Self::KeyByKey(times) => {
-                write!(f, "{times} operations on several keys are judged on each key alone, not as one moment")
+                write!(f, "{times} operations on several keys are checked per key; their atomicity is not checked")
             }
             Self::RevisionBack { from, to } => write!(
                 f,
-                "the store's revision went back from {from} to {to}, which no linearizable store does; values are judged, \
-                 revisions are not"
+                "the store's revision went back from {from} to {to}, which no linearizable store does; values are \
+                 checked, revisions are not"
             ),
             Self::PutIfVersion => f.write_str(
-                "a key with versions is read as a register that holds [value, version]; a put replaces what has the version that \
-                 it names",
+                "a versioned key is checked as a register that holds [value, version]; a put succeeds only if the key \
+                 has the version that it names",
             ),
             Self::Log => f.write_str(
-                "a log with offsets is read as a register that holds its last entry, [offset, message]; a poll shows what had \
-                 been added before it returned",
+                "a log with offsets is checked as a register that holds its last entry, [offset, message]; a poll may \
+                 return anything that was sent before it returned",
             ),
-            Self::Bank => f.write_str(
-                "transfers leave the total of all accounts as it is, so a read of the accounts is judged by their total",
-            ),
+            Self::Bank => f.write_str("transfers preserve the sum of all balances, so reads are checked by their total"),
             Self::Table(columns) => write!(f, "a table with the columns {}", listed(columns)),
+            Self::Plume => f.write_str("lines are read as r(key,value,session,transaction), with initial value 0"),
+            Self::Dbcop => f.write_str("the file is read as a dbcop history, with sessions numbered from 1"),
+            Self::NoClock => f.write_str("the history has no clock, so real time is unknown and is not checked"),
+            Self::SingleStepTransactions => f.write_str(
+                "operations are checked as single-step transactions, which tests sequential consistency rather than \
+                 linearizability",
+            ),
+            Self::PollAnomaly(description) => f.write_str(description),
         }
     }
 }

@@ -9,8 +9,8 @@
 //! the one before it.
 //!
 //! A poll may show less than there is. It only tells that its last entry had been added before it returned. So it becomes a read
-//! that may have taken effect at any time before. One that leaves out an entry between two others, or shows another one at an
-//! offset, becomes a read of several entries, which the register never holds.
+//! that may have taken effect at any time before. One that shows another entry at an offset becomes a read of several entries,
+//! which the register never holds. One that skips entries or goes backwards ([`polls`]) becomes a read of the anomaly's name.
 //!
 //! A message whose offset nobody was told has the one at which a poll shows it. If none does, it tells nothing.
 //!
@@ -18,6 +18,8 @@
 //!
 //! Offsets that consumers commit are a register of their own. Some stores ignore a commit that is lower than one before it, so that
 //! may take effect or not.
+
+mod polls;
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -31,6 +33,7 @@ use super::edn::map_entries;
 use super::keys::name;
 use super::verb::Verb;
 use crate::{History, Record, Timestamp};
+pub(super) use polls::Consumer;
 
 /// What an operation did with one log.
 #[derive(Debug)]
@@ -81,7 +84,11 @@ impl Log {
 }
 
 /// Rewrites the operations on logs. `told` are their records: each an append of what was asked, which answers what was told.
-pub(super) fn settle(history: &mut History, told: &[(usize, Verb)]) -> Vec<Note> {
+pub(super) fn settle(
+    history: &mut History,
+    told: &[(usize, Verb)],
+    consumers: &BTreeMap<usize, Consumer>,
+) -> Vec<Note> {
     let mut parts: Vec<(usize, String, Part)> = Vec::new();
     for &(index, verb) in told {
         let record = &history.records[index];
@@ -103,6 +110,11 @@ pub(super) fn settle(history: &mut History, told: &[(usize, Verb)]) -> Vec<Note>
         }
     }
     let mut logs = logs_of(&parts);
+    let jumps = polls::find_jumps(history, told, &parts, &logs, consumers);
+    let first_jump = jumps.iter().find(|&(&number, _)| !is_whole[number]).map(|(&number, jump)| {
+        let (index, log, _) = &parts[number];
+        jump.note(history.client_name(history.records[*index].client), log)
+    });
     let lowered = lowered_commits(history, &parts);
     let start = history.records.iter().map(|record| record.call).min().unwrap_or(Timestamp(0));
     // What tells nothing of a log stays as a read that nobody was answered.
@@ -140,7 +152,8 @@ pub(super) fn settle(history: &mut History, told: &[(usize, Verb)]) -> Vec<Note>
                 (key, call, Operation::Read, Outcome::Ok(Reply::Value(log.seen(&shown).unwrap_or_default())))
             }
             Part::Shown(shown) => {
-                let Some(seen) = log.seen(&shown).filter(|_| is_ok) else { continue };
+                let seen = jumps.get(&number).map(|jump| jump.value()).or_else(|| log.seen(&shown));
+                let Some(seen) = seen.filter(|_| is_ok) else { continue };
                 // It begins with the history, so it needs a client of its own.
                 whose = format!("{whose}, poll {}", number + 1);
                 (key, start, Operation::Read, Outcome::Ok(Reply::Value(seen)))
@@ -177,7 +190,7 @@ pub(super) fn settle(history: &mut History, told: &[(usize, Verb)]) -> Vec<Note>
     }
     let what = "messages that were sent, and whose offset nobody was told";
     let left_out = (without_offset > 0).then_some(Note::LeftOut { count: without_offset, what });
-    std::iter::once(Note::Log).chain(left_out).collect()
+    std::iter::once(Note::Log).chain(left_out).chain(first_jump).collect()
 }
 
 /// The place of a list's first element: 0, or 1 where appends are answered the new length. What reads show tells.

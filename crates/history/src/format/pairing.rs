@@ -15,28 +15,34 @@
 //! Times are positions: the first event of a client is at 0, the next at 1, and so on. What orders the events is told
 //! in [`order`](super::order), how values are understood in [`keys`](super::keys) and [`arguments`](super::arguments).
 //!
+//! A file without any invocation has no clock: see [`completions`].
+//!
 //! A file may hold several test runs, as a console does on which one test was started after another. Their objects
 //! are different ones, `run 1` and `run 2`.
 
+mod builder;
+
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt;
 
-use anachron_vocabulary::{ClientId, Key, OperationId, Outcome, Reply, Value};
+use anachron_vocabulary::{ClientId, Key, Value};
 
-use super::arguments::{Place, Workload, operation, reply};
-use super::error::{Fault, Read, quoted};
+use super::arguments::{Place, Workload};
+use super::bank::Transfers;
+use super::conditions::Condition;
+use super::error::{Fault, Read};
 use super::json_fields::OutcomeWord;
 use super::json_lines::is_key_value;
 use super::keys::{have_keys, split};
 use super::lookalikes::{outcome, simplified};
 use super::nemesis::{FaultEvent, Injected, Places};
-use super::note::Unjudged;
+use super::offsets::Consumer;
 use super::order::{Order, order};
-use super::retold::Retold;
-use super::settle::{hangs_on_others, settle};
 use super::verb::{Verb, is_aside};
-use super::{Note, ReadOptions, bank};
-use crate::{History, Names, Record, TimeUnit, Timestamp};
+use super::{Note, ReadOptions, bank, completions};
+use crate::{History, Names, Timestamp};
+use builder::{Objects, Pairing};
 
 /// What kind of event a line or a map tells.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -120,6 +126,37 @@ pub(super) struct Event<'a> {
     pub(super) index: Option<i64>,
     /// When it happened (`:time`), in any unit.
     pub(super) time: Option<i64>,
+    pub(super) extras: Extras,
+}
+
+/// Uncommon fields of an event.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Extras {
+    /// Whether a consumer group was rebalanced during the operation.
+    was_rebalanced: bool,
+    /// Fields that may change the meaning of a write, with their names, values and positions.
+    conditions: Vec<(Condition, String, Value, usize)>,
+}
+
+impl Extras {
+    /// Returns whether a field with this name should be passed to [`Self::add`].
+    pub(super) fn wants(name: &str) -> bool {
+        matches!(name, "rebalance-log" | "rebalance_log") || Condition::named(name).is_some()
+    }
+
+    pub(super) fn add(&mut self, name: &str, value: Value, at: usize) {
+        match Condition::named(name) {
+            Some(condition) => self.conditions.push((condition, name.to_owned(), value, at)),
+            None => self.was_rebalanced = matches!(value, Value::List(log) if !log.is_empty()),
+        }
+    }
+}
+
+/// The positions in the file of an operation's invocation and completion.
+#[derive(Clone, Copy)]
+pub(super) struct Span {
+    pub(super) call: usize,
+    pub(super) end: usize,
 }
 
 /// What `:fail` of a compare-and-set means that repeats its argument and gives no reason.
@@ -146,6 +183,7 @@ impl FailedCas {
 }
 
 /// A client's event that waits to be paired.
+#[derive(Clone)]
 pub(super) struct Stored {
     pub(super) client: ClientId,
     pub(super) key: Option<Key>,
@@ -156,6 +194,7 @@ pub(super) struct Stored {
     pub(super) place: Place,
     pub(super) index: Option<i64>,
     pub(super) time: Option<i64>,
+    pub(super) consumer: Consumer,
 }
 
 /// All that events tell.
@@ -187,8 +226,10 @@ pub(super) struct Events {
     remark: Option<Fault>,
     /// Some event has no key, or is none of Porcupine's key-value data.
     is_no_key_value: bool,
-    /// Where the first transfer between accounts stands.
-    transfer: Option<usize>,
+    transfers: Transfers,
+    /// The consumer of each process that has been assigned logs, subscribed to them or crashed.
+    consumers: BTreeMap<String, Consumer>,
+    has_invocations: bool,
     pub(super) notes: Vec<Note>,
 }
 
@@ -196,6 +237,11 @@ impl Events {
     /// How many events of clients there are.
     pub(super) fn len(&self) -> usize {
         self.waiting.len()
+    }
+
+    /// Returns whether a client has invoked anything so far.
+    pub(super) fn has_invocations(&self) -> bool {
+        self.has_invocations
     }
 
     /// True if a nemesis did something.
@@ -220,18 +266,27 @@ impl Events {
     pub(super) fn push(&mut self, event: Event<'_>) -> Read<()> {
         let (index, time) = (event.index, event.time);
         let named = Verb::spelled(&event.f);
+        self.has_invocations |= event.kind == Kind::Invoke && event.process != Process::Nemesis;
         let process = match event.process {
             // A fault, or a phase of the test.
             Process::Untold if event.f.is_empty() || named.is_none() && event.kind == Kind::Info => {
                 self.remark(Fault::expected(event.at, "an event with its process and what it does"));
                 return Ok(());
             }
-            Process::Client(_) if is_aside(&event.f) => {
+            Process::Client(process) if is_aside(&event.f) => {
+                if matches!(&*event.f, "assign" | "subscribe" | "crash")
+                    && matches!(event.kind, Kind::Ok | Kind::Info)
+                {
+                    let consumer = self.consumers.entry(process.into_owned()).or_default();
+                    consumer.epoch += 1;
+                    consumer.is_subscribed =
+                        event.f == "subscribe" || event.f == "crash" && consumer.is_subscribed;
+                }
                 self.remark(Fault::expected(event.f_at, Verb::expectation()));
                 return Ok(());
             }
             Process::Client(_) if bank::is_transfer(&event.f) => {
-                self.transfer.get_or_insert(event.at);
+                self.transfers.push(event.at, event.kind);
                 return Ok(());
             }
             Process::Client(process) => {
@@ -264,6 +319,16 @@ impl Events {
         if event.kind == Kind::Invoke {
             *called = Some(verb);
         }
+        // On a completion, a version or an old value is part of the result.
+        if event.kind == Kind::Invoke || !self.has_invocations {
+            let mut conditions = event.extras.conditions.iter();
+            if let Some((condition, name, _, at)) =
+                conditions.find(|(kind, _, value, _)| kind.affects(verb, value))
+            {
+                return Err(condition.reject(name, *at, verb, false));
+            }
+        }
+        let consumer = self.consumers.get(&*process).copied().unwrap_or_default();
         self.is_no_key_value |= event.key.is_none()
             || !["get", "put", "append"].iter().any(|name| event.f.eq_ignore_ascii_case(name));
         self.waiting.push(Stored {
@@ -276,6 +341,7 @@ impl Events {
             place: Place { event: event.at, value: event.value_at },
             index,
             time,
+            consumer: Consumer { was_rebalanced: event.extras.was_rebalanced, ..consumer },
         });
         Ok(())
     }
@@ -287,7 +353,14 @@ impl Events {
                 .found("an event without it")
                 .note_line("others name theirs, as", told));
         }
-        if self.untold.is_some() {
+        let is_clockless = !self.has_invocations && !self.waiting.is_empty();
+        if self.untold.is_some() && is_clockless {
+            // A single process would impose a session order that the file does not claim.
+            for (number, event) in self.waiting.iter_mut().enumerate() {
+                event.client = ClientId(self.clients.number(&number.to_string()));
+            }
+            self.notes.push(Note::NoClients);
+        } else if self.untold.is_some() {
             self.notes.push(Note::OneProcess);
         }
         self.runs.retain(|&start| start < self.waiting.len());
@@ -301,16 +374,7 @@ impl Events {
             }
             self.notes.push(Note::Remarks(self.remarks));
         }
-        let mut pairing = Pairing {
-            history: History { time_unit: TimeUnit::EventIndex, clients: self.clients, ..History::default() },
-            processes: Vec::new(),
-            workload: Workload::default(),
-            failed_cas: options.failed_cas,
-            bare_cas: Vec::new(),
-            hangs_on_others: false,
-            retold: Retold::default(),
-            unjudged: Unjudged::default(),
-        };
+        let mut pairing = Pairing::new(self.clients, options.failed_cas, !self.consumers.is_empty());
         let mut faults = Vec::new();
         let mut has_keys = false;
         // From the last run to the first, so that each can be cut off the end.
@@ -322,7 +386,7 @@ impl Events {
         let mut injected = self.injected.into_iter().peekable();
         let (mut start, mut first) = (0, 0);
         for (number, mut events) in parts.into_iter().rev().enumerate() {
-            let order = order(&events)?;
+            let mut order = order(&events)?;
             let end = if number + 1 == runs { usize::MAX } else { start + events.len() };
             let places = Places::new(start, &order, &events);
             while let Some(fault) = injected.next_if(|fault| fault.before < end) {
@@ -330,6 +394,9 @@ impl Events {
                 faults.push(FaultEvent { at, name: fault.name, value: fault.value });
             }
             start += events.len();
+            if is_clockless {
+                events = completions::with_invocations(events, std::mem::replace(&mut order, Order::File));
+            }
             if have_keys(&events, options.keys)? {
                 has_keys = true;
                 events.iter_mut().try_for_each(|event| split(event, &mut self.keys))?;
@@ -345,159 +412,13 @@ impl Events {
             self.notes.push(Note::IndependentKeys);
         }
         faults.sort_by_key(|fault| fault.at);
-        let mut history = pairing.history;
-        if !pairing.bare_cas.is_empty() {
-            self.notes.push(Note::FailedCas(pairing.bare_cas));
+        let mut paired =
+            Paired { history: History::default(), faults, notes: self.notes, initial_hint: None };
+        let bank = (!self.transfers.is_empty()).then_some((&self.transfers, options.negative_balances));
+        pairing.finish(&mut paired, is_clockless, bank)?;
+        if !self.is_no_key_value && !paired.history.records.is_empty() && is_key_value(&paired.history) {
+            paired.initial_hint = Some(Value::from(""));
         }
-        self.notes.extend(pairing.unjudged.notes());
-        self.notes.extend(pairing.retold.finish(&mut history)?);
-        if pairing.hangs_on_others {
-            self.notes.extend(settle(&mut history));
-        }
-        let is_key_value = !self.is_no_key_value && !history.records.is_empty() && is_key_value(&history);
-        let mut initial_hint = is_key_value.then(|| Value::from(""));
-        if let Some(transfer) = self.transfer {
-            initial_hint = bank::settle(&mut history, transfer, options.negative_balances)?;
-            self.notes.push(Note::Bank);
-        }
-        Ok(Paired { history, faults, notes: self.notes, initial_hint })
-    }
-}
-
-/// What the objects of a test run are called.
-struct Objects<'a> {
-    names: &'a Names,
-    /// The run's number, if there are several.
-    run: Option<usize>,
-}
-
-impl Objects<'_> {
-    fn name(&self, key: Option<Key>) -> Cow<'_, str> {
-        let name = key.map_or("", |key| self.names.name(key.0));
-        match self.run {
-            None => Cow::Borrowed(name),
-            Some(run) if name.is_empty() => Cow::Owned(format!("run {run}")),
-            Some(run) => Cow::Owned(format!("run {run}: {name}")),
-        }
-    }
-}
-
-/// What is known of a process.
-#[derive(Default)]
-struct Known {
-    /// The test run that this is about, if there are several.
-    run: Option<usize>,
-    /// The operation it waits for: its record, what it does, and where its call stands.
-    open: Option<(usize, Verb, usize)>,
-    /// Where its last operation ended.
-    ended: Option<usize>,
-}
-
-/// A history under construction.
-struct Pairing {
-    history: History,
-    processes: Vec<Known>,
-    workload: Workload,
-    failed_cas: FailedCas,
-    /// Compare-and-sets that failed without a reason.
-    bare_cas: Vec<OperationId>,
-    /// Some answer can only be understood with the others.
-    hangs_on_others: bool,
-    retold: Retold,
-    unjudged: Unjudged,
-}
-
-impl Pairing {
-    /// Pairs the events of one test run, whose first happened at `first`. Returns when the next run may begin.
-    fn run(&mut self, events: Vec<Stored>, order: Order, first: i64, objects: &Objects<'_>) -> Read<i64> {
-        let mut next = first;
-        let mut take = |event, now| {
-            next = next.max(now + 1);
-            self.event(event, Timestamp(now), objects)
-        };
-        match order {
-            Order::File => (first..).zip(events).try_for_each(|(now, event)| take(event, now))?,
-            Order::Index(ranks) | Order::Time(ranks) => {
-                let mut sorted: Vec<(i64, Stored)> = ranks.into_iter().zip(events).collect();
-                sorted.sort_by_key(|(rank, _)| *rank);
-                sorted.into_iter().try_for_each(|(rank, event)| take(event, first + rank))?;
-            }
-        }
-        Ok(next)
-    }
-
-    fn event(&mut self, event: Stored, now: Timestamp, objects: &Objects<'_>) -> Read<()> {
-        let Stored { client, key, kind, verb, has_reason, value, place, .. } = event;
-        let process = client.index();
-        if self.processes.len() <= process {
-            self.processes.resize_with(process + 1, Known::default);
-        }
-        let name = || quoted(self.history.clients.name(client.0));
-        let known = &mut self.processes[process];
-        if known.run != objects.run {
-            *known = Known { run: objects.run, ..Known::default() };
-        }
-        if kind == Kind::Invoke {
-            if let Some((_, open, called)) = known.open {
-                return Err(Fault::expected(
-                    place.event,
-                    format!("the completion of the {open} of process {}", name()),
-                )
-                .found(format!("an :invoke of a {verb} by the same process"))
-                .note_line(format!("the open {open} was called"), called));
-            }
-            known.open = Some((self.history.records.len(), verb, place.event));
-            let operation = operation(verb, value, place, &self.workload)?;
-            self.hangs_on_others |= hangs_on_others(&operation);
-            self.retold.call(self.history.records.len(), verb, &operation, place.event);
-            let key = Key(self.history.keys.number(&objects.name(key)));
-            let (end, outcome) = (None, Outcome::Unknown);
-            self.history.records.push(Record { client, key, operation, call: now, end, outcome });
-            return Ok(());
-        }
-        let Some((index, open, called)) = known.open.take() else {
-            let fault =
-                Fault::expected(place.event, format!("an :invoke of process {} before its {kind}", name()))
-                    .found(format!("{kind} of a {verb}"));
-            return Err(match known.ended {
-                Some(ended) => fault.note_line("its last operation ended", ended),
-                None => fault.note("the process has no operation before this line"),
-            });
-        };
-        known.ended = Some(place.event);
-        if verb != open {
-            let expected = format!("the completion of the {open} of process {}", name());
-            return Err(Fault::expected(place.event, expected)
-                .found(format!("{kind} of a {verb}"))
-                .note_line(format!("the open {open} was called"), called));
-        }
-        let record = &mut self.history.records[index];
-        let open_key = self.history.keys.name(record.key.0);
-        if let Some(key) = key.map(|key| objects.name(Some(key))).filter(|key| key != open_key) {
-            return Err(Fault::expected(place.event, format!("the key of the call, {}", quoted(open_key)))
-                .found(quoted(&key))
-                .note_line("the call is", called));
-        }
-        record.end = Some(now);
-        record.outcome = match kind {
-            Kind::Ok => {
-                reply(verb, &record.operation, value, place, called, &self.workload, &mut self.unjudged)?
-            }
-            Kind::Fail
-                if verb == Verb::CompareAndSet && !has_reason && matches!(value, Some(Value::List(_))) =>
-            {
-                let repeated =
-                    reply(verb, &record.operation, value, place, called, &self.workload, &mut self.unjudged);
-                if self.failed_cas == FailedCas::Observed {
-                    repeated.map(|_| Outcome::Ok(Reply::Answer(false)))?
-                } else {
-                    self.bare_cas.extend(repeated.is_ok().then(|| OperationId::from_index(index)));
-                    Outcome::Failed
-                }
-            }
-            Kind::Fail => Outcome::Failed,
-            Kind::Info | Kind::Invoke => Outcome::Unknown,
-        };
-        Ok(())
+        Ok(paired)
     }
 }

@@ -8,10 +8,13 @@
 //!
 //! So every model judges them, explains what is wrong and writes certificates, as for any register or set.
 
+use std::collections::BTreeMap;
+
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::error::{Fault, Read};
 use super::note::{Note, Unjudged};
+use super::offsets::Consumer;
 use super::verb::Verb;
 use super::{offsets, versions};
 use crate::{History, Record};
@@ -29,6 +32,8 @@ pub(super) struct Retold {
     plain_write: Option<usize>,
     /// Operations on logs with offsets.
     logs: Vec<(usize, Verb)>,
+    /// The state of the consumer for each operation that may poll, if the file records it.
+    pub(super) consumers: BTreeMap<usize, Consumer>,
     has_appends: bool,
 }
 
@@ -50,6 +55,17 @@ impl Retold {
     /// Takes notice of the version that a read found.
     pub(super) fn version(&mut self, index: usize, version: i64) {
         self.versions.push((index, version));
+    }
+
+    /// Rejects operations whose rewriting depends on real time, in a history that lacks `missing`. `places` holds the position of
+    /// each record.
+    pub(super) fn require_no_rewrites(&self, places: &[usize], missing: &str) -> Read<()> {
+        let logs = self.logs.iter().map(|(index, _)| index);
+        self.ids.iter().chain(&self.puts).chain(logs).min().map_or(Ok(()), |&index| {
+            Err(Fault::expected(places[index], missing)
+                .found("none in the file")
+                .note("without a clock, ids, versions and offsets cannot be checked"))
+        })
     }
 
     /// Tells the operations anew.
@@ -96,7 +112,7 @@ impl Retold {
             self.logs.sort_by_key(|(index, _)| *index);
         }
         if !self.logs.is_empty() {
-            notes.extend(offsets::settle(history, &self.logs));
+            notes.extend(offsets::settle(history, &self.logs, &self.consumers));
         }
         Ok(notes)
     }

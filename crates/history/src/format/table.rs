@@ -1,196 +1,291 @@
-//! Reads a table, one operation or event a row, whose first line names the columns.
+//! Reads a table, such as a CSV file, that has a header and one operation or event per row.
 //!
 //! ```text
 //! client,op,value,start,end
 //! 0,write,7,10,20                {"client":0,"op":"write","value":7,"start":10,"end":20}
 //! ```
 //!
-//! Columns are parted by tabs, commas, semicolons, bars or spaces. Each row becomes a JSON object and is read as one, so columns
-//! may have all names that fields may have. A table without names is refused with a line that would fit.
+//! Each row is translated to a JSON object, so a column may have any name that a field may have. Errors in the JSON are mapped
+//! back to the cell that caused them.
 
-use std::fmt::Write as _;
+mod numbers;
+mod rows;
 
+use super::Note;
 use super::canonical::quote;
-use super::error::{Fault, Read};
+use super::error::{Fault, Read, quoted};
 use super::json::Json;
-use super::lookalikes::{moment, ranks};
+use super::json_fields::Field;
+use super::lookalikes::{is_span, moment, ranks};
 use super::pairing::Kind;
 use super::verb::Verb;
+use numbers::{DecimalMark, Evidence};
+use rows::{Cell, Separator, line, next_line};
 
-/// No line that names columns is longer.
-const LONGEST: usize = 10_000;
+/// The maximum length of a header, in bytes.
+const MAX_HEADER_LENGTH: usize = 10_000;
 
-/// A table as JSON Lines, one line for each of its own.
-pub(super) struct Table {
-    pub(super) lines: String,
-    pub(super) columns: Vec<String>,
+/// The maximum number of title lines above the header.
+const MAX_TITLE_LINES: usize = 10;
+
+/// A table and its translation to JSON Lines.
+pub(super) struct Table<'a> {
+    text: &'a str,
+    header: Header,
+    decimal_mark: DecimalMark,
+    pub(super) json: String,
+    /// The start of each row in `json` and in `text`.
+    rows: Vec<(usize, usize)>,
 }
 
-/// Reads a text as a table; nothing if it is none.
-pub(super) fn read(text: &str) -> Read<Option<Table>> {
-    let mut start = 0;
-    let mut table: Option<(Separator, Table)> = None;
-    let mut comments = String::new();
-    for line in text.split_inclusive('\n') {
-        let content = line.trim_end_matches(['\n', '\r']);
-        let comment =
-            ["# ", "#\t", "//", "--"].iter().find_map(|mark| content.trim_start().strip_prefix(mark));
-        match (&mut table, comment) {
-            (_, None) if content.trim().is_empty() => comments.push('\n'),
-            (Some((_, table)), Some(_)) => table.lines.push('\n'),
-            (Some((separator, table)), None) => {
-                table.row(&separator.cells(content), start)?;
-                table.lines.push('\n');
+struct Header {
+    separator: Separator,
+    columns: Vec<Column>,
+    /// The start of the line after the header.
+    body: usize,
+    title_lines: usize,
+}
+
+struct Column {
+    /// Empty if the column has no name.
+    name: String,
+    is_time: bool,
+    is_value: bool,
+}
+
+impl<'a> Table<'a> {
+    /// Reads a table, or returns `None` if the text has no header.
+    pub(super) fn read(text: &'a str) -> Read<Option<Self>> {
+        let Some(header) = Header::find(text)? else { return Ok(None) };
+        let mut evidence = Evidence::default();
+        header.for_each_row(text, |_, cells| {
+            let mut times = header.columns.iter().zip(cells).filter(|(column, _)| column.is_time);
+            times.try_for_each(|(_, cell)| evidence.add(cell))
+        })?;
+        let usual =
+            if header.separator == Separator::SEMICOLON { DecimalMark::Comma } else { DecimalMark::Point };
+        let decimal_mark = evidence.decimal_mark(usual)?;
+        let (mut json, mut rows) = (String::new(), Vec::new());
+        header.for_each_row(text, |start, cells| {
+            rows.push((json.len(), start));
+            header.write_row(cells, decimal_mark, &mut json, |_, _| {});
+            Ok(())
+        })?;
+        Ok(Some(Self { text, header, decimal_mark, json, rows }))
+    }
+
+    pub(super) fn notes(&self) -> impl Iterator<Item = Note> {
+        let names =
+            self.header.columns.iter().map(|column| column.name.clone()).filter(|name| !name.is_empty());
+        let count = self.header.title_lines;
+        let what = if count == 1 { "line above the header" } else { "lines above the header" };
+        std::iter::once(Note::Table(names.collect()))
+            .chain((count > 0).then_some(Note::LeftOut { count, what }))
+    }
+
+    /// Converts an error in the JSON to an error in the table.
+    #[cold]
+    pub(super) fn translate(&self, fault: Fault) -> Fault {
+        let found = match self.source(fault.at()) {
+            (_, Some((column, cell))) if cell.text.is_empty() => {
+                format!("an empty cell in column {}", quoted(column))
             }
-            (None, _) if content.len() > LONGEST => return Ok(None),
-            (None, comment) => {
-                comments.push('\n');
-                let names = comment.unwrap_or(content);
-                match Separator::ALL.into_iter().find(|separator| are_names(&separator.cells(names))) {
-                    Some(separator) => {
-                        let columns = separator.cells(names);
-                        table = Some((separator, Table { lines: std::mem::take(&mut comments), columns }));
+            (_, Some((column, cell))) => format!("{} in column {}", quoted(&cell.text), quoted(column)),
+            _ if self.rows.is_empty() => "a table without rows".to_owned(),
+            _ => "a row without it".to_owned(),
+        };
+        let reword = |expected: &str| {
+            let expected = expected
+                .replace(" before the end of the object", "")
+                .replace(" before the end of the event", "");
+            expected.replace("a field `", "a column `").replace("each field once", "each column once")
+        };
+        fault.or_found(found).reworded(reword).moved(|at| self.source(at).0)
+    }
+
+    /// Returns the position in the table that corresponds to a position in the JSON, and its column and cell if it has them.
+    fn source(&self, at: usize) -> (usize, Option<(&str, Cell<'a>)>) {
+        let row = self.rows[..self.rows.partition_point(|&(json, _)| json <= at)].last();
+        let Some(&(json_start, start)) = row else { return (self.text.len(), None) };
+        let Ok((mut cells, _)) = self.header.separator.row(self.text, start) else { return (start, None) };
+        let (mut json, mut found) = (String::new(), None);
+        self.header.write_row(&cells, self.decimal_mark, &mut json, |index, member| {
+            found = found.or(member.contains(&(at - json_start)).then_some(index));
+        });
+        match found {
+            Some(index) => {
+                (cells[index].at, Some((&self.header.columns[index].name, cells.swap_remove(index))))
+            }
+            None => (start, None),
+        }
+    }
+}
+
+impl Header {
+    /// Finds the header, which may be a comment or follow a title or Excel's `sep=;` line.
+    fn find(text: &str) -> Read<Option<Self>> {
+        let mut separators = Separator::ALL.to_vec();
+        let (mut start, mut title_lines) = (0, 0);
+        while start < text.len() && title_lines <= MAX_TITLE_LINES {
+            let content = line(text, start);
+            let body = next_line(text, start + content.len());
+            if content.len() > MAX_HEADER_LENGTH {
+                break;
+            }
+            if let [b's' | b'S', b'e' | b'E', b'p' | b'P', b'=', separator, ..] =
+                *content.trim_start_matches('"').as_bytes()
+                && separator.is_ascii()
+            {
+                separators = vec![Separator(separator)];
+            } else if !content.trim_matches([' ', '\t', ',', ';', '|']).is_empty() {
+                let comment = comment(content);
+                for &separator in &separators {
+                    let Ok((cells, _)) = separator.row(comment.unwrap_or(content), 0) else { continue };
+                    if are_names(&cells) {
+                        let columns = cells.iter().map(|cell| Column::named(&cell.text)).collect();
+                        return Ok(Some(Self { separator, columns, body, title_lines }));
                     }
-                    None if comment.is_some() => {}
-                    None => return refused(content, start),
+                }
+                if comment.is_none() {
+                    reject_row(content, start)?;
+                    title_lines += 1;
                 }
             }
+            start = body;
         }
-        start += line.len();
+        Ok(None)
     }
-    Ok(table.map(|(_, table)| table))
+
+    /// Calls `visit` with the start and the cells of each row. Skips comments, empty rows and repetitions of the header.
+    fn for_each_row(&self, text: &str, mut visit: impl FnMut(usize, &[Cell<'_>]) -> Read<()>) -> Read<()> {
+        let mut start = self.body;
+        while start < text.len() {
+            let content = line(text, start);
+            if comment(content).is_some() {
+                start = next_line(text, start + content.len());
+                continue;
+            }
+            let (cells, end) = self.separator.row(text, start)?;
+            let used = cells.iter().rposition(|cell| !cell.text.is_empty()).map_or(0, |last| last + 1);
+            let columns = self.columns.len();
+            if used > columns {
+                return Err(Fault::expected(
+                    cells[columns].at,
+                    format!("at most {columns} cells, one for each column"),
+                )
+                .found(format!("{used} cells"))
+                .note("put quotes around a cell that contains the separator"));
+            }
+            let is_header =
+                used > 2 && self.columns.iter().zip(&cells).all(|(column, cell)| column.name == cell.text);
+            if used > 0 && !is_header {
+                // Trailing spaces do not start another cell.
+                visit(start, &cells[..if self.separator.0 == b' ' { used } else { cells.len() }])?;
+            }
+            start = next_line(text, end);
+        }
+        Ok(())
+    }
+
+    /// Appends a row as a line of JSON, and passes the index of each cell and its range in `json` to `wrote`.
+    fn write_row(
+        &self,
+        cells: &[Cell<'_>],
+        decimal_mark: DecimalMark,
+        json: &mut String,
+        mut wrote: impl FnMut(usize, std::ops::Range<usize>),
+    ) {
+        json.push('{');
+        for (index, (column, cell)) in self.columns.iter().zip(cells).enumerate() {
+            if column.name.is_empty() && cell.text.is_empty() {
+                continue;
+            }
+            if !json.ends_with('{') {
+                json.push(',');
+            }
+            let start = json.len();
+            if column.name.is_empty() {
+                quote(&format!("column {}", index + 1), json);
+            } else {
+                quote(&column.name, json);
+            }
+            json.push(':');
+            column.write_cell(&cell.text, decimal_mark, json);
+            wrote(index, start..json.len());
+        }
+        json.push_str("}\n");
+    }
 }
 
-/// True if these cells are the names of columns.
-fn are_names(cells: &[String]) -> bool {
-    let is_name = |cell: &&String| ranks(cell).is_some() || moment(cell).is_some();
-    let is_number = |cell: &String| cell.trim().parse::<f64>().is_ok();
-    cells.len() > 2 && cells.iter().filter(is_name).count() > 2 && !cells.iter().any(is_number)
+impl Column {
+    fn named(name: &str) -> Self {
+        let fits = |field: Field| ranks(name).is_some_and(|ranks| ranks[field as usize].is_some());
+        let is_value = [Field::Arg, Field::Ret, Field::Expected, Field::New].into_iter().any(fits);
+        Self { name: name.to_owned(), is_time: is_span(name) || moment(name).is_some(), is_value }
+    }
+
+    fn write_cell(&self, cell: &str, decimal_mark: DecimalMark, json: &mut String) {
+        if matches!(cell, "" | "nil" | "None" | "NULL" | "NaN" | "nan") {
+            return json.push_str("null");
+        }
+        let may_be_formatted = self.is_time && !cell.bytes().all(|byte| byte.is_ascii_digit());
+        let has_decimal_comma = self.is_value && decimal_mark == DecimalMark::Comma && cell.contains(',');
+        let number = (may_be_formatted || has_decimal_comma).then(|| decimal_mark.normalize(cell)).flatten();
+        let candidate = number.as_deref().unwrap_or(cell);
+        let mut parser = Json::new(candidate, 0);
+        if parser.skip().is_ok() && parser.peek().is_none() {
+            json.push_str(candidate);
+        } else {
+            quote(cell, json);
+        }
+    }
 }
 
-/// Refuses a row of a table without names. What is no row either is left to others.
-fn refused(row: &str, at: usize) -> Read<Option<Table>> {
+/// Returns the text of a comment line. A Markdown code fence counts as a comment.
+fn comment(line: &str) -> Option<&str> {
+    ["# ", "#\t", "//", "--", "```"].iter().find_map(|mark| line.trim_start().strip_prefix(mark))
+}
+
+/// Returns whether these cells are column names.
+fn are_names(cells: &[Cell<'_>]) -> bool {
+    let is_name = |cell: &&Cell<'_>| ranks(&cell.text).is_some() || moment(&cell.text).is_some();
+    cells.iter().filter(is_name).count() > 2 && !cells.iter().any(|cell| is_number(&cell.text))
+}
+
+fn is_number(cell: &str) -> bool {
+    cell.parse::<f64>().is_ok()
+}
+
+/// Rejects a line above the header that looks like an operation, and suggests a header for it.
+fn reject_row(row: &str, at: usize) -> Read<()> {
     for separator in Separator::ALL {
-        let cells = separator.cells(row);
-        let has_operation = cells.iter().any(|cell| Verb::spelled(cell.trim()).is_some());
-        if cells.len() > 3 && has_operation {
-            let names = likely_names(&cells).join(separator.text());
-            return Err(Fault::expected(at, "the names of the columns in the first line of a table")
+        let Ok((cells, _)) = separator.row(row.trim(), 0) else { continue };
+        let cells: Vec<&str> = cells.iter().map(|cell| &*cell.text).collect();
+        let has_operation = cells.iter().any(|cell| Verb::spelled(cell).is_some());
+        let is_prose = separator.0 == b' ' && !cells.iter().any(|cell| is_number(cell));
+        if cells.len() > 3 && has_operation && !is_prose {
+            let names = likely_names(&cells).join(&char::from(separator.0).to_string());
+            return Err(Fault::expected(at, "a header that names the columns of the table")
                 .found("a row")
-                .note(format!("put a line above it that names them, such as: {names}")));
+                .note(format!("add a first line such as: {names}")));
         }
     }
-    Ok(None)
+    Ok(())
 }
 
-/// Names that would fit the cells of a row.
-fn likely_names(cells: &[String]) -> Vec<&'static str> {
-    let is_number = |cell: &str| cell.parse::<f64>().is_ok();
+/// Returns column names that would fit the cells of a row.
+fn likely_names(cells: &[&str]) -> Vec<&'static str> {
     let is_event = cells.iter().any(|cell| !is_number(cell) && Kind::spelled(cell).is_some());
     let mut before =
         if is_event { vec!["time", "process"] } else { vec!["client", "call", "return"] }.into_iter();
     let operation = cells.iter().position(|cell| Verb::spelled(cell).is_some()).unwrap_or(0);
     let behind = cells.len() - operation - 1;
     let mut after = if behind > 1 { vec!["key", "value", "result"] } else { vec!["value"] }.into_iter();
-    let name = |(index, cell): (usize, &String)| match index {
+    let name = |(index, cell): (usize, &&str)| match index {
         _ if index == operation => "f",
         _ if is_event && !is_number(cell) && Kind::spelled(cell).is_some() => "type",
         _ if index < operation => before.next().unwrap_or("key"),
         _ => after.next().unwrap_or("other"),
     };
     cells.iter().enumerate().map(name).collect()
-}
-
-impl Table {
-    /// Adds a row as a JSON object.
-    fn row(&mut self, cells: &[String], at: usize) -> Read<()> {
-        if cells.len() > self.columns.len() {
-            return Err(Fault::expected(
-                at,
-                format!("at most {} cells, one for each column", self.columns.len()),
-            )
-            .found(format!("{} cells", cells.len())));
-        }
-        self.lines.push('{');
-        for (index, (name, cell)) in self.columns.iter().zip(cells).enumerate() {
-            self.lines.push_str(if index > 0 { "," } else { "" });
-            quote(name.trim(), &mut self.lines);
-            self.lines.push(':');
-            let cell = cell.trim();
-            let mut json = Json::new(cell, 0);
-            match cell {
-                "" | "nil" | "None" | "NULL" | "NaN" | "nan" => self.lines.push_str("null"),
-                _ if json.skip().is_ok() && json.peek().is_none() => {
-                    write!(self.lines, "{cell}").expect("a String takes everything");
-                }
-                _ => quote(cell, &mut self.lines),
-            }
-        }
-        self.lines.push('}');
-        Ok(())
-    }
-}
-
-/// What stands between two cells.
-#[derive(Clone, Copy)]
-enum Separator {
-    Character(char),
-    Spaces,
-}
-
-impl Separator {
-    const ALL: [Self; 5] = [
-        Self::Character('\t'),
-        Self::Character(','),
-        Self::Character(';'),
-        Self::Character('|'),
-        Self::Spaces,
-    ];
-
-    fn text(self) -> &'static str {
-        match self {
-            Self::Character('\t') => "\t",
-            Self::Character(',') => ",",
-            Self::Character(';') => ";",
-            Self::Character(_) => "|",
-            Self::Spaces => " ",
-        }
-    }
-
-    /// The cells of a row. A cell may stand in quotes, with each quote in it doubled. Nothing parts what is in brackets.
-    fn cells(self, row: &str) -> Vec<String> {
-        let mut cells = vec![String::new()];
-        let (mut in_quotes, mut depth) = (false, 0_usize);
-        let mut characters = row.trim().chars().peekable();
-        while let Some(c) = characters.next() {
-            let parts = match self {
-                Self::Character(separator) => c == separator,
-                Self::Spaces => c.is_whitespace(),
-            };
-            let cell = cells.last_mut().expect("there is always one");
-            match c {
-                '"' if in_quotes && characters.peek() == Some(&'"') => {
-                    characters.next();
-                    cell.push('"');
-                }
-                '"' if depth == 0 && (in_quotes || cell.trim().is_empty()) => in_quotes = !in_quotes,
-                _ if parts && !in_quotes && depth == 0 => {
-                    if matches!(self, Self::Character(_)) || !cell.is_empty() {
-                        cells.push(String::new());
-                    }
-                }
-                _ => {
-                    if !in_quotes {
-                        match c {
-                            '[' | '{' | '(' => depth += 1,
-                            ']' | '}' | ')' => depth = depth.saturating_sub(1),
-                            _ => {}
-                        }
-                    }
-                    cell.push(c);
-                }
-            }
-        }
-        cells
-    }
 }

@@ -198,6 +198,7 @@ impl Verb {
             "read" => return Some(Self::Read),
             "write" => return Some(Self::Write),
             "cas" => return Some(Self::CompareAndSet),
+            "txn" => return Some(Self::Transaction),
             _ => {}
         }
         let name = name.to_ascii_lowercase().replace('_', "-");

@@ -162,7 +162,7 @@ fn edn_cases() -> Vec<(&'static str, Vec<u8>)> {
         ("an unknown operation", events(&[("invoke", 0, "exchange", "{:from 1 :to 2}")])),
         ("an unknown step", events(&[("invoke", 0, "txn", "[[:swap 1 2]]")])),
         ("no value", b"{:process 1 :type :invoke :f :write}".to_vec()),
-        ("a response without a call", events(&[("ok", 3, "read", "1")])),
+        ("a response without a call", events(&[("ok", 3, "read", "1"), ("invoke", 4, "read", "nil")])),
         (
             "a second response",
             events(&[("invoke", 3, "write", "1"), ("ok", 3, "write", "1"), ("ok", 3, "write", "1")]),
@@ -218,7 +218,7 @@ fn log_cases() -> Vec<(&'static str, Vec<u8>)> {
         ("a damaged logger", b"INFO  jepsen.utol - 0\t:invoke\t:write\t1\n".to_vec()),
         ("a process beyond 64 bits", lines(&["99999999999999999999\t:invoke\t:write\t1"])),
         ("an unknown operation", lines(&["0\t:invoke\t:teleport\t1"])),
-        ("a response without a call", lines(&["0\t:ok\t:read\t1"])),
+        ("a response without a call", lines(&["0\t:ok\t:read\t1", "1\t:invoke\t:read\tnil"])),
         ("a second response", lines(&["0\t:invoke\t:read\tnil", "0\t:ok\t:read\t1", "0\t:info\t:read\t:x"])),
         ("two open", lines(&["0\t:invoke\t:read\tnil", "noise", "0\t:invoke\t:cas\t[1 2]"])),
         ("another f", lines(&["0\t:invoke\t:read\tnil", "0\t:ok\t:write\t1"])),

@@ -7,6 +7,7 @@
 // Inputs are built the short way: their cost doesn't matter here.
 #![allow(clippy::format_collect)]
 
+mod clockless;
 mod corpus;
 mod errors;
 mod etcd;

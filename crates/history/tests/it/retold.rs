@@ -96,7 +96,7 @@ fn a_log_is_a_register_with_its_last_entry() {
     assert_eq!(told(&read(&objects).history), expected);
     // A message that a poll leaves out, or that nobody was told of.
     let lost = objects.replace("[0,71],[1,72]", "[0,71],[2,73]");
-    assert_eq!(told(&read(&lost).history)[1], "2, poll 3 3: read → [[0, 71], [2, 73]]");
+    assert_eq!(told(&read(&lost).history)[1], "2, poll 3 3: read → \"offset 2 after 0 (int-poll-skip)\"");
     let unknown = objects.replace("\"ret\":1,\"call\":10,\"return\":15", "\"call\":10,\"return\":null");
     assert_eq!(told(&read(&unknown).history)[2], "1 3: cas [0, 71] [1, 72] unknown");
     let several = edn(&[

@@ -51,3 +51,49 @@ fn a_table_without_names_is_refused_with_names_that_fit() {
     let error = parse(wide.as_bytes(), None).expect_err("a cell too many").to_string();
     assert!(error.starts_with("line 2") && error.contains("at most 5 cells"), "{error}");
 }
+
+#[test]
+fn spreadsheet_exports_give_the_same_history() {
+    let records = |text: &str| match parse(text.as_bytes(), None) {
+        Ok(parsed) => parsed.history.records,
+        Err(error) => panic!("{error}\n{text}"),
+    };
+    let expected = records(
+        r#"{"client":3,"f":"write","arg":"a \"b\",\nc","call":0.5,"return":999}
+           {"client":4,"f":"write","arg":2.5,"call":1000.25,"return":2000}"#,
+    );
+    let cell = "\"a \"\"b\"\",\nc\"";
+    for text in [
+        format!("client,op,value,start,end\r3,write,{cell},0.5,999\r4,write,2.5,\"1,000.25\",\"2,000\"\r"),
+        format!(
+            "\u{feff}sep=;\r\nclient;op;value;start;end;;\r\n3;write;{cell};0,5;999;;\r\n4;write;2,5;1.000,25;2.000;;\r\n;;;;;;\r\n"
+        ),
+        format!(
+            ";;;;;\n;Load test;;;;\n;client;op;value;start;end\n;3;write;{cell};0,5;999\n;4;write;2,5;1\u{a0}000,25;2000\n"
+        ),
+        format!(
+            "\tclient\top\tvalue\tstart\tend\n0\t3\twrite\t{cell}\t0.5\t999\n\t4\twrite\t2.5\t1000.25\t2000"
+        ),
+    ] {
+        assert_eq!(records(&text), expected, "{text}");
+    }
+}
+
+#[test]
+fn errors_name_the_cell() {
+    for (row, place, message) in [
+        ("1,read,,7,soon,9", (4, 11), "found `soon` in column `start`"),
+        ("1,read,,7,8,#N/A", (4, 13), "found `#N/A` in column `end`"),
+        ("1,read,,7,,9", (4, 11), "found an empty cell in column `start`"),
+        ("1,reed,,7,8,9", (4, 3), "found `reed` in column `op`"),
+        ("1,read,,7,8", (4, 1), "a column `return`"),
+        ("1,read,,\"7,8,9", (4, 9), "a closing `\"`"),
+        ("1,read,,7,8,\"1,009\"", (4, 13), "decimals or thousands"),
+        ("1,read,,7,8,1.71457E+18", (4, 13), "a spreadsheet has rounded"),
+    ] {
+        let text = format!("client,op,value,result,start,end\n0,write,\"x\ny\",,1,2\n{row}\n");
+        let error = parse(text.as_bytes(), None).expect_err(row);
+        assert_eq!(((error.line, error.column), &*error.excerpt), (place, row), "{error}");
+        assert!(error.to_string().contains(message), "{error}");
+    }
+}

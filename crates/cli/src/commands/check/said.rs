@@ -87,7 +87,7 @@ impl Judged<'_> {
             count(history.clients.len() as u64, "client"),
             count(self.telling.judgement.parts.len() as u64, "object"),
             if unknown > 0 { format!("{} timed out", thousands(unknown as u64)) } else { String::new() },
-            format!("read as {}", self.parsed.format),
+            format!("read as {}", self.parsed.format_name()),
         ];
         output.text(&verdict::footer(&head, output.style))?;
         self.told(output)?;

@@ -1,0 +1,40 @@
+//! Supplies the invocations of a history that records only completions, as Elle accepts.
+//!
+//! Such a history gives the order of each process's operations but says nothing about real time: see
+//! [`clockless`](super::clockless).
+
+use anachron_vocabulary::Value;
+
+use super::arguments::is_transaction;
+use super::order::Order;
+use super::pairing::{Kind, Stored};
+use super::verb::{Argument, Verb};
+
+/// Sorts the completions and inserts an invocation before each.
+pub(super) fn with_invocations(completions: Vec<Stored>, order: Order) -> Vec<Stored> {
+    let mut sorted: Vec<(i64, Stored)> = match order {
+        Order::File => (0..).zip(completions).collect(),
+        Order::Index(ranks) | Order::Time(ranks) => ranks.into_iter().zip(completions).collect(),
+    };
+    sorted.sort_by_key(|(rank, _)| *rank);
+    let pair = |(_, completion): (i64, Stored)| {
+        let invocation = Stored { kind: Kind::Invoke, value: argument(&completion), ..completion.clone() };
+        [invocation, completion]
+    };
+    sorted.into_iter().flat_map(pair).collect()
+}
+
+/// Returns the value with which the operation was invoked.
+fn argument(completion: &Stored) -> Option<Value> {
+    match &completion.value {
+        Some(Value::List(steps)) if is_transaction(steps) => completion.value.clone(),
+        // `[1 2]` may be a list or a key and its value. The two readings are resolved from the other invocations.
+        Some(Value::List(pair))
+            if completion.verb == Verb::Read && pair.len() == 2 && completion.key.is_none() =>
+        {
+            completion.value.clone()
+        }
+        _ if completion.verb.argument() == Argument::Ignored => None,
+        _ => completion.value.clone(),
+    }
+}

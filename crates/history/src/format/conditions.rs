@@ -1,0 +1,91 @@
+//! Detects fields that change the meaning of a write, such as an expected version, `if_absent` or a time to live.
+//!
+//! Ignoring such a field would check a conditional write as an unconditional one, and a store that violates the condition
+//! would pass. Readers reject these fields unless they can check them or the user lists them in `--names ignore=FIELD`.
+
+use anachron_vocabulary::Value;
+
+use super::error::{Fault, quoted};
+use super::lookalikes::simplified;
+use super::verb::Verb;
+
+/// The way in which a field may change the meaning of a write.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Condition {
+    /// The write requires a version, or reports the version that it created.
+    Version,
+    /// The write requires a value, or reports the value that it replaced.
+    Value,
+    /// The write requires that the key exists or does not, or has some other precondition.
+    Other,
+    /// The written value expires.
+    Expiry,
+}
+
+impl Condition {
+    /// Classifies a field by its name.
+    pub(super) fn named(name: &str) -> Option<Self> {
+        const PREFIXES: [&str; 8] = ["expected", "expect", "if", "previous", "prev", "old", "base", "mod"];
+        let name = simplified(name);
+        let stem = PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix));
+        Some(match (stem.unwrap_or(&name), stem.is_some()) {
+            ("version" | "ver" | "revision" | "rev" | "etag" | "cas" | "casid" | "casunique", _)
+            | ("match" | "generation" | "generationmatch" | "modifyindex", true) => Self::Version,
+            ("" | "value" | "val" | "equal" | "equals" | "eq", true) if name != "mod" && name != "base" => {
+                Self::Value
+            }
+            ("compare", false) => Self::Value,
+            (
+                "absent" | "present" | "exist" | "exists" | "notexist" | "notexists" | "missing"
+                | "nonematch",
+                true,
+            )
+            | ("nx" | "xx" | "cond" | "condition" | "conditional" | "precondition" | "onlyif", false)
+            | ("conditionexpression" | "createonly" | "fence" | "fencingtoken", false) => Self::Other,
+            (
+                "ttl" | "ttlms" | "ttlseconds" | "expire" | "expires" | "expiry" | "expiresat" | "expiresin",
+                false,
+            ) => Self::Expiry,
+            _ => return None,
+        })
+    }
+
+    /// Returns whether a field of this kind with this value changes the meaning of `verb`.
+    pub(super) fn affects(self, verb: Verb, value: &Value) -> bool {
+        let is_unset = match value {
+            Value::Null => true,
+            Value::Literal(text) => &**text == "false",
+            Value::Text(text) => text.is_empty() || text.eq_ignore_ascii_case("false"),
+            Value::Integer(number) => *number == 0 && matches!(self, Self::Other | Self::Expiry),
+            Value::List(_) => false,
+        };
+        !is_unset
+            && match verb {
+                Verb::Write | Verb::Append | Verb::Delete | Verb::MultiWrite => true,
+                Verb::CompareAndSet => self != Self::Value,
+                Verb::WriteIfVersion => self != Self::Version,
+                _ => false,
+            }
+    }
+
+    /// Returns the error for the field `name` at `at`. `can_rename` says whether the format supports `--names if-version=FIELD`.
+    #[cold]
+    pub(super) fn reject(self, name: &str, at: usize, verb: Verb, can_rename: bool) -> Fault {
+        let remedy = match (self, verb) {
+            (Self::Version, Verb::Write) if can_rename => {
+                format!(
+                    "if it is the integer version that the write requires, pass `--names if-version={name}`"
+                )
+            }
+            (Self::Version, Verb::Write) => {
+                "record a conditional write as `put-if-version [value version]`".to_owned()
+            }
+            (Self::Value | Self::Other, Verb::Write) => "record a conditional write as a `cas`".to_owned(),
+            (Self::Expiry, _) => "no model supports values that expire".to_owned(),
+            _ => format!("no model supports this condition on `{verb}`"),
+        };
+        Fault::expected(at, format!("an unconditional {verb}"))
+            .found(format!("the field {}, which may change its meaning", quoted(name)))
+            .note(format!("{remedy}; to check the history without this field, pass `--names ignore={name}`"))
+    }
+}

@@ -1,0 +1,214 @@
+//! Reads dbcop's JSON: an array of sessions, each an array of transactions, alone or in the `data` field of an object.
+//!
+//! ```json
+//! [[{"events":[{"Write":{"variable":0,"version":1}}],"committed":true}]]
+//! [[{"events":[["w",0,1]],"committed":true}]]
+//! [[{"events":[{"write":true,"variable":0,"value":1,"success":true}],"success":true}]]
+//! ```
+//!
+//! In every variant, a read of `null` returns the initial state, and so does a read of 0 unless a transaction writes 0 to that
+//! variable. An event with `"success":false` did not happen: such a read is dropped, and such a write must never be visible.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use anachron_vocabulary::{ClientId, Operation, Outcome, Reply, Step, Value};
+
+use super::Note;
+use super::clockless::{self, TransactionBuilder};
+use super::error::{Fault, Read};
+use super::json::Json;
+use super::json_fields::read_members;
+use super::pairing::Paired;
+use super::registers::Registers;
+use crate::History;
+
+/// The number of leading bytes from which the format is detected.
+const PREFIX: usize = 4096;
+
+const ZERO: Value = Value::Integer(0);
+
+/// Returns whether the text begins with nested arrays of dbcop transactions.
+pub(super) fn is_dbcop(text: &str) -> bool {
+    let prefix: String = text.chars().take(PREFIX).filter(|c| !c.is_whitespace()).collect();
+    let sessions = match prefix.split_once(r#""data":[["#) {
+        Some((before, sessions)) if before.starts_with('{') => Some(sessions),
+        _ => prefix.strip_prefix("[["),
+    };
+    let first = sessions.and_then(|sessions| sessions.trim_start_matches(['[', ']', ',']).strip_prefix('{'));
+    first.is_some_and(|first| first.contains(r#""events":["#))
+}
+
+/// Reads an entire file.
+pub(super) fn parse(text: &str) -> Read<Paired> {
+    // `Json` ends a record at a line feed but treats a carriage return as white space.
+    let text = text.replace('\n', "\r");
+    let mut json = Json::new(&text, 0);
+    let mut reader = Reader::default();
+    json.skip_space();
+    if json.peek() == Some(b'{') {
+        read_members(
+            &mut json,
+            |name, json| if name == "data" { reader.sessions(json) } else { json.skip() },
+        )?;
+    } else {
+        reader.sessions(&mut json)?;
+    }
+    json.skip_space();
+    if json.peek().is_some() {
+        return Err(Fault::expected(json.at, "the end of the file").note("a dbcop file holds one history"));
+    }
+    if reader.history.records.is_empty() {
+        return Err(Fault::expected(json.at, "at least one transaction with an event"));
+    }
+    let initial = unify_initial_reads(&mut reader.history);
+    Ok(clockless::from_sessions(reader.history, vec![Note::Dbcop], initial))
+}
+
+/// A read or write of a variable.
+struct Event {
+    is_write: bool,
+    register: Arc<str>,
+    value: Value,
+    succeeded: bool,
+}
+
+#[derive(Default)]
+struct Reader {
+    history: History,
+    registers: Registers,
+    builder: TransactionBuilder,
+    failed_writes: TransactionBuilder,
+}
+
+impl Reader {
+    fn sessions(&mut self, json: &mut Json<'_>) -> Read<()> {
+        json.elements("an array of sessions", |json| {
+            // dbcop numbers sessions from 1.
+            let name = (self.history.clients.len() + 1).to_string();
+            let client = ClientId(self.history.clients.number(&name));
+            json.elements("a session: an array of transactions", |json| self.transaction(json, client))
+        })
+    }
+
+    fn transaction(&mut self, json: &mut Json<'_>, client: ClientId) -> Read<()> {
+        let start = json.at;
+        let (mut has_events, mut is_committed) = (false, None);
+        object(json, "a transaction: an object with `events`", |name, json| match name {
+            "events" => {
+                has_events = true;
+                json.elements("an array of events", |json| {
+                    let Event { is_write, register, value, succeeded } = self.event(json)?;
+                    if succeeded {
+                        self.builder.push(is_write, register, value);
+                    } else if is_write {
+                        self.failed_writes.push(is_write, register, value);
+                    }
+                    Ok(())
+                })
+            }
+            "committed" | "success" => boolean(json).map(|committed| is_committed = Some(committed)),
+            _ => json.skip(),
+        })?;
+        let is_committed = is_committed.filter(|_| has_events).ok_or_else(|| {
+            Fault::expected(start, "a transaction with `events` and either `committed` or `success`")
+                .found("an object without them")
+        })?;
+        for (builder, is_committed) in [(&mut self.failed_writes, false), (&mut self.builder, is_committed)] {
+            if !builder.is_empty() {
+                self.history.records.push(builder.finish(client, is_committed));
+            }
+        }
+        Ok(())
+    }
+
+    fn event(&mut self, json: &mut Json<'_>) -> Read<Event> {
+        const EXPECTED: &str = "an event that has a type (read or write), a variable and a value or version";
+        let start = json.at;
+        let (mut is_write, mut variable, mut value, mut succeeded) = (None, None, None, true);
+        if json.peek() == Some(b'[') {
+            if let Value::List(parts) = json.value()?
+                && let [Value::Text(kind), name, version] = &*parts
+                && matches!(&**kind, "r" | "w")
+            {
+                (is_write, variable, value) =
+                    (Some(&**kind == "w"), Some(name.clone()), Some(version.clone()));
+            }
+        } else {
+            let mut operand = |name: &str, json: &mut Json<'_>| match name {
+                "variable" | "key" => json.value().map(|name| variable = Some(name)),
+                "version" | "value" => json.value().map(|version| value = Some(version)),
+                "success" => boolean(json).map(|success| succeeded = success),
+                _ => json.skip(),
+            };
+            object(json, EXPECTED, |name, json| match name {
+                "Read" | "Write" => {
+                    is_write = Some(name == "Write");
+                    object(json, EXPECTED, &mut operand)
+                }
+                "write" => boolean(json).map(|write| is_write = Some(write)),
+                _ => operand(name, json),
+            })?;
+        }
+        let register = match variable {
+            Some(Value::Integer(number)) => Some(self.registers.intern_integer(number)),
+            Some(Value::Text(name) | Value::Literal(name)) => Some(self.registers.intern(&name)),
+            _ => None,
+        };
+        match (is_write, register, value) {
+            (Some(is_write), Some(register), Some(value)) if !(is_write && value == Value::Null) => {
+                Ok(Event { is_write, register, value, succeeded })
+            }
+            _ => Err(Fault::expected(start, EXPECTED).found("an incomplete or unknown event")),
+        }
+    }
+}
+
+fn object<'a>(
+    json: &mut Json<'a>,
+    expected: &'static str,
+    member: impl FnMut(&str, &mut Json<'a>) -> Read<()>,
+) -> Read<()> {
+    if json.peek() != Some(b'{') {
+        return Err(Fault::expected(json.at, expected));
+    }
+    read_members(json, member)
+}
+
+fn boolean(json: &mut Json<'_>) -> Read<bool> {
+    if json.word("true") {
+        Ok(true)
+    } else if json.word("false") {
+        Ok(false)
+    } else {
+        Err(Fault::expected(json.at, "`true` or `false`"))
+    }
+}
+
+/// Makes all reads of the initial state return the same value, and returns that value unless it is `null`.
+fn unify_initial_reads(history: &mut History) -> Option<Value> {
+    let mut set_to_zero: BTreeSet<Arc<str>> = BTreeSet::new();
+    let mut reads_null = false;
+    for record in &history.records {
+        let Operation::Transaction(steps) = &record.operation else { continue };
+        let zeros = steps.iter().filter(|step| matches!(step, Step::Write(_, value) if *value == ZERO));
+        set_to_zero.extend(zeros.map(|step| Arc::clone(step.register())));
+        reads_null |= clockless::reads(record).any(|(_, value)| *value == Value::Null);
+    }
+    if set_to_zero.is_empty() && !reads_null {
+        return Some(ZERO);
+    }
+    for record in &mut history.records {
+        let (Operation::Transaction(steps), Outcome::Ok(Reply::Value(Value::List(results)))) =
+            (&record.operation, &mut record.outcome)
+        else {
+            continue;
+        };
+        for (step, result) in steps.iter().zip(Arc::make_mut(results)) {
+            if *result == ZERO && !set_to_zero.contains(step.register()) {
+                *result = Value::Null;
+            }
+        }
+    }
+    None
+}

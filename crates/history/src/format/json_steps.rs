@@ -1,0 +1,87 @@
+//! Reads the steps and results of a transaction from JSON: `"arg":[["r","x",null],["w","y",1]],"ret":[7,null]`.
+
+use std::sync::Arc;
+
+use anachron_vocabulary::{Step, Value};
+
+use super::error::{Fault, Read};
+use super::json::Json;
+use super::registers::Registers;
+
+const STEPS: &str = "the steps of a txn: [[\"r\",\"x\",null],[\"w\",\"y\",1],[\"append\",\"z\",2]]";
+
+/// Parses transactions with shared register names and reused buffers.
+#[derive(Default, Debug)]
+pub(super) struct StepReader {
+    registers: Registers,
+    steps: Vec<Step>,
+    values: Vec<Value>,
+}
+
+impl StepReader {
+    /// Reads an array of steps.
+    pub(super) fn steps(&mut self, json: &mut Json<'_>) -> Read<Arc<[Step]>> {
+        self.steps.clear();
+        json.elements(STEPS, |json| {
+            let (step, _) = self.step(json)?;
+            self.steps.push(step);
+            Ok(())
+        })?;
+        Ok(self.steps.drain(..).collect())
+    }
+
+    /// Reads an array of results.
+    pub(super) fn results(&mut self, json: &mut Json<'_>) -> Read<Arc<[Value]>> {
+        self.values.clear();
+        json.elements("an array with one value for each step", |json| {
+            self.values.push(json.value_at(1)?);
+            Ok(())
+        })?;
+        Ok(self.values.drain(..).collect())
+    }
+
+    /// Reads the results from an array of steps in which each read includes its value: `["r","x",7]`.
+    pub(super) fn inline_results(&mut self, json: &mut Json<'_>) -> Read<Value> {
+        self.values.clear();
+        json.elements(STEPS, |json| {
+            let start = json.at;
+            let (_, result) = self.step(json)?;
+            let missing =
+                || Fault::expected(start, "a read with its result, or a field `ret`").found("neither");
+            self.values.push(result.ok_or_else(missing)?);
+            Ok(())
+        })?;
+        Ok(self.values.drain(..).collect())
+    }
+
+    /// Reads a step and its result, which is `null` for a write and `None` for a read without a value.
+    #[inline]
+    fn step(&mut self, json: &mut Json<'_>) -> Read<(Step, Option<Value>)> {
+        let start = json.at;
+        json.eat(b'[', STEPS)?;
+        json.skip_space();
+        let name = json.string(STEPS)?;
+        json.skip_space();
+        json.eat(b',', STEPS)?;
+        json.skip_space();
+        let register = if json.peek() == Some(b'"') {
+            self.registers.intern(&json.string(STEPS)?)
+        } else {
+            self.registers.intern_integer(json.integer("a register: an integer or a string")?)
+        };
+        json.skip_space();
+        let mut value = None;
+        if json.word(",") {
+            json.skip_space();
+            value = Some(json.value_at(2)?);
+            json.skip_space();
+        }
+        json.eat(b']', "`]` at the end of the step")?;
+        match (&*name, value) {
+            ("r" | "read", result) => Ok((Step::Read(register), result)),
+            ("w" | "write", Some(value)) => Ok((Step::Write(register, value), Some(Value::Null))),
+            ("append", Some(value)) => Ok((Step::Append(register, value), Some(Value::Null))),
+            _ => Err(Fault::expected(start, STEPS).found("an incomplete or unknown step")),
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Finds polls that skip messages or go backwards, following the anomalies of Jepsen's Kafka workload.
+//!
+//! | anomaly | meaning |
+//! |---|---|
+//! | `poll-skip` | a consumer's poll starts beyond the message that follows its previous poll |
+//! | `nonmonotonic-poll` | it starts at or before the end of the previous poll |
+//! | `int-poll-skip`, `int-nonmonotonic-poll` | the same within one operation |
+//!
+//! Offsets may be sparse, so only an offset that was acknowledged or polled counts as skipped. A consumer's position is unknown
+//! after an assign, subscribe, crash or rebalance, and after a poll or transaction that did not succeed. A subscribed consumer
+//! shares its logs with a group and may be moved at any time, so it may go back, and may skip what another member received.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use anachron_sorted::SortedMap;
+use anachron_vocabulary::{ClientId, Outcome, Value};
+
+use super::super::Note;
+use super::super::verb::Verb;
+use super::{Log, Part};
+use crate::History;
+
+/// The state of a process's consumer when it invokes an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(in crate::format) struct Consumer {
+    /// Incremented whenever the consumer may have moved to another offset.
+    pub(in crate::format) epoch: u32,
+    pub(in crate::format) is_subscribed: bool,
+    /// Whether a rebalance happened during the operation.
+    pub(in crate::format) was_rebalanced: bool,
+}
+
+/// Two messages that a consumer received in succession, although they are not adjacent in the log.
+#[derive(Clone, Copy)]
+pub(super) struct Jump {
+    from: i64,
+    to: i64,
+    /// The first offset that was skipped, or `None` if the consumer went backwards.
+    skipped: Option<i64>,
+    is_internal: bool,
+}
+
+impl Jump {
+    fn name(self) -> &'static str {
+        match (self.is_internal, self.skipped) {
+            (false, Some(_)) => "poll-skip",
+            (false, None) => "nonmonotonic-poll",
+            (true, Some(_)) => "int-poll-skip",
+            (true, None) => "int-nonmonotonic-poll",
+        }
+    }
+
+    /// Returns the result to record for the poll. No send writes a string, so the checker reports the poll as a violation.
+    pub(super) fn value(self) -> Value {
+        Value::from(&*format!("offset {} after {} ({})", self.to, self.from, self.name()))
+    }
+
+    pub(super) fn note(self, client: &str, log: &str) -> Note {
+        let Self { from, to, skipped, .. } = self;
+        let log = if log.is_empty() { "the log".to_owned() } else { format!("log {log}") };
+        let consequence = match skipped {
+            Some(skipped) => format!("skipping the message at offset {skipped}"),
+            None => "going back to messages that it had already passed".to_owned(),
+        };
+        Note::PollAnomaly(format!(
+            "{}: client {client} received offset {to} of {log} directly after offset {from}, {consequence}",
+            self.name()
+        ))
+    }
+}
+
+/// The last offset that a consumer received from each log, and the record of that poll.
+#[derive(Default)]
+struct Positions<'a> {
+    epoch: u32,
+    last: BTreeMap<&'a str, (i64, usize)>,
+}
+
+/// Returns the first jump of each poll, by its index in `parts`.
+///
+/// `operations` and `parts` are sorted by record. Successive operations are compared only if `consumers` has an entry for both.
+pub(super) fn find_jumps(
+    history: &History,
+    operations: &[(usize, Verb)],
+    parts: &[(usize, String, Part)],
+    logs: &SortedMap<String, Log>,
+    consumers: &BTreeMap<usize, Consumer>,
+) -> BTreeMap<usize, Jump> {
+    let is_ok = |index: usize| matches!(history.records[index].outcome, Outcome::Ok(_));
+    let may_poll = |verb: Verb| matches!(verb, Verb::Dequeue | Verb::Transaction);
+    let all_polls_known = operations.iter().all(|&(index, verb)| !may_poll(verb) || is_ok(index));
+    let mut polled: BTreeSet<(&str, i64)> = BTreeSet::new();
+    for (_, log, part) in parts {
+        if let Part::Shown(entries) = part {
+            polled.extend(entries.iter().map(|(offset, _)| (&**log, *offset)));
+        }
+    }
+    let mut jumps = BTreeMap::new();
+    let mut positions: BTreeMap<ClientId, Positions<'_>> = BTreeMap::new();
+    let mut parts = parts.iter().enumerate().peekable();
+    for &(index, verb) in operations {
+        let position = positions.entry(history.records[index].client).or_default();
+        let is_tracked = consumers.contains_key(&index);
+        let consumer = consumers.get(&index).copied().unwrap_or_default();
+        let is_lost = may_poll(verb) && !(is_tracked && is_ok(index));
+        if is_lost || is_tracked && position.epoch != consumer.epoch {
+            *position = Positions { epoch: consumer.epoch, ..Positions::default() };
+        }
+        while let Some((number, (_, name, part))) = parts.next_if(|(_, part)| part.0 == index) {
+            let (Part::Shown(entries), Some(log)) = (part, logs.get(name)) else { continue };
+            if consumer.was_rebalanced {
+                position.last.clear();
+            }
+            for &(to, _) in entries {
+                let Some((from, previous)) = position.last.insert(name, (to, index)) else { continue };
+                let is_internal = previous == index;
+                let is_shared = consumer.is_subscribed && !is_internal;
+                let is_missed =
+                    |offset: &i64| !is_shared || all_polls_known && !polled.contains(&(name, *offset));
+                let skipped = (from < to).then(|| {
+                    let between = log.entries.range((Bound::Excluded(from), Bound::Excluded(to)));
+                    between.map(|(offset, _)| *offset).find(is_missed)
+                });
+                if skipped.map_or(!is_shared, |skipped| skipped.is_some()) {
+                    jumps.entry(number).or_insert(Jump { from, to, skipped: skipped.flatten(), is_internal });
+                }
+            }
+        }
+        if is_lost || consumer.was_rebalanced {
+            position.last.clear();
+        }
+    }
+    jumps
+}

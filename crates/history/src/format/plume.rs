@@ -1,0 +1,270 @@
+//! Reads the text format of Plume, `PolySI`, `IsoVista` and AWDIT, which has one step of a transaction per line.
+//!
+//! ```text
+//! w(7,1,0,0)      transaction 0 of session 0 writes 1 to key 7
+//! r(7,1,1,4)      transaction 4 of session 1 reads that value
+//! w(7,2,0,-1)     an aborted transaction wrote 2
+//! ```
+//!
+//! Every key is initially 0. A transaction is identified by its session and its id, so ids may be global or per session. Lines
+//! of different transactions may be interleaved; session order is the order in which transactions first appear.
+//!
+//! The reader makes one pass and two allocations per transaction.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use anachron_vocabulary::{ClientId, Operation, Outcome, Step, Value};
+
+use super::Note;
+use super::clockless::{self, TransactionBuilder};
+use super::error::{Fault, Read, newlines};
+use super::json::Json;
+use super::pairing::Paired;
+use super::registers::{IntegerIds, Registers};
+use crate::History;
+
+/// The transaction id that marks a step of an aborted transaction.
+const ABORTED: i64 = -1;
+
+const INITIAL: Value = Value::Integer(0);
+
+/// Returns whether the first line that is not blank or a comment starts like a step.
+pub(super) fn is_plume(text: &str) -> bool {
+    let mut cursor = Cursor { text, json: Json::new(text, 0) };
+    cursor.next_line() && matches!(cursor.json.rest(), [b'r' | b'w' | b'R' | b'W', b'(', ..])
+}
+
+/// Reads an entire file.
+pub(super) fn parse(text: &str) -> Read<Paired> {
+    let mut cursor = Cursor { text, json: Json::new(text, 0) };
+    let mut reader = Reader::default();
+    reader.history.records.reserve(newlines(text).min(text.len() / "r(0,0,0,0)".len()) / 2);
+    while cursor.next_line() {
+        let line = cursor.line(&mut reader.registers)?;
+        reader.push(line);
+    }
+    Ok(reader.finish())
+}
+
+/// One parsed line.
+struct Line {
+    is_write: bool,
+    register: Arc<str>,
+    value: Value,
+    session: i64,
+    transaction: i64,
+}
+
+struct Cursor<'a> {
+    text: &'a str,
+    json: Json<'a>,
+}
+
+impl<'a> Cursor<'a> {
+    /// Skips white space and comments. Returns false at the end of the file.
+    #[inline]
+    fn next_line(&mut self) -> bool {
+        loop {
+            match self.json.rest() {
+                [] => return false,
+                [b'\n' | b'\r' | b' ' | b'\t', ..] => self.json.at += 1,
+                rest @ ([b'#', ..] | [b'/', b'/', ..]) => {
+                    self.json.at += rest.iter().position(|byte| b"\r\n".contains(byte)).unwrap_or(rest.len());
+                }
+                _ => return true,
+            }
+        }
+    }
+
+    #[inline]
+    fn line(&mut self, registers: &mut Registers) -> Read<Line> {
+        let is_write = match self.json.rest() {
+            [b'r' | b'R', b'(', ..] => false,
+            [b'w' | b'W', b'(', ..] => true,
+            _ => {
+                let expected = "`r(key,value,session,transaction)` or `w(key,value,session,transaction)`";
+                return Err(Fault::expected(self.json.at, expected));
+            }
+        };
+        self.json.at += 2;
+        let register = match self.plain_integer(b',') {
+            Some(key) => registers.intern_integer(key),
+            None => self.field(b',', "a key", |key| match key.parse() {
+                Ok(key) => Some(registers.intern_integer(key)),
+                Err(_) => Some(registers.intern(key)),
+            })?,
+        };
+        let value = match self.plain_integer(b',') {
+            Some(value) => Value::Integer(value),
+            None => self.field(b',', "a value (an integer)", |value| {
+                let value: i128 = value.parse().ok()?;
+                Some(
+                    i64::try_from(value)
+                        .map_or_else(|_| Value::Literal(value.to_string().into()), Value::Integer),
+                )
+            })?,
+        };
+        let session = self.integer(b',', "a session id (an integer)")?;
+        let transaction = self.integer(b')', "a transaction id (an integer)")?;
+        Ok(Line { is_write, register, value, session, transaction })
+    }
+
+    #[inline]
+    fn integer(&mut self, end: u8, expected: &'static str) -> Read<i64> {
+        match self.plain_integer(end) {
+            Some(number) => Ok(number),
+            None => self.field(end, expected, |number| number.parse().ok()),
+        }
+    }
+
+    /// Reads an unsigned integer that is directly followed by `end`, or consumes nothing.
+    #[inline]
+    fn plain_integer(&mut self, end: u8) -> Option<i64> {
+        let start = self.json.at;
+        let number = self.json.short_integer().filter(|_| self.json.peek() == Some(end));
+        self.json.at = if number.is_some() { self.json.at + 1 } else { start };
+        number
+    }
+
+    /// Reads any field, with optional spaces around it, and the `end` that follows it.
+    fn field<T>(
+        &mut self,
+        end: u8,
+        expected: &'static str,
+        parse: impl FnOnce(&'a str) -> Option<T>,
+    ) -> Read<T> {
+        self.json.skip_space();
+        let start = self.json.at;
+        let rest = &self.text[start..];
+        let token =
+            &rest[..rest.find(|c: char| c.is_whitespace() || ",()".contains(c)).unwrap_or(rest.len())];
+        let field = Some(token).filter(|token| !token.is_empty()).and_then(parse);
+        let field = field.ok_or_else(|| Fault::expected(start, expected))?;
+        self.json.at += token.len();
+        self.json.skip_space();
+        let punctuation = if end == b',' { "`,`" } else { "`)`" };
+        self.json
+            .eat(end, punctuation)
+            .map_err(|fault| fault.note("a step has a key, a value, a session and a transaction"))?;
+        Ok(field)
+    }
+}
+
+/// Maps the transaction ids of one session to record indices.
+#[derive(Default)]
+struct Session {
+    /// Ids that first appeared in ascending order, as nearly all do.
+    ascending: Vec<(i64, usize)>,
+    others: BTreeMap<i64, usize>,
+}
+
+impl Session {
+    /// Returns the record of a known transaction, or assigns `next` to a new one.
+    #[inline]
+    fn find_or_insert(&mut self, id: i64, next: usize) -> usize {
+        if self.ascending.last().is_none_or(|&(last, _)| last < id) {
+            self.ascending.push((id, next));
+            return next;
+        }
+        match self.ascending.binary_search_by_key(&id, |&(id, _)| id) {
+            Ok(position) => self.ascending[position].1,
+            Err(_) => *self.others.entry(id).or_insert(next),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Reader {
+    history: History,
+    registers: Registers,
+    clients: IntegerIds,
+    sessions: Vec<Session>,
+    /// The session and id of the transaction in `builder`, which becomes the next record.
+    current: Option<(i64, i64, ClientId)>,
+    builder: TransactionBuilder,
+    /// Transactions that continue after a line of another transaction, by record index.
+    resumed: BTreeMap<usize, TransactionBuilder>,
+}
+
+impl Reader {
+    #[inline]
+    fn push(&mut self, line: Line) {
+        let Line { is_write, register, value, session, transaction } = line;
+        if self.current.is_some_and(|current| (current.0, current.1) == (session, transaction)) {
+            return self.builder.push(is_write, register, value);
+        }
+        self.flush();
+        if transaction == ABORTED {
+            // A read of 0 is explained by the initial state, whatever an aborted transaction wrote.
+            if is_write && value != INITIAL {
+                let client = self.client(session);
+                self.builder.push(is_write, register, value);
+                self.history.records.push(self.builder.finish(client, false));
+            }
+            return;
+        }
+        let client = self.client(session);
+        let records = &self.history.records;
+        let index = self.sessions[client.index()].find_or_insert(transaction, records.len());
+        let builder = if let Some(record) = records.get(index) {
+            self.resumed.entry(index).or_insert_with(|| TransactionBuilder::resume(record))
+        } else {
+            self.current = Some((session, transaction, client));
+            &mut self.builder
+        };
+        builder.push(is_write, register, value);
+    }
+
+    #[inline]
+    fn flush(&mut self) {
+        if let Some((.., client)) = self.current.take() {
+            self.history.records.push(self.builder.finish(client, true));
+        }
+    }
+
+    #[inline]
+    fn client(&mut self, session: i64) -> ClientId {
+        ClientId(self.clients.get(session).unwrap_or_else(|| {
+            let client = self.history.clients.number(&session.to_string());
+            self.clients.insert(session, client);
+            self.sessions.resize_with(self.history.clients.len(), Session::default);
+            client
+        }))
+    }
+
+    fn finish(mut self) -> Paired {
+        self.flush();
+        for (index, mut builder) in std::mem::take(&mut self.resumed) {
+            let record = &mut self.history.records[index];
+            *record = builder.finish(record.client, true);
+        }
+        let mut notes = vec![Note::Plume];
+        if let Some(index) = self.initializer() {
+            self.history.records.remove(index);
+            notes.push(Note::LeftOut {
+                count: 1,
+                what: "transaction that only sets every key to its initial value",
+            });
+        }
+        clockless::from_sessions(self.history, notes, Some(INITIAL))
+    }
+
+    /// Finds a session whose only transaction writes 0 to every key. Converters write the initial state in this form, and keeping
+    /// it would give every read of 0 two possible sources.
+    fn initializer(&self) -> Option<usize> {
+        let alone =
+            self.sessions.iter().filter(|session| session.ascending.len() == 1 && session.others.is_empty());
+        alone.map(|session| session.ascending[0].1).filter(|_| self.history.records.len() > 1).find(
+            |&index| {
+                let record = &self.history.records[index];
+                let (Operation::Transaction(steps), Outcome::Ok(_)) = (&record.operation, &record.outcome)
+                else {
+                    return false;
+                };
+                steps.iter().all(|step| matches!(step, Step::Write(_, value) if *value == INITIAL))
+                    && steps.iter().map(Step::register).collect::<BTreeSet<_>>().len() == self.registers.len()
+            },
+        )
+    }
+}

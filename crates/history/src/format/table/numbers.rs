@@ -1,0 +1,100 @@
+//! Reads timestamps as spreadsheets format them: `0,5`, `1,234.5`, `1.234,5` or `1 234,5`.
+//!
+//! `1,234` and `1.234` each have two readings, so the decimal mark is inferred once from all timestamps of the table.
+
+use super::super::error::{Fault, Read};
+use super::rows::Cell;
+
+/// The character before the fractional part of a number. The other one may separate thousands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum DecimalMark {
+    Point,
+    Comma,
+}
+
+impl DecimalMark {
+    /// Rewrites a number in JSON notation, or returns `None` if it is not a number with this decimal mark.
+    pub(super) fn normalize(self, text: &str) -> Option<String> {
+        let (mark, thousands) = if self == Self::Point { ('.', ',') } else { (',', '.') };
+        let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+        let (mantissa, exponent) = text.split_at(text.find(['e', 'E']).unwrap_or(text.len()));
+        let (sign, mantissa) = mantissa.split_at(usize::from(mantissa.starts_with('-')));
+        let (whole, fraction) = mantissa.split_once(mark).map_or((mantissa, None), |(a, b)| (a, Some(b)));
+        let groups: Vec<&str> = whole.split([thousands, ' ', '\u{a0}', '\u{202f}', '\'', '’']).collect();
+        let is_grouped_correctly = groups.len() == 1
+            || groups[0].len() <= 3
+                && !groups[0].starts_with('0')
+                && groups[1..].iter().all(|group| group.len() == 3);
+        let is_number = is_grouped_correctly
+            && groups.iter().copied().chain(fraction).all(is_digits)
+            && (exponent.is_empty() || exponent[1..].parse::<i32>().is_ok());
+        let point = if fraction.is_some() { "." } else { "" };
+        is_number
+            .then(|| format!("{sign}{}{point}{}{exponent}", groups.concat(), fraction.unwrap_or_default()))
+    }
+}
+
+/// What the timestamps of a table reveal about its decimal mark.
+#[derive(Default)]
+pub(super) struct Evidence {
+    /// The mark of the first timestamp that has only one reading.
+    certain: Option<DecimalMark>,
+    /// The position and punctuation of the first timestamp that has two readings.
+    ambiguous: Option<(usize, DecimalMark)>,
+    /// Whether some timestamp has neither a point nor a comma.
+    has_integers: bool,
+}
+
+impl Evidence {
+    /// Records one timestamp.
+    ///
+    /// # Errors
+    /// If a spreadsheet has rounded it, which would make distinct operations look concurrent.
+    pub(super) fn add(&mut self, cell: &Cell<'_>) -> Read<()> {
+        let text = &*cell.text;
+        if is_rounded(text) {
+            return Err(Fault::expected(cell.at, "a timestamp with all of its digits")
+                .found(format!("`{text}`, which a spreadsheet has rounded"))
+                .note("export the original data again with this column formatted as text"));
+        }
+        if !text.contains(['.', ',']) {
+            self.has_integers |= !text.is_empty();
+        } else if self.certain.is_none() {
+            match [DecimalMark::Point, DecimalMark::Comma].map(|mark| mark.normalize(text).is_some()) {
+                [true, false] => self.certain = Some(DecimalMark::Point),
+                [false, true] => self.certain = Some(DecimalMark::Comma),
+                [true, true] => {
+                    let mark = if text.contains('.') { DecimalMark::Point } else { DecimalMark::Comma };
+                    self.ambiguous.get_or_insert((cell.at, mark));
+                }
+                [false, false] => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the decimal mark. `usual` is the mark that normally accompanies the table's separator.
+    ///
+    /// # Errors
+    /// If both readings are plausible and may order the operations differently.
+    pub(super) fn decimal_mark(&self, usual: DecimalMark) -> Read<DecimalMark> {
+        match (self.certain, self.ambiguous) {
+            (Some(mark), _) => Ok(mark),
+            (None, None) => Ok(usual),
+            // Without integers, the other reading would scale all timestamps alike.
+            (None, Some((_, mark))) if mark == usual || !self.has_integers => Ok(mark),
+            (None, Some((at, _))) => Err(Fault::expected(at, "an unambiguous timestamp")
+                .found("a number whose punctuation may mark either decimals or thousands")
+                .note("save the table without thousands separators")),
+        }
+    }
+}
+
+/// Returns whether a large number is in a spreadsheet's scientific notation with six significant digits at most: `1,71457E+18`.
+fn is_rounded(text: &str) -> bool {
+    text.split_once("E+").is_some_and(|(mantissa, exponent)| {
+        mantissa.len() <= "1.23456".len()
+            && DecimalMark::Point.normalize(&mantissa.replace(',', ".")).is_some()
+            && exponent.parse::<u32>().is_ok_and(|exponent| exponent > 8)
+    })
+}
