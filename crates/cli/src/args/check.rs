@@ -1,4 +1,4 @@
-//! What `check` and `verify` can be asked, and how both read histories.
+//! Arguments of `check` and `verify`, including the input options that they share.
 
 use std::path::PathBuf;
 
@@ -11,129 +11,152 @@ use clap::{Args, ValueEnum};
 use super::values::{parse_expected_or_level, parse_initial, parse_keys};
 use super::{Budget, Expected, Initial, parse_expected};
 
-/// `check`
-#[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
+/// Arguments of `check`.
+#[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
 #[derive(Args, Debug)]
 pub(crate) struct CheckArgs {
-    /// The histories; `-` is standard input, judged while it grows: a violation is told as soon as it is certain
+    /// History files, or `-` to check standard input as it arrives
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// What the objects are [default: guessed from the operations]
-    #[arg(long, value_name = "MODEL", value_parser = PossibleValuesParser::new(Model::ALL.map(Model::name)))]
+    /// Data type, such as register, key-value, queue or transactions [default: inferred]
+    #[arg(
+        long,
+        value_name = "MODEL",
+        value_parser = PossibleValuesParser::new(Model::ALL.map(Model::name)),
+        hide_possible_values = true,
+        long_help = model_help()
+    )]
     pub model: Option<String>,
-    /// What an object holds before it is first written, as JSON; of a semaphore, its permits. `any`: whatever explains
-    /// its operations, for each object apart [default: null; "" in Porcupine's key-value text]
+    /// Initial value as JSON, or `any` if unknown [default: null, unless the format sets one]
+    ///
+    /// With `any`, each object may start with whichever value explains its operations. For a semaphore, this is the number of
+    /// permits; for a bank, the total of all balances. The default is "" for Porcupine's key-value data and 0 for
+    /// `r(key,value,session,transaction)` files.
     #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
     pub initial: Option<Initial>,
-    /// How the files are written.
-    #[command(flatten)]
-    pub reading: Reading,
-    /// In a stream (`-`): how many lines late a whole operation may come, after one that was called later; 0: the lines
-    /// come in the order of the calls. What is settled, and so when a violation is told, follows from it
-    #[arg(long, value_name = "LINES", default_value_t = 10_000)]
-    pub lag: usize,
-    /// End with 0 if this comes out for every file and with 1 if not; of transactions also the isolation level that has to
-    /// hold, such as `snapshot-isolation`
-    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected_or_level)]
-    pub expect: Option<Expected>,
-    /// Grade each history down the ladder of consistency models, with evidence; each level gets the budget anew
+    /// Also check weaker consistency levels
+    ///
+    /// Reports each consistency or isolation level with evidence.
     #[arg(long)]
     pub levels: bool,
-    /// Write the proof of the verdict to a file that `anachron verify` re-checks; what was not decided stands there
-    /// without a proof
-    #[arg(long, value_name = "FILE")]
-    pub certificate: Option<PathBuf>,
-    /// Write a page that opens in a browser: the history, opened on its violation, and the proof
-    #[arg(long, value_name = "FILE")]
+    /// Exit with 0 only if every file has this verdict or meets this isolation level
+    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected_or_level, long_help = EXPECT_HELP)]
+    pub expect: Option<Expected>,
+    /// Input options.
+    #[command(flatten)]
+    pub reading: Reading,
+    /// Maximum number of lines by which a streamed operation may be out of order
+    ///
+    /// Use 0 if the lines are sorted by call time. A smaller lag reports violations sooner.
+    #[arg(long, value_name = "LINES", default_value_t = 10_000, help_heading = "Input")]
+    pub lag: usize,
+    /// Write an interactive HTML report
+    #[arg(long, value_name = "FILE", help_heading = "Evidence")]
     pub report: Option<PathBuf>,
-    /// Leave the simulator out of the page: some 150 KB instead of 3 MB, to be looked at, not changed
-    #[arg(long, requires = "report")]
+    /// Omit the simulator from the report
+    ///
+    /// The report then takes about 150 KB instead of 3 MB, and its history cannot be edited.
+    #[arg(long, requires = "report", help_heading = "Evidence")]
     pub small: bool,
-    /// Explain every violation, also where there are many files
-    #[arg(long)]
-    pub explain: bool,
-    /// Re-check every certificate with code of its own
-    #[arg(long)]
+    /// Write a certificate for `anachron verify`
+    ///
+    /// Undecided objects are listed without evidence.
+    #[arg(long, value_name = "FILE", help_heading = "Evidence")]
+    pub certificate: Option<PathBuf>,
+    /// Verify each certificate after checking
+    #[arg(long, help_heading = "Evidence")]
     pub verify: bool,
-    /// What the search may take.
+    /// Explain each violation, even with many files
+    #[arg(long, help_heading = "Evidence")]
+    pub explain: bool,
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
 }
 
-/// How `check` is called.
+fn model_help() -> String {
+    format!(
+        "Data type of the objects [default: inferred from the operations]\n\nModels: {}",
+        Model::ALL.map(Model::name).join(", ")
+    )
+}
+
+const EXPECT_HELP: &str = "\
+Exit with 0 only if every file has this verdict or meets this isolation level
+
+A verdict, such as `linearizable`, may name an anomaly: `not-linearizable:stale-read`. For transactions, pass an isolation \
+level instead, such as `snapshot-isolation`; docs/guides/check-transactions.md lists the levels.";
+
+/// The text that follows the options in `check -h`.
 pub(super) const CHECK_HELP: &str = "\
 Examples:
-  anachron check history.jsonl --model register
+  anachron check history.jsonl --model register --initial 0
   anachron check jepsen-etcd/*.log --model cas-register
-  anachron check trace.edn --model mutex --budget 10min --output jsonl
-  anachron check history.jsonl --levels
-  anachron check history.jsonl --certificate proof.json
-  generate | anachron check - --model key-value
-  tail -n +1 -f sorted-by-call.jsonl | anachron check - --model register --lag 0";
+  anachron check history.edn --expect snapshot-isolation
+  tail -n +1 -f history.jsonl | anachron check - --model key-value
 
-/// What a stream is.
+Exit codes: 0 linearizable, 1 violation, 2 invalid input, 3 undecided,
+5 no successful operations";
+
 const STREAM_HELP: &str = "\
-Streams: `anachron check -` judges JSON Lines while they come. When a violation is certain depends on what the order of \
-the lines promises:
-  - Calls told as they happen ({\"event\":\"call\",…}, {\"event\":\"return\",…}), in the order of their times: it is \
-certain at the return.
-  - Whole operations, one a line: each at most LAG lines after the first that was called later. A violation is certain \
-that many lines later. With `--lag 0` the lines come in the order of the calls. A log that is written when operations \
-return needs a lag of as many lines as the slowest operation lets pass. One of unknown outcome may come at any time.
+Streams:
+`anachron check -` checks JSON Lines as they arrive. How soon it reports a violation depends on the form of the lines:
+  - Separate call and return events ({\"event\":\"call\",…}, {\"event\":\"return\",…}) must be in time order. A violation \
+is reported at the return.
+  - A line with an entire operation may come at most `--lag` lines after the first operation that was called later, and a \
+violation is reported that many lines later. If lines are written when operations return, set the lag to the number of lines \
+that can be written during the slowest operation. An operation with an unknown outcome may come at any time.
 
-A line that breaks the promise is named, and ends a long stream with code 2. A stream of less than 8 MiB is then read \
-to its end and judged as a file, which may have any order.
+If a line arrives too late, a stream of less than 8 MiB is read to its end and checked as a file, which may be in any order. A \
+longer stream exits with code 2 and names the line.
 
-Registers and keys whose values are unique take memory only for what may still be read, however many operations are \
-open at once; queues, stacks and priority queues whose elements are unique, only for what is in them. A value may come \
-back when nobody can see it any more. Locks, counters, and sets (each element by itself, unless all of a set is read) are \
-searched in windows, as all else is. That takes as much as there are possible states, and is not decided where those \
-become too many (the same elements queued again and again, texts that many append to at once).
+With unique values, registers and keys need memory only for values that can still be read, and queues, stacks and priority \
+queues only for their contents. A value may be reused once no client can observe it. Other objects are searched in windows, and \
+are undecided if they have too many possible states.
 
-Without `--model` it is guessed from the first 1,000 lines, or from all before the first pause. `--levels`, `--verify` \
-and `--certificate` need all of a stream, and wait for its end.";
+Without `--model`, the model is inferred from the first 1,000 lines or from the lines before the first pause. `--levels`, \
+`--verify`, `--certificate`, `--report` and an expected isolation level wait for the end of the stream.";
 
 pub(super) fn check_long_help() -> String {
     format!("{STREAM_HELP}\n\n{CHECK_HELP}")
 }
 
-/// `verify`
+/// Arguments of `verify`.
 #[derive(Args, Debug)]
 pub(crate) struct VerifyArgs {
-    /// The certificate
+    /// Certificate written by `anachron check --certificate`
     #[arg(value_name = "CERT")]
     pub certificate: PathBuf,
-    /// The history that it was made for; `-` is standard input
+    /// History that the certificate was written for, or `-` for standard input
     #[arg(value_name = "HISTORY")]
     pub history: PathBuf,
-    /// How the history is written.
-    #[command(flatten)]
-    pub reading: Reading,
-    /// End with 0 if this verdict is what was proven and with 1 if not
+    /// Exit with 0 only if the certificate proves this verdict
     #[arg(long, value_name = "VERDICT", value_parser = parse_expected)]
     pub expect: Option<Expected>,
+    /// Input options.
+    #[command(flatten)]
+    pub reading: Reading,
 }
 
-/// How `verify` ends, and how it is called.
+/// The text that follows the options in `verify -h`.
 pub(super) const VERIFY_HELP: &str = "\
-Exit codes of this command:
-  0  the certificate proves its verdict for this history, whichever it is
-  1  it does not: it is flawed, or was made for another history
-  2  one of the files can't be read
-  3  it leaves open whether the verdict is right (an object was not decided, or a
-     core is too big to be re-checked)
-
 Examples:
-  anachron check history.jsonl --certificate proof.json
-  anachron verify proof.json history.jsonl
-  anachron verify proof.json history.jsonl --expect not-linearizable";
+  anachron check history.jsonl --certificate cert.json
+  anachron verify cert.json history.jsonl
+  anachron verify cert.json history.jsonl --expect not-linearizable
+
+Exit codes:
+  0  the certificate proves its verdict for this history
+  1  the certificate is invalid or belongs to another history
+  2  a file cannot be read
+  3  an object is undecided, or a counterexample is too large to verify";
 
 pub(super) fn verify_long_help() -> String {
     format!("{}\n\n{VERIFY_HELP}", anachron_report::certificate::FORMAT)
 }
 
 impl CheckArgs {
-    /// True if standard input may be judged while it grows: nothing is asked for that needs all of it.
+    /// Returns whether standard input can be checked as it arrives, because no option needs the entire history.
     pub(crate) fn may_be_a_stream(&self) -> bool {
         let expects_level = self.expect.is_some_and(|expected| expected.level.is_some());
         let needs_all = self.levels
@@ -145,36 +168,52 @@ impl CheckArgs {
     }
 }
 
-/// How histories are read.
+/// Options for reading histories.
 #[derive(Args, Debug, Clone)]
 pub(crate) struct Reading {
-    /// How the history is written
-    #[arg(long, value_enum, default_value_t = InputFormat::Auto, value_name = "FORMAT", help_heading = "Reading")]
-    pub input_format: InputFormat,
-    /// Whether the values of events are Jepsen's independent keys, `[key value]`
-    #[arg(long, value_name = "WHETHER", default_value = "auto", value_parser = parse_keys(), help_heading = "Reading")]
-    pub keys: Keys,
-    /// What the file calls the fields and operations: `f=op,arg=input.value,write=SetValue`
+    /// auto, jsonl, jepsen-log or edn
+    ///
+    /// `auto` detects the format from the content. It also reads CSV, dbcop's JSON and the `r(key,value,session,transaction)` text
+    /// of Plume and AWDIT. Any format may be compressed with gzip.
     #[arg(
         long,
-        value_name = "NAMES",
-        default_value = "",
-        hide_default_value = true,
-        help_heading = "Reading"
+        value_enum,
+        default_value_t = InputFormat::Auto,
+        value_name = "FORMAT",
+        hide_possible_values = true,
+        help_heading = "Input"
     )]
+    pub input_format: InputFormat,
+    /// Map field and operation names: f=op,write=Set
+    ///
+    /// Anachron's name goes on the left and the file's on the right. Nested fields use dots: `arg=input.value`. `if-version=FIELD`
+    /// makes writes conditional on the version in FIELD, and `ignore=FIELD` accepts a field that looks like a condition but is not.
+    #[arg(long, value_name = "NAMES", default_value = "", hide_default_value = true, help_heading = "Input")]
     pub names: Naming,
-    /// What it means that a compare-and-set of Jepsen's failed without a reason: that it did not happen, or that the value was
-    /// observed to be another one
+    /// Read Jepsen values as `[key value]` pairs: auto, tuples or none
     #[arg(
         long,
-        value_name = "WHAT",
+        value_name = "MODE",
+        default_value = "auto",
+        value_parser = parse_keys(),
+        hide_possible_values = true,
+        help_heading = "Input"
+    )]
+    pub keys: Keys,
+    /// Meaning of an unexplained CAS failure: did-not-happen or observed
+    ///
+    /// With `observed`, a Jepsen `:fail :cas` without an error means that the register held a different value.
+    #[arg(
+        long,
+        value_name = "MODE",
         default_value = FailedCas::default().name(),
         value_parser = parse_failed_cas(),
-        help_heading = "Reading"
+        hide_possible_values = true,
+        help_heading = "Input"
     )]
     pub failed_cas: FailedCas,
-    /// In a bank whose clients transfer money, accounts may be below zero
-    #[arg(long, help_heading = "Reading")]
+    /// Allow negative balances in bank histories
+    #[arg(long, help_heading = "Input")]
     pub negative_balances: bool,
 }
 
@@ -185,7 +224,7 @@ fn parse_failed_cas() -> impl TypedValueParser<Value = FailedCas> {
 }
 
 impl Reading {
-    /// The same for the reader of histories.
+    /// Converts the arguments to options for the history parser.
     pub(crate) fn options(&self, format: Option<anachron_history::Format>) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.format = format;
@@ -197,21 +236,21 @@ impl Reading {
     }
 }
 
-/// How a history's file is written.
+/// The values of `--input-format`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum InputFormat {
-    /// Found out from the content.
+    /// Detected from the content.
     Auto,
-    /// One operation a line, in JSON.
+    /// One JSON object per operation or event.
     Jsonl,
     /// Jepsen's console log.
     JepsenLog,
-    /// Events in EDN, in one vector or one a line; Porcupine's key-value text too.
+    /// Events in EDN, including Porcupine's key-value data.
     Edn,
 }
 
 impl InputFormat {
-    /// The format, unless it is to be found out.
+    /// Returns the format, or `None` to detect it.
     pub(crate) fn format(self) -> Option<anachron_history::Format> {
         match self {
             Self::Auto => None,

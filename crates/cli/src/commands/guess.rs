@@ -3,6 +3,7 @@
 //! | operations | model |
 //! |---|---|
 //! | `read`, `write` | register |
+//! | `write 5`, `read → [5, 6]` | set |
 //! | `acquire`, `release` | mutex |
 //! | `acquire {:client "n1"}`, `release {:client "n1"}` | owned-lock |
 //! | `acquire 1`, `release 1` | none: a semaphore, or an owner 1 |
@@ -12,10 +13,10 @@
 //! to different models, there is none, and the reader is asked. Where several models agree on what they mean, the plainest is
 //! taken.
 
-use anachron_checker::{Model, queue_or_stack};
+use anachron_checker::{Model, queue_or_stack, writes_add_elements};
 use anachron_history::{History, Parsed, Record};
 use anachron_sorted::SortedSet;
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 /// The model of a history, or why it is not clear. `has_initial` says that the reader told what objects hold at first.
 pub(super) fn guess(parsed: &Parsed, has_initial: bool) -> Result<Model, String> {
@@ -27,7 +28,16 @@ pub(super) fn guess(parsed: &Parsed, has_initial: bool) -> Result<Model, String>
         return guessed;
     }
     if let Some(model) = several_registers(history) {
+        if model == Model::Transactions && transactions_read_sets(history) {
+            return Err("its transactions write single elements but read entire collections, and sets in transactions are \
+                        not supported; record the writes as appends if reads return the elements in order, or pass \
+                        `--model transactions` to check the keys as registers"
+                .to_owned());
+        }
         return Ok(model);
+    }
+    if writes_add_elements(history) {
+        return Ok(Model::Set);
     }
     if !has_initial && shows_what_was_never_written(history) {
         return Err("every operation reads, and nothing wrote what they show; `--initial VALUE` or \
@@ -120,6 +130,35 @@ fn several_registers(history: &History) -> Option<Model> {
     } else {
         None
     }
+}
+
+/// Returns whether transactions use their keys as sets: they write single elements, and every read returns a collection or
+/// `null`. Lists that are built by appends do not count.
+fn transactions_read_sets(history: &History) -> bool {
+    let is_set = |value: &Value| matches!(value, Value::Literal(text) if text.starts_with("#{"));
+    let (mut writes, mut appends, mut reads_list, mut reads_set) = (false, false, false, false);
+    for record in &history.records {
+        appends |= matches!(record.operation, Operation::Append(_));
+        let Operation::Transaction(steps) = &record.operation else { continue };
+        let results: &[Value] = match &record.outcome {
+            Outcome::Ok(Reply::Value(Value::List(results))) => results,
+            _ => &[],
+        };
+        for (index, step) in steps.iter().enumerate() {
+            match (step, results.get(index)) {
+                (Step::Write(_, value), _) if is_set(value) || matches!(value, Value::List(_)) => {
+                    return false;
+                }
+                (Step::Write(..), _) => writes = true,
+                (Step::Append(..), _) => appends = true,
+                (Step::Read(_), None | Some(Value::Null)) => {}
+                (Step::Read(_), Some(Value::List(elements))) => reads_list |= !elements.is_empty(),
+                (Step::Read(_), Some(value)) if is_set(value) => reads_set = true,
+                (Step::Read(_), Some(_)) => return false,
+            }
+        }
+    }
+    reads_set && (writes || appends) || reads_list && writes && !appends
 }
 
 /// Everything only reads, and some read shows a structure that no register is likely to hold: a map of accounts, a set.

@@ -11,6 +11,7 @@ mod course;
 mod explore;
 #[cfg(target_os = "linux")]
 mod files;
+mod formats;
 #[cfg(target_os = "linux")]
 mod growing;
 mod harness;

@@ -197,7 +197,7 @@ fn a_bank_loses_no_money() {
     folder.file("fine.edn", bank(&["{0 10, 1 15}", "{0 5, 1 20}"]));
     folder.file("lost.edn", bank(&["{0 10, 1 15}", "{0 5, 1 15}", "{0 0, 1 25}"]));
     folder.file("below.edn", bank(&["{0 10, 1 15}", "{0 -5, 1 30}"]));
-    folder.anachron("check fine.edn --verify").run().ends_with(0).notes("judged by their total");
+    folder.anachron("check fine.edn --verify").run().ends_with(0).notes("checked by their total");
     folder.anachron("check fine.edn --initial 30").run().ends_with(1).says("total=25");
     folder.anachron("check lost.edn --verify").run().ends_with(1).says("total=20");
     folder.anachron("check below.edn --verify").run().ends_with(1).says("account 0 at -5");

@@ -1,4 +1,4 @@
-//! Says where a verdict hangs on how an answer was taken.
+//! Caveats for verdicts that depend on how a result was interpreted.
 
 use std::time::Duration;
 
@@ -11,10 +11,10 @@ use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use crate::interrupt::INTERRUPTED;
 
-/// How long it may take to judge once more.
+/// The time limit for checking the other interpretation.
 const TRIAL: Duration = Duration::from_secs(2);
 
-/// What to say if the history is only linearizable because compare-and-sets that failed without a reason count as not done.
+/// Returns a caveat if the history is linearizable only because unexplained CAS failures count as not executed.
 pub(super) fn failed_cas(
     parsed: &Parsed,
     options: &CheckOptions,
@@ -32,13 +32,13 @@ pub(super) fn failed_cas(
     let time = Some(limits.time.map_or(TRIAL, |time| time.min(TRIAL)));
     let judged = judge(&observed, options, Limits { time, ..limits }, &INTERRUPTED).ok()?;
     (judged.decision() == Decision::NotLinearizable).then(|| {
-        "a cas that failed without a reason counts as not done. If it means that the value was another one, the history is not \
-         linearizable: `--failed-cas observed` shows why"
+        "a cas that failed without a reason counts as not executed. If such a failure means that the value did not match, \
+         the history is not linearizable: `--failed-cas observed` shows why"
             .to_owned()
     })
 }
 
-/// How many fencing tokens the acquires of a history were answered.
+/// Counts the acquires that returned a fencing token.
 pub(super) fn tokens(history: &History) -> u64 {
     let has_token = |record: &&anachron_history::Record| {
         record.operation == Operation::Acquire && matches!(record.outcome, Outcome::Ok(Reply::Value(_)))
@@ -46,9 +46,12 @@ pub(super) fn tokens(history: &History) -> u64 {
     history.records.iter().filter(has_token).count() as u64
 }
 
-/// What to say of tokens that the model doesn't know.
+/// Returns a caveat if the model ignores fencing tokens that the history contains.
 pub(super) fn unjudged_tokens(tokens: u64, model: Model) -> Option<String> {
     (tokens > 0 && model != Model::FencingLock).then(|| {
-        format!("not judged: {} of its acquires; `--model fencing-lock` judges them", count(tokens, "token"))
+        format!(
+            "not checked: {} returned by acquires; pass `--model fencing-lock` to check them",
+            count(tokens, "token")
+        )
     })
 }
