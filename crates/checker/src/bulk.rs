@@ -268,6 +268,21 @@ mod tests {
     }
 
     #[test]
+    fn extreme_timestamps_do_not_hide_a_violation() {
+        let register = |operations: &[(PlainEffect, i64, i64)]| {
+            let mut bulk = Bulk::new(Model::Register, 0, usize::MAX).expect("a supported model");
+            let plain = |&(effect, call, returned)| Plain { key: 0, effect, call, returned: Some(returned) };
+            bulk.add(&operations.iter().map(plain).collect::<Vec<_>>());
+            bulk.conclude()
+        };
+        assert_eq!(register(&[(PlainEffect::Read(4), 0, i64::MAX)]), Conclusion::clash(0, vec![4]));
+        let slow = [(PlainEffect::Write(4), 7, i64::MAX), (PlainEffect::Read(4), 0, i64::MAX)];
+        assert_eq!(register(&slow), Conclusion::Linearizable);
+        let stale = [(PlainEffect::Write(4), i64::MIN, i64::MIN), (PlainEffect::Read(0), 0, 1)];
+        assert_ne!(register(&stale), Conclusion::Linearizable);
+    }
+
+    #[test]
     fn too_little_memory_is_no_answer() {
         let mut bulk = Bulk::new(Model::Register, 0, 1_000).expect("a model that it knows");
         let writes: Vec<Plain> = (1..100)

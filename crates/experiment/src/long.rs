@@ -10,12 +10,16 @@ use std::thread;
 
 use anachron_checker::CheckOptions;
 use anachron_checker::bulk::{Bulk, Conclusion};
-use anachron_history::{Plain, PlainReader};
+use anachron_history::{Plain, PlainEffect, PlainReader};
 
 /// How much text is read at a time.
 const PIECE: usize = 1 << 20;
 /// A line that is longer is not plain.
 const LONGEST_LINE: usize = 1 << 16;
+/// Size in bytes above which the excerpt of a violation is thinned out.
+const EXCERPT_BYTES: usize = 1 << 20;
+/// Number of leading operations of each kind that survive thinning.
+const EXCERPT_OPERATIONS: usize = 200;
 
 /// What a long history has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -95,7 +99,9 @@ fn read_all(
         // The other thread stops at the next piece.
         drop(pieces);
         let reader = reading.join().expect("reading does not panic")?;
-        Ok(reader.filter(PlainReader::is_answered).map(|reader| (bulk, reader)))
+        // After an interrupt, the reader may have reached the end although the last pieces were not checked.
+        let reader = reader.filter(|reader| reader.is_answered() && !interrupted.load(Ordering::Relaxed));
+        Ok(reader.map(|reader| (bulk, reader)))
     })
 }
 
@@ -111,10 +117,42 @@ fn lines_about(
     // Values get the same numbers as before.
     reader.number(&options.initial);
     let mut found = Vec::new();
+    let mut limit = EXCERPT_BYTES;
     let is_whole = for_each_piece(text, |lines| {
-        reader.find(lines, object, values, &mut found).is_some() && !interrupted.load(Ordering::Relaxed)
+        let is_plain = reader.find(lines, object, values, &mut found).is_some();
+        if found.len() > limit
+            && let Some(thinned) = thin_out(&found)
+        {
+            limit = EXCERPT_BYTES.max(2 * thinned.len());
+            found = thinned;
+        }
+        is_plain && !interrupted.load(Ordering::Relaxed)
     })?;
     Ok(is_whole.then_some(found))
+}
+
+/// Drops redundant lines from an excerpt, so that its size does not depend on how often a value was read.
+///
+/// The violation depends only on each value's write, earliest return and latest call. Those lines are kept.
+fn thin_out(excerpt: &[u8]) -> Option<Vec<u8>> {
+    let mut reader = PlainReader::default();
+    let operations = reader.read(excerpt)?;
+    let mut effects: Vec<PlainEffect> = Vec::new();
+    let mut is_kept = vec![false; operations.len()];
+    for operation in operations {
+        if effects.contains(&operation.effect) {
+            continue;
+        }
+        effects.push(operation.effect);
+        let alike = || (0..operations.len()).filter(|&index| operations[index].effect == operation.effect);
+        let earliest = alike().min_by_key(|&index| operations[index].returned);
+        let latest = alike().max_by_key(|&index| operations[index].call);
+        for index in alike().take(EXCERPT_OPERATIONS).chain(earliest).chain(latest) {
+            is_kept[index] = true;
+        }
+    }
+    let lines = excerpt.split_inclusive(|&byte| byte == b'\n').zip(is_kept);
+    Some(lines.filter(|&(_, is_kept)| is_kept).flat_map(|(line, _)| line).copied().collect())
 }
 
 /// Hands the text to `take` in pieces of whole lines, until it says no. Returns whether it never did.

@@ -72,6 +72,8 @@ pub struct PlainReader {
     unknown: u64,
     is_answered: bool,
     read: Vec<Plain>,
+    /// The failed operations in `read`, by index, with the value that each tried to write.
+    failed: Vec<(usize, u64)>,
 }
 
 /// A value that stands in a line.
@@ -103,6 +105,7 @@ impl PlainReader {
     pub fn read(&mut self, lines: &[u8]) -> Option<&[Plain]> {
         let mut left = std::str::from_utf8(lines).ok()?;
         self.read.clear();
+        self.failed.clear();
         loop {
             left = left.trim_ascii_start();
             if left.is_empty() {
@@ -115,13 +118,19 @@ impl PlainReader {
         }
     }
 
-    /// Reads whole lines, and copies those that tell of these values of an object. Nothing if one is not plain.
+    /// Reads complete lines and appends to `found` those that mention one of `values` on `key`, including failed writes.
+    ///
+    /// Returns `None` if a line is not plain.
     pub fn find(&mut self, lines: &[u8], key: u32, values: &[u64], found: &mut Vec<u8>) -> Option<()> {
         self.read(lines)?;
         let is_blank = |line: &&[u8]| line.trim_ascii().is_empty();
         let each = lines.split(|&byte| byte == b'\n').filter(|line| !is_blank(line));
-        for (line, plain) in each.zip(&self.read) {
-            if plain.key == key && plain.effect.value().is_some_and(|value| values.contains(&value)) {
+        let mut failed = self.failed.iter().peekable();
+        for (index, (line, plain)) in each.zip(&self.read).enumerate() {
+            let attempted = failed.next_if(|(at, _)| *at == index).map(|&(_, value)| value);
+            if plain.key == key
+                && plain.effect.value().or(attempted).is_some_and(|value| values.contains(&value))
+            {
                 found.extend_from_slice(line);
                 found.push(b'\n');
             }
@@ -209,6 +218,9 @@ impl PlainReader {
         self.is_next_of(client, call, end, returned)?;
         self.operations += 1;
         self.unknown += u64::from(returned.is_none() && !has_failed);
+        if has_failed && let PlainEffect::Write(value) | PlainEffect::Enqueue(value) = effect {
+            self.failed.push((self.read.len(), value));
+        }
         let effect = if has_failed { PlainEffect::Nothing } else { effect };
         self.is_answered |= returned.is_some() && effect != PlainEffect::Nothing;
         Some(Plain { key, effect, call, returned })

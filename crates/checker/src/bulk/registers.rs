@@ -14,7 +14,8 @@ struct Cluster {
     register: u32,
     is_written: bool,
     written_from: i64,
-    /// `i64::MAX`: none has returned, so the cluster may be left out.
+    /// Whether any operation has returned. If none has, the write may never have taken effect.
+    has_returned: bool,
     earliest_return: i64,
     latest_call: i64,
 }
@@ -64,12 +65,17 @@ impl Registers {
             PlainEffect::Nothing => return true,
             _ => return false,
         };
+        if call == i64::MIN {
+            // This timestamp is reserved for the write of the initial value, which precedes every operation.
+            return false;
+        }
         let initial = self.initial;
         let new = Cluster {
             value,
             register,
             is_written: false,
             written_from: i64::MIN,
+            has_returned: false,
             earliest_return: i64::MAX,
             latest_call: i64::MIN,
         };
@@ -81,7 +87,10 @@ impl Registers {
             cluster.is_written = true;
             cluster.written_from = call;
         }
-        cluster.earliest_return = cluster.earliest_return.min(returned.unwrap_or(i64::MAX));
+        if let Some(returned) = returned {
+            cluster.has_returned = true;
+            cluster.earliest_return = cluster.earliest_return.min(returned);
+        }
         cluster.latest_call = cluster.latest_call.max(call);
         true
     }
@@ -94,22 +103,27 @@ impl Registers {
         if !memory.room(&mut zones, clusters.len()) {
             return Conclusion::Unsaid;
         }
-        for Cluster { value, register, is_written, written_from, earliest_return, latest_call } in clusters {
-            if earliest_return == i64::MAX {
-                continue;
-            }
+        // Reads of a value that was not yet written: the earliest one, with its register and value.
+        let mut unwritten: Option<(i64, u32, u64)> = None;
+        for cluster in clusters.into_iter().filter(|cluster| cluster.has_returned) {
+            let Cluster { value, register, is_written, written_from, earliest_return, latest_call, .. } =
+                cluster;
             if !is_written && value != self.initial || earliest_return < written_from {
-                return Conclusion::clash(register, vec![value]);
+                let read = (earliest_return, register, value);
+                unwritten = Some(unwritten.map_or(read, |other| other.min(read)));
+                continue;
             }
             // The initial value counts as written before all operations.
             let first = if value == self.initial { i64::MIN } else { earliest_return };
             zones.push(Zone::new(register, value, first, latest_call));
         }
         zones.sort_unstable();
-        let clash = zones.chunk_by(|a, b| a.register == b.register).find_map(conflict);
-        clash.map_or(Conclusion::Linearizable, |(one, other)| {
-            Conclusion::clash(one.register, vec![one.value, other.value])
-        })
+        // Like the full check, prefer an early violation: later ones are often its consequences.
+        let conflicts = zones.chunk_by(|a, b| a.register == b.register).filter_map(conflict);
+        let conflicts = conflicts.map(|(one, other)| (one.end, one.register, vec![one.value, other.value]));
+        let unwritten = unwritten.map(|(time, register, value)| (time, register, vec![value]));
+        let first = conflicts.chain(unwritten).min();
+        first.map_or(Conclusion::Linearizable, |(_, register, values)| Conclusion::clash(register, values))
     }
 }
 

@@ -295,6 +295,12 @@ impl Skim {
         self.sound
     }
 
+    /// Returns whether any operation so far succeeded.
+    pub fn has_success(&self) -> bool {
+        // Operations that are called at `i64::MIN` are never accepted.
+        self.progress.latest_call > i64::MIN
+    }
+
     /// Looks, and drops the values that no later operation can return.
     fn go_on(&mut self) -> bool {
         if !self.look() {

@@ -45,6 +45,11 @@ impl Zones {
     /// Takes an operation; false if it can't be judged here.
     pub(super) fn add(&mut self, line: u64, plain: &Plain) -> bool {
         let &Plain { key: register, effect, call, returned } = plain;
+        // The extreme timestamps mean "before everything" and "never returned" here. A write that returns at the latest
+        // possible time constrains nothing, so it can be treated as one that never returned, but a read cannot.
+        if call == i64::MIN || returned == Some(i64::MAX) && matches!(effect, PlainEffect::Read(_)) {
+            return false;
+        }
         let new = Cluster {
             value: self.initial,
             register,
