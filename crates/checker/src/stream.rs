@@ -24,7 +24,9 @@
 //!
 //! An operation that was called before the watermark and is told after it breaks the promise. If its outcome is
 //! unknown, it may be left out, so the stream may still be linearizable. But a violation of its object is no longer
-//! certain, and the object ends as undecided. Any other such operation is refused.
+//! certain, and the object ends as undecided. Any other such operation is refused. A violation that was reported before
+//! such an operation arrived assumed that it did not exist. A caller that allows late operations must therefore treat
+//! violations as provisional, and replay the operations on a clone of an earlier state when one arrives.
 //!
 //! There are no certificates, because the order of an endless stream has no end. A [`Violation`] has the operations
 //! that show it and says how. The rest of the checker can mostly make a core from them.

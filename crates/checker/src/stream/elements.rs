@@ -48,7 +48,7 @@ use super::frontier::Frontier;
 use super::{END, Told, Violation, Why, is_before, transactions};
 use crate::collections::{self, Action, Collection, Decided, Event, Unfit};
 use crate::table::{Interner, count};
-use crate::{Budget, CheckOptions, Model, Specification};
+use crate::{Budget, CheckOptions, Limit, Model, Specification};
 
 /// Fewer new operations than this are not worth a look.
 const BATCH: usize = 256;
@@ -84,8 +84,8 @@ pub(super) enum Looked {
     Unsaid,
     /// They never will: a value was inserted twice.
     Unfit,
-    /// There is too little memory to look.
-    Unseen,
+    /// The check ran out of time or memory.
+    Exhausted(Limit),
 }
 
 /// True if the theorems are about such objects.
@@ -186,19 +186,19 @@ impl Elements {
         options: &CheckOptions,
         watermark: i64,
         eager: bool,
-        memory: usize,
+        budget: &mut Budget<'_>,
     ) -> Looked {
         let enough = if eager { self.judged + 1 } else { self.judged + BATCH.max(self.judged) };
         if self.told.len() < enough && watermark != END {
             return Looked::Fine;
         }
-        if self.told.len() * LOOK > memory {
-            return Looked::Unseen;
+        if self.told.len() * LOOK > budget.memory {
+            return Looked::Exhausted(Limit::Memory);
         }
         if options.model == Model::Transactions {
             self.judged = self.told.len();
             let all: Vec<&Told> = self.told.iter().chain(self.open.values()).collect();
-            return transactions::look(&all, key, options, watermark);
+            return transactions::look(all, key, options, watermark, budget);
         }
         let removes = self.open.values().filter(|told| inserted(&told.operation).is_none());
         let cut = removes.map(|told| told.call).fold(watermark, i64::min);
@@ -221,7 +221,7 @@ impl Elements {
         match self.look(key, options, watermark, open) {
             Looked::Violated(violation) => Some(violation),
             Looked::Fine => None,
-            Looked::Unsaid | Looked::Unfit | Looked::Unseen => {
+            Looked::Unsaid | Looked::Unfit | Looked::Exhausted(_) => {
                 let budget = &mut Budget::default().configurations(GLANCE);
                 self.clone().into_frontier(options).look_ahead(key, options, watermark, budget)
             }

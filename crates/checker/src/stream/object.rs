@@ -7,7 +7,7 @@ use super::elements::{self, Elements, Looked};
 use super::forgotten::Forgotten;
 use super::frontier::Frontier;
 use super::{END, Finding, Open, Told, Violation};
-use crate::{Budget, CheckOptions, Limit, Model, Specification};
+use crate::{Budget, CheckOptions, Model, Specification};
 
 /// An object of a stream.
 #[derive(Clone, Debug)]
@@ -122,16 +122,16 @@ impl Tracked {
         budget: &mut Budget<'_>,
     ) -> Option<Finding> {
         if let Self::Elements(elements) = self {
-            match elements.settle(key, options, watermark, eager, budget.memory) {
+            match elements.settle(key, options, watermark, eager, budget) {
                 Looked::Fine => return None,
                 Looked::Unsaid if watermark != END => return None,
                 Looked::Violated(violation) => {
                     self.give_up();
                     return Some(Finding::Violation(violation));
                 }
-                Looked::Unseen => {
+                Looked::Exhausted(limit) => {
                     self.give_up();
-                    return Some(Finding::Undecided(key, Open::Spent(Limit::Memory)));
+                    return Some(Finding::Undecided(key, Open::Spent(limit)));
                 }
                 Looked::Unsaid | Looked::Unfit => {
                     *self = Self::Frontier(std::mem::take(elements).into_frontier(options));

@@ -7,14 +7,25 @@ use anachron_history::{History, Names, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Outcome};
 
 use super::elements::Looked;
-use super::{Told, Violation, Why, is_before};
-use crate::{Budget, CheckOptions, Verdict, partition, transactions};
+use super::{END, Told, Violation, Why, is_before};
+use crate::{Budget, CheckOptions, Verdict, partition};
+
+/// Maximum number of configurations to search while the stream is still growing.
+const INTERIM_CONFIGURATIONS: u64 = 10_000;
 
 /// Judges what had returned before the watermark. All others may have taken effect.
-pub(super) fn look(told: &[&Told], key: Key, options: &CheckOptions, watermark: i64) -> Looked {
+pub(super) fn look(
+    mut told: Vec<&Told>,
+    key: Key,
+    options: &CheckOptions,
+    watermark: i64,
+    budget: &mut Budget<'_>,
+) -> Looked {
+    // Position in the input orders a client's transactions when their timestamps are equal.
+    anachron_sorted::by_key(&mut told, |told| (told.call, told.mark));
     let mut history = History { keys: std::iter::once("").collect(), ..History::default() };
     let mut clients = Names::default();
-    for told in told {
+    for told in &told {
         let answer = told.answer.as_ref().filter(|(end, _)| is_before(*end, watermark));
         history.records.push(Record {
             client: ClientId(clients.number(&told.client)),
@@ -28,9 +39,15 @@ pub(super) fn look(told: &[&Told], key: Key, options: &CheckOptions, watermark: 
     history.clients = clients;
     let parts = partition(&history, options).expect("operations that were taken");
     let Some(part) = parts.first() else { return Looked::Fine };
-    match transactions::check(part, &mut Budget::default()).map(|judged| judged.verdict) {
-        Some(Verdict::Linearizable(_)) => Looked::Fine,
-        Some(Verdict::NotLinearizable(core)) => {
+    let configurations = budget.configurations;
+    if watermark != END {
+        budget.configurations = configurations.min(INTERIM_CONFIGURATIONS);
+    }
+    let verdict = part.check(budget).verdict;
+    budget.configurations = configurations;
+    match verdict {
+        Verdict::Linearizable(_) => Looked::Fine,
+        Verdict::NotLinearizable(core) => {
             let returned = |index: &usize| told[*index].answer.as_ref().map(|&(end, _)| end);
             let core = core.operations.iter().map(|kept| kept.id.index());
             let last = core.max_by_key(returned).expect("a core has operations");
@@ -38,6 +55,8 @@ pub(super) fn look(told: &[&Told], key: Key, options: &CheckOptions, watermark: 
             let window = told.iter().map(|&told| told.clone()).collect();
             Looked::Violated(Violation { key, at: told[last].mark, window, why: Why::Alone })
         }
-        Some(Verdict::Undecided(_)) | None => Looked::Unfit,
+        Verdict::Undecided(progress) if watermark == END => Looked::Exhausted(progress.limit),
+        // Every transaction is retained, so a later check can still decide.
+        Verdict::Undecided(_) => Looked::Unsaid,
     }
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anachron_checker::explain::explain_first;
 use anachron_checker::levels::Grades;
 use anachron_checker::{CheckOptions, Decision, Judgement, Model, fit};
-use anachron_experiment::judge::judge;
+use anachron_experiment::judge::{Limits, judge};
 use anachron_experiment::memory::is_enough_to_read;
 use anachron_history::{Format, Note, ParseError, Parsed, parse_with};
 use anachron_report::number::{count, thousands, took};
@@ -60,14 +60,15 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, Failu
     if args.files.len() == 1 && args.files[0].as_os_str() == "-" && args.may_be_a_stream() {
         match follow(&wanted(args), output)? {
             Followed::AsFile(bytes) => streamed = Some(bytes),
-            Followed::Shown(parsed, options) => {
-                told(&args.files[0], &parsed, &options, args, &mut tally, output)?;
+            Followed::Shown(parsed, options, limits) => {
+                told(&args.files[0], &parsed, &options, Some(limits), args, &mut tally, output)?;
                 return Ok(tally.verdicts.exit(args.expect));
             }
             Followed::Told(decision) => {
                 tally.verdicts.add(decision, None, args.expect);
                 return Ok(tally.verdicts.exit(args.expect));
             }
+            Followed::Vacuous => return Ok(Count { nothing: 1, ..Count::default() }.exit(args.expect)),
             Followed::Interrupted => return Ok(Exit::Interrupted),
         }
     }
@@ -199,7 +200,7 @@ fn one(
     if let Some(said) = taken::unjudged_tokens(tokens, options.model) {
         tell(file, &name, &said, output)?;
     }
-    let done = told(file, &parsed, &options, args, tally, output);
+    let done = told(file, &parsed, &options, None, args, tally, output);
     if args.files.len() == 1 {
         // The program ends now. To give back the memory of a long history piece by piece takes a tenth of its time.
         std::mem::forget(parsed);
@@ -262,10 +263,14 @@ fn prepare(parsed: &mut Parsed, args: &CheckArgs, name: &str) -> Result<CheckOpt
 }
 
 /// Judges what was read, and tells of it.
+///
+/// If `parsed` is only an excerpt of the input, `excerpt` is the remaining budget. Hints and the extent of a violation are
+/// claims about the entire history, so they are omitted in that case.
 fn told(
     file: &Path,
     parsed: &Parsed,
     options: &CheckOptions,
+    excerpt: Option<Limits>,
     args: &CheckArgs,
     tally: &mut Tally,
     output: &mut Output,
@@ -278,7 +283,7 @@ fn told(
 
     let progress = Progress::start(&format!("checking {name}"), style);
     let start = Instant::now();
-    let limits = args.budget.limits();
+    let limits = excerpt.unwrap_or_else(|| args.budget.limits());
     let (judged, known) = match Isolation::judged(&parsed.history, options, limits) {
         Some((judgement, isolation)) => (Ok(judgement), Some(isolation)),
         None => (judge(&parsed.history, options, limits, &INTERRUPTED), None),
@@ -307,7 +312,11 @@ fn told(
     let needs_extent =
         known.is_none() || matches!(output.format, crate::args::Format::Jsonl) || args.report.is_some();
     let explanation = explanation.map(|explanation| {
-        if needs_extent { explanation.with_extent(&parsed.history, options, &judgement) } else { explanation }
+        if needs_extent && excerpt.is_none() {
+            explanation.with_extent(&parsed.history, options, &judgement)
+        } else {
+            explanation
+        }
     });
     let kind = explanation.as_ref().map(|explanation| explanation.kind);
     let expected = args.expect.and_then(|expected| expected.level);
@@ -329,7 +338,8 @@ fn told(
             )));
         }
     };
-    let hints = if is_broken { hints(parsed, options, &judgement, args) } else { Vec::new() };
+    let hints =
+        if is_broken && excerpt.is_none() { hints(parsed, options, &judgement, args) } else { Vec::new() };
     // Transactions have levels of their own.
     let grades = (args.levels && options.model != Model::Transactions)
         .then(|| grade(&name, &parsed.history, options, &judgement, limits, style));

@@ -7,7 +7,8 @@
 //! - *whole operations*: an operation is told at most `--lag` lines after the first that was called later. With a lag of
 //!   0 the lines come in the order of the calls. So once that many lines have come after one, whatever is not yet told
 //!   was called no earlier than it, and what returned before that call is settled. Silence settles nothing: an
-//!   operation that is open all the while may still explain everything.
+//!   operation that is open all the while may still explain everything. An operation of unknown outcome is exempt from
+//!   `--lag`, so most violations are provisional until the input ends (`provisional.rs`).
 //!
 //! A stream is judged when its writer pauses, and about once a second while it does not. What that takes is a part of the
 //! time since the start, as long as the stream may yet be judged as a file.
@@ -17,21 +18,26 @@
 //! and a broken promise or line ends it. A violation is shown as that of a file is, wherever the operations that are
 //! kept show it by themselves (`telling.rs`).
 
+mod events;
+mod failed;
 mod input;
+mod journal;
 mod judging;
 mod kept;
 mod lines;
+mod provisional;
 mod skimming;
 mod telling;
 
-use std::time::Duration;
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
 
 use anachron_checker::{CheckOptions, Decision};
-use anachron_experiment::judge::Limits;
-use anachron_history::{Parsed, ReadOptions};
+use anachron_experiment::judge::{Limits, judge};
+use anachron_history::{History, Parsed, ReadOptions};
 
 use crate::exit::Failure;
-use crate::interrupt::interrupted;
+use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::Output;
 use input::{Arrival, Input, STEP};
 use judging::Stream;
@@ -51,8 +57,10 @@ const BACKLOG: Duration = Duration::from_secs(1);
 pub(super) enum Followed {
     /// It is to be judged as a file with this content.
     AsFile(Vec<u8>),
-    /// It is not linearizable, as this history of some of its operations shows.
-    Shown(Box<Parsed>, CheckOptions),
+    /// It is not linearizable. This excerpt shows why, and has to be explained within these limits.
+    Shown(Box<Parsed>, CheckOptions, Limits),
+    /// No operation succeeded, which has been reported.
+    Vacuous,
     /// All is said.
     Told(Decision),
     /// The reader interrupted, and was told how far it got.
@@ -74,6 +82,25 @@ pub(super) struct Wanted<'a> {
     pub(super) lag: usize,
     /// What the judge may take.
     pub(super) limits: Limits,
+}
+
+/// Returns the size in bytes above which an input is not held in memory.
+///
+/// Tests override it with `ANACHRON_TEST_LARGE_INPUT_BYTES` to send small histories through the code for large ones.
+pub(super) fn size_threshold(default: usize) -> usize {
+    static OVERRIDE: LazyLock<Option<usize>> =
+        LazyLock::new(|| std::env::var("ANACHRON_TEST_LARGE_INPUT_BYTES").ok()?.parse().ok());
+    OVERRIDE.unwrap_or(default)
+}
+
+/// Checks that an excerpt is a violation on its own. If it is, returns what remains of `limits` for the explanation.
+pub(super) fn confirm_violation(excerpt: &History, options: &CheckOptions, limits: Limits) -> Option<Limits> {
+    let start = Instant::now();
+    // The explanation repeats this check, so it needs the larger share.
+    let share = Limits { time: limits.time.map(|time| time / 4), ..limits };
+    let decision = judge(excerpt, options, share, &INTERRUPTED).ok()?.decision();
+    let time = limits.time.map(|time| time.saturating_sub(start.elapsed()));
+    (decision == Decision::NotLinearizable).then_some(Limits { time, ..limits })
 }
 
 /// Follows standard input until all is said.
@@ -102,6 +129,7 @@ pub(super) fn follow(wanted: &Wanted<'_>, output: &mut Output) -> Result<Followe
             Arrival::End => return stream.finish(output),
         }
         stream.judge();
+        stream.review();
         if let Some(end) = stream.ended(output)? {
             return Ok(end);
         }

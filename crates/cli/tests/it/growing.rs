@@ -37,7 +37,7 @@ fn long() -> String {
 }
 
 /// A stream whose writer has not ended.
-fn growing(call: &str, told: &str) -> (Child, ChildStdin) {
+pub(crate) fn growing(call: &str, told: &str) -> (Child, ChildStdin) {
     let mut command = anachron(call).command();
     command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().expect("it starts");

@@ -15,9 +15,13 @@ mod files;
 mod growing;
 mod harness;
 mod hostile;
+mod input_paths;
 mod json_lines;
 #[cfg(target_os = "linux")]
 mod kills;
+mod large_files;
+#[cfg(target_os = "linux")]
+mod late_lines;
 mod levels;
 #[cfg(target_os = "linux")]
 mod limits;

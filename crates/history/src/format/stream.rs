@@ -11,7 +11,8 @@
 
 use std::collections::BTreeMap;
 
-use anachron_vocabulary::{Operation, Outcome, Reply};
+use anachron_sorted::SortedSet;
+use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::dialect::Dialect;
 use super::error::{Fault, Read, not_utf8};
@@ -88,6 +89,8 @@ pub struct LineReader {
     open: BTreeMap<String, Open>,
     dialect: Dialect,
     settling: Settling,
+    /// Results such as `-1` that were interpreted as "the collection is empty".
+    empty_markers: SortedSet<Value>,
     /// True once a line told of an operation.
     has_times: bool,
     /// True if the last line was cut off.
@@ -189,6 +192,8 @@ impl LineReader {
             Line::Called { client, asked } => {
                 alone(asked.verb, start)?;
                 let Asked { key, verb, operation, call, .. } = asked;
+                // An element can be removed before its insertion returns, so register it at the call.
+                self.answered(verb, &operation, Outcome::Unknown, start)?;
                 self.called(client.into_owned(), key.into_owned(), verb, operation, call)
             }
             Line::Ended { client, ending } => {
@@ -216,6 +221,24 @@ impl LineReader {
                     self.dialect.unjudged.add(verb, &answer);
                 }
                 Ok(Outcome::Ok(Reply::Done))
+            }
+            (Operation::Enqueue(element) | Operation::Push(element) | Operation::Insert(element), _)
+                if self.empty_markers.contains(element) =>
+            {
+                Err(Fault::expected(at, "an element that was not already interpreted as \"empty\"")
+                    .found(element.to_string())
+                    .note("write the lines to a file and check that"))
+            }
+            (
+                Operation::Dequeue | Operation::Pop | Operation::ExtractMin,
+                Outcome::Ok(Reply::Value(result)),
+            ) => {
+                let outcome =
+                    self.settling.settled(operation, Outcome::Ok(Reply::Value(result.clone())), at)?;
+                if outcome == Outcome::Ok(Reply::Value(Value::Null)) && result != Value::Null {
+                    self.empty_markers.insert(result);
+                }
+                Ok(outcome)
             }
             (_, outcome) => self.settling.settled(operation, outcome, at),
         }

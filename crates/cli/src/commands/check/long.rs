@@ -6,7 +6,6 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anachron_checker::{CheckOptions, Decision};
-use anachron_experiment::judge::judge;
 use anachron_experiment::long::{Counted, Long, judge_long};
 use anachron_history::{Format, Naming, parse_with};
 use anachron_report::number::{count, thousands, took};
@@ -14,6 +13,7 @@ use anachron_report::{jsonl, verdict};
 
 use super::{Tally, paragraph, told, wanted};
 use crate::args::CheckArgs;
+use crate::commands::stream::{confirm_violation, size_threshold};
 use crate::exit::Failure;
 use crate::interrupt::INTERRUPTED;
 use crate::output::Output;
@@ -21,7 +21,9 @@ use crate::progress::Progress;
 use crate::source::quoted_file;
 
 /// Files from this size on are long. Whatever is shorter is kept, and told with an order.
-const LONG: u64 = 64 << 20;
+const LONG: usize = 64 << 20;
+/// A violation is explained from the entire file if it has at most one operation per this many bytes of [`LONG`].
+const BYTES_PER_OPERATION: u64 = 256;
 /// What the objects are is told from so much of the beginning.
 const BEGINNING: u64 = 1 << 18;
 
@@ -32,8 +34,9 @@ pub(super) fn is_told(
     tally: &mut Tally,
     output: &mut Output,
 ) -> Result<bool, Failure> {
+    let threshold = size_threshold(LONG) as u64;
     // What can't be read is said when it is read whole.
-    let is_long = std::fs::metadata(file).is_ok_and(|file| file.is_file() && file.len() >= LONG);
+    let is_long = std::fs::metadata(file).is_ok_and(|file| file.is_file() && file.len() >= threshold);
     if !is_long {
         return Ok(false);
     }
@@ -48,20 +51,22 @@ pub(super) fn is_told(
             linearizable(file, &name, args, &options, counted, start.elapsed(), output)?;
             Ok(true)
         }
-        Some((options, Long::Shown(counted, lines))) => {
+        Some((options, Long::Shown(counted, lines)))
+            if counted.operations > threshold / BYTES_PER_OPERATION =>
+        {
             let read = args.reading.options(Some(Format::JsonLines));
             let Ok(parsed) = parse_with(&lines, &read) else { return Ok(false) };
-            let again = judge(&parsed.history, &options, args.budget.limits(), &INTERRUPTED);
-            if !again.is_ok_and(|judgement| judgement.decision() == Decision::NotLinearizable) {
+            let Some(limits) = confirm_violation(&parsed.history, &options, args.budget.limits()) else {
                 return Ok(false);
-            }
+            };
+            tally.checking += start.elapsed();
             let shown = count(parsed.history.records.len() as u64, "operation");
             let said = format!("{name}: a violation, shown by {shown} of {}:", thousands(counted.operations));
             output.text(&paragraph("", &said, output.style))?;
-            told(file, &parsed, &options, args, tally, output)?;
+            told(file, &parsed, &options, Some(limits), args, tally, output)?;
             Ok(true)
         }
-        None => Ok(false),
+        Some((_, Long::Shown(..))) | None => Ok(false),
     }
 }
 

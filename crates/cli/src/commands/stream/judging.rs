@@ -5,15 +5,19 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use anachron_checker::bulk::Skim;
-use anachron_checker::stream::{Finding, Online, Open, Refused, Told, Violation};
+use anachron_checker::stream::{Finding, Online, Open, Refused, Violation};
 use anachron_checker::{Budget, CheckOptions, Model};
+use anachron_experiment::judge::Limits;
 use anachron_experiment::memory::is_enough_to_read;
-use anachron_history::{Decoder, Heard, Names, ParseError};
-use anachron_vocabulary::{Key, Operation, Outcome};
+use anachron_history::{Decoder, Names, ParseError};
+use anachron_vocabulary::Key;
 
+use super::failed::{FailedOperation, RecentFailures};
+use super::journal::Journal;
 use super::kept::Kept;
 use super::lines::{Lines, Unreadable};
-use super::{BACKLOG, MOST_KEPT, MOST_KEPT_OF_ELEMENTS, Wanted};
+use super::provisional::Provisional;
+use super::{BACKLOG, MOST_KEPT, MOST_KEPT_OF_ELEMENTS, Wanted, size_threshold};
 use crate::interrupt::interrupted;
 
 /// How much text is cut into lines at a time.
@@ -47,13 +51,6 @@ pub(super) enum Unfit {
     NoHistory(String),
 }
 
-impl Unfit {
-    /// True if a promise was broken that a file does not give.
-    pub(super) fn is_broken_promise(&self) -> bool {
-        matches!(self, Self::Late { .. } | Self::EndsTooEarly { .. })
-    }
-}
-
 /// A violation, and when it became certain.
 #[derive(Debug)]
 pub(super) struct Certain {
@@ -62,6 +59,8 @@ pub(super) struct Certain {
     pub(super) line: u64,
     /// All that had returned before this time was settled then.
     pub(super) settled: i64,
+    /// Failed operations that tried to write a value involved in the violation.
+    pub(super) failed: Vec<FailedOperation>,
 }
 
 /// A stream, and what is known of it.
@@ -89,7 +88,7 @@ pub(super) struct Stream<'w> {
     pub(super) calls: VecDeque<i64>,
     pub(super) latest_call: i64,
     /// The latest time told.
-    latest: i64,
+    pub(super) latest: i64,
     /// Some line told a whole operation, so calls are not told as they happen.
     pub(super) is_whole: bool,
     pub(super) operations: u64,
@@ -97,6 +96,14 @@ pub(super) struct Stream<'w> {
     pub(super) told_line: u64,
     pub(super) unfit: Option<Unfit>,
     pub(super) certain: Option<Certain>,
+    /// Violations that a late line could still explain.
+    pub(super) provisional: Provisional,
+    pub(super) journal: Journal,
+    pub(super) failures: RecentFailures,
+    /// Whether any operation succeeded.
+    pub(super) has_success: bool,
+    /// Whether standard input is a regular file, which ends without waiting for a writer.
+    pub(super) is_file: bool,
     pub(super) undecided: BTreeMap<Key, Open>,
     pub(super) told_undecided: usize,
     /// It was said that the promise is broken.
@@ -119,6 +126,7 @@ impl<'w> Stream<'w> {
     pub(super) fn new(wanted: &'w Wanted<'w>, kept: Kept) -> Self {
         Self {
             wanted,
+            is_file: matches!(kept, Kept::InFile(_)),
             kept: Some(kept),
             asked: 0,
             read_until: 0,
@@ -138,6 +146,10 @@ impl<'w> Stream<'w> {
             told_line: 0,
             unfit: None,
             certain: None,
+            provisional: Provisional::default(),
+            journal: Journal::new(wanted.limits.memory),
+            failures: RecentFailures::default(),
+            has_success: false,
             undecided: BTreeMap::new(),
             told_undecided: 0,
             has_warned: false,
@@ -159,11 +171,14 @@ impl<'w> Stream<'w> {
 
     /// True if the stream is too long to be kept.
     pub(super) fn is_long(&self) -> bool {
-        let has_elements = |options: &CheckOptions| {
-            matches!(options.model, Model::Queue | Model::Stack | Model::PriorityQueue)
-        };
-        let has_elements = self.options.as_ref().is_some_and(has_elements);
-        let most = if has_elements { MOST_KEPT_OF_ELEMENTS } else { MOST_KEPT };
+        let most = size_threshold(match self.options.as_ref().map(|options| options.model) {
+            // The checker retains every transaction anyway.
+            Some(Model::Transactions) => usize::MAX,
+            Some(Model::Queue | Model::Stack | Model::PriorityQueue) => MOST_KEPT_OF_ELEMENTS,
+            // If the input ends soon, checking it as a file gives the best explanation.
+            _ if !self.provisional.is_empty() => MOST_KEPT_OF_ELEMENTS,
+            _ => MOST_KEPT,
+        });
         // To judge it as a file takes several times as much.
         let most = most.min(self.wanted.limits.memory / 4);
         self.kept.as_ref().is_none_or(|kept| kept.len() > most)
@@ -184,13 +199,21 @@ impl<'w> Stream<'w> {
         let limits = self.wanted.limits;
         let mut time = limits.time.map_or(Duration::MAX, |time| time.saturating_sub(self.worked));
         if self.kept.is_some() && !self.has_time {
-            time = time.min((HEAD_START + self.started.elapsed() / SHARE).saturating_sub(self.worked));
+            // Checking the input as a file has the full budget, so this work may only add a fraction of it.
+            let head_start = limits.time.map_or(HEAD_START, |time| HEAD_START.min(time / 10));
+            time = time.min((head_start + self.started.elapsed() / SHARE).saturating_sub(self.worked));
         }
         let start = Instant::now();
         let mut stop = || interrupted() || start.elapsed() >= time;
         let done = work(self, &mut Budget::with_stop(&mut stop).memory(limits.memory));
         self.worked += start.elapsed();
         done
+    }
+
+    /// Returns the limits for explaining a violation: the unused time, but at least a twentieth of the budget.
+    pub(super) fn remaining_limits(&self) -> Limits {
+        let limits = self.wanted.limits;
+        Limits { time: limits.time.map(|time| time.saturating_sub(self.worked).max(time / 20)), ..limits }
     }
 
     /// Forgets the text. What was given up for want of time while it was kept is judged once more.
@@ -203,6 +226,7 @@ impl<'w> Stream<'w> {
         again.decoder = std::mem::take(&mut self.decoder);
         again.judge_from(true);
         again.kept = None;
+        again.is_file = self.is_file;
         *self = again;
     }
 
@@ -255,6 +279,7 @@ impl<'w> Stream<'w> {
         if self.unfit.is_some() {
             return;
         }
+        self.journal.count_text(piece.len());
         let read = self.lines.take(piece);
         // What is kept has a limit of its own.
         let longest = if self.kept.is_none() { self.wanted.limits.memory / 8 } else { usize::MAX };
@@ -322,6 +347,7 @@ impl<'w> Stream<'w> {
                     let watermark = if self.is_whole { self.settled_by_lag() } else { self.latest };
                     let findings = self.work(|_, budget| online.settle(watermark, budget));
                     self.found(findings, online.watermark());
+                    self.update_checkpoints(&mut online);
                 }
                 Err(unfit) => self.unfit = Some(unfit),
             }
@@ -332,83 +358,6 @@ impl<'w> Stream<'w> {
     /// The latest call told when the last line came that is as many lines ago as one may be late.
     fn settled_by_lag(&mut self) -> i64 {
         if self.calls.len() > self.wanted.lag { self.calls.pop_front().unwrap_or(i64::MIN) } else { i64::MIN }
-    }
-
-    pub(super) fn tell(&mut self, online: &mut Online, line: u64, heard: Heard) -> Result<(), Unfit> {
-        let refuse = |call| {
-            move |refused| match refused {
-                Refused::Late(settled) => Unfit::Late { line, call, settled },
-                wrong @ Refused::Wrong(_) => Unfit::Wrong(line, wrong),
-            }
-        };
-        // A drain takes element by element: as a file it is read so. What peeks show, only a search judges.
-        if let Heard::Operation { operation: Operation::Drain | Operation::Peek, .. }
-        | Heard::Called { operation: Operation::Drain | Operation::Peek, .. } = &heard
-        {
-            let why = "such operations are judged in a file: `anachron check FILE`";
-            return Err(Unfit::NoHistory(why.to_owned()));
-        }
-        match heard {
-            Heard::Nothing => {}
-            Heard::Operation { client, key, operation, call, end, outcome } => {
-                self.is_whole = true;
-                self.operations += 1;
-                let key = Key(self.keys.number(&key));
-                let answer = match outcome {
-                    Outcome::Failed => {
-                        return online.fits(&operation, &outcome).map_err(refuse(call));
-                    }
-                    Outcome::Unknown => None,
-                    Outcome::Ok(reply) => Some((end.unwrap_or(call), reply)),
-                };
-                let has_answer = answer.is_some();
-                let told = Told { mark: line, client: client.into(), operation, call, answer };
-                online.completed(key, told).map_err(refuse(call))?;
-                // One without an answer may be told at any time, and says nothing of the others.
-                if has_answer {
-                    self.latest_call = self.latest_call.max(call);
-                }
-            }
-            Heard::Called { mark, client, key, operation, call } => {
-                let key = Key(self.keys.number(&key));
-                let told = Told { mark, client: client.into(), operation, call, answer: None };
-                online.called(key, told).map_err(refuse(call))?;
-                self.latest = self.latest.max(call);
-                self.latest_call = self.latest_call.max(call);
-            }
-            Heard::Ended { mark, key, end, outcome } => {
-                self.operations += 1;
-                let key = Key(self.keys.number(&key));
-                let settled = online.watermark();
-                if let (Outcome::Ok(_), Some(end)) = (&outcome, end)
-                    && end < settled
-                {
-                    return Err(Unfit::EndsTooEarly { line, end, settled });
-                }
-                let end = end.unwrap_or(i64::MIN).max(settled);
-                online.ended(key, mark, end, outcome).map_err(refuse(end))?;
-                self.latest = self.latest.max(end);
-            }
-        }
-        self.calls.push_back(self.latest_call);
-        if !self.is_whole && self.calls.len() > self.wanted.lag {
-            self.calls.pop_front();
-        }
-        Ok(())
-    }
-
-    pub(super) fn found(&mut self, findings: Vec<Finding>, settled: i64) {
-        for finding in findings {
-            match finding {
-                Finding::Violation(violation) => {
-                    let line = self.told_line;
-                    self.certain.get_or_insert(Certain { violation, line, settled });
-                }
-                Finding::Undecided(key, why) => {
-                    self.undecided.entry(key).or_insert(why);
-                }
-            }
-        }
     }
 
     /// All that was written is read: a good moment to say what is certain.
@@ -463,6 +412,7 @@ impl<'w> Stream<'w> {
         {
             // A line is an operation to the skim.
             (self.operations, self.told_line) = (skim.sound().0, skim.sound().0);
+            self.has_success = skim.has_success();
             return;
         }
         self.look_closely();
@@ -473,9 +423,6 @@ impl<'w> Stream<'w> {
         if self.unfit.is_some() || self.certain.is_some() {
             return;
         }
-        let mut online = self.online.take().expect("what is not kept was judged");
-        let findings = self.work(|_, budget| online.finish(budget));
-        self.online = Some(online);
-        self.found(findings, i64::MAX);
+        self.conclude();
     }
 }

@@ -5,6 +5,7 @@ use anachron_checker::bulk::{Look, Skim};
 use anachron_checker::stream::Online;
 use anachron_history::{LineReader, Naming};
 
+use super::failed::RecentFailures;
 use super::judging::{PIECE, Stream};
 
 /// How much of a stream tells what its objects are.
@@ -23,7 +24,10 @@ impl Stream<'_> {
 
     /// Skims a stream from its start, once it is too long to be kept. False if it has to be judged.
     pub(super) fn begin_to_skim(&mut self) -> bool {
-        let is_fine = self.unfit.is_none() && self.certain.is_none() && self.undecided.is_empty();
+        let is_fine = self.unfit.is_none()
+            && self.certain.is_none()
+            && self.provisional.is_empty()
+            && self.undecided.is_empty();
         if !is_fine || !self.is_long() || self.wanted.read.names != Naming::default() {
             return false;
         }
@@ -39,12 +43,15 @@ impl Stream<'_> {
         }
         (self.kept, self.online, self.skim) = (None, None, Some(skim));
         self.is_whole = true;
+        self.journal.clear();
+        self.failures = RecentFailures::default();
         true
     }
 
     /// Tells a judge the last lines, and of those before what matters.
     pub(super) fn look_closely(&mut self) {
         let Some(skim) = self.skim.take() else { return };
+        self.has_success = skim.has_success();
         let Look { line, numbers, shown, forgotten_before, progress, text } = skim.into_rest();
         let mut online = Online::new(self.options(), self.wanted.limits.memory);
         let mut reader = LineReader::with(&self.wanted.read);
@@ -59,6 +66,7 @@ impl Stream<'_> {
         (self.operations, self.told_line) = (line, line);
         let findings = self.work(|_, budget| online.settle(progress.watermark, budget));
         self.found(findings, online.watermark());
+        self.journal.restart(&online);
         self.online = Some(online);
         self.lines.go_on_behind(line);
         for piece in text.text.chunks(PIECE) {

@@ -1,22 +1,21 @@
 //! What is said of a stream, when it ends or before.
 
-use anachron_checker::Decision;
 use anachron_checker::bulk::Skim;
 use anachron_checker::stream::{Open, Told, Violation, Why};
-use anachron_experiment::judge::judge;
+use anachron_checker::{Decision, Limit};
 use anachron_history::{Format, History, Parsed, Record, Servers, Timestamp, parse_with};
 use anachron_report::jsonl;
 use anachron_report::number::{count, thousands};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 use serde_json::json;
 
-use super::Followed;
 use super::judging::{Certain, Stream, Unfit};
 use super::kept::Kept;
 use super::lines::Unreadable;
+use super::{Followed, confirm_violation};
 use crate::commands::paragraph;
 use crate::exit::Failure;
-use crate::interrupt::{INTERRUPTED, interrupted};
+use crate::interrupt::interrupted;
 use crate::output::{Output, note};
 
 /// How many operations of a window are listed.
@@ -31,10 +30,14 @@ impl Stream<'_> {
         if let Some(unfit) = self.unfit.take() {
             return self.unfitting(unfit, output);
         }
+        self.announce(false, output)?;
         if self.online.is_some() && self.is_long() {
             self.keep_no_more();
         }
-        if self.kept.is_none() && self.undecided.len() > self.told_undecided {
+        if self.kept.is_none()
+            && !self.provisional.needs_replay()
+            && self.undecided.len() > self.told_undecided
+        {
             self.told_undecided = self.undecided.len();
             for (key, why) in &self.undecided {
                 let (name, line) = (self.name(*key), thousands(self.told_line));
@@ -53,21 +56,61 @@ impl Stream<'_> {
         }
         // What is wrong is said as of a file; but a model that was guessed may yet turn out to be another.
         let is_hopeless = match &unfit {
-            Unfit::Unreadable(_) => !is_other_format,
-            Unfit::NoHistory(_) => true,
+            // A file can be valid where a stream is not, and its verdict needs the rest of the input.
+            Unfit::Unreadable(_) | Unfit::NoHistory(_) => {
+                !is_other_format && !self.has_warned && self.is_malformed()
+            }
             Unfit::Wrong(..) => self.wanted.named,
             Unfit::Late { .. } | Unfit::EndsTooEarly { .. } => false,
         };
         if is_hopeless {
             return self.kept.take().map(as_file).transpose();
         }
-        if unfit.is_broken_promise() && !self.has_warned {
+        if !is_other_format && !matches!(unfit, Unfit::Wrong(..)) && !self.has_warned {
             self.has_warned = true;
             let (line, said) = self.complaint(&unfit);
             note(&format!("-:{line}: {said}; it is read to its end first"));
         }
         self.unfit = Some(unfit);
         Ok(None)
+    }
+
+    /// Returns whether the input so far would also be rejected as a file.
+    fn is_malformed(&self) -> bool {
+        let text = self.kept.as_ref().and_then(|kept| kept.part(0, usize::MAX).ok());
+        text.is_none_or(|text| parse_with(&text, &self.wanted.read).is_err())
+    }
+
+    /// Reports retractions and new provisional violations. With `is_last`, reports even those that were just found.
+    fn announce(&mut self, is_last: bool, output: &mut Output) -> Result<(), Failure> {
+        for (key, line) in self.provisional.take_retractions() {
+            note(&format!(
+                "-: retracted the provisional violation in line {}: a timed-out operation that was logged later may explain it",
+                thousands(line)
+            ));
+            let key = self.keys.name(key.0);
+            output.object(|| jsonl::line("retraction", json!({ "file": "-", "key": key, "line": line })))?;
+        }
+        for key in self.provisional.take_unannounced(is_last) {
+            let found = self.provisional.get(key);
+            let (summary, operations) = self.describe(found);
+            note(&format!("-: provisional violation: {summary}"));
+            for (marker, operation) in operations {
+                note(&format!("{marker}{operation}"));
+            }
+            note(
+                "-: it stands unless a timed-out operation that is logged later explains it; checking continues",
+            );
+            output
+                .object(|| jsonl::line("provisional-violation", self.violation_fields(&found.violation)))?;
+        }
+        output.finish()?;
+        Ok(())
+    }
+
+    fn violation_fields(&self, violation: &Violation) -> serde_json::Value {
+        let lines: Vec<u64> = violation.window.iter().map(|told| told.mark).collect();
+        json!({ "file": "-", "key": self.keys.name(violation.key.0), "line": violation.at, "lines": lines })
     }
 
     fn name(&self, key: Key) -> String {
@@ -106,9 +149,10 @@ impl Stream<'_> {
 
     /// Tells of a violation: as of a file, wherever what is kept shows it by itself.
     fn violated(&mut self, certain: &Certain, output: &mut Output) -> Result<Followed, Failure> {
-        let Certain { violation, line, settled } = certain;
+        let Certain { violation, line, settled, .. } = certain;
+        let mut limits = self.remaining_limits();
         note(&format!(
-            "-: a violation is certain after {}; what is said of it goes by those",
+            "-: a violation is certain after {}; the explanation covers only those",
             count(*line, "line")
         ));
         if let Some(kept) = self.kept.take()
@@ -116,22 +160,20 @@ impl Stream<'_> {
             && let Ok(mut parsed) = parse_with(first_lines(&text, *line), &self.wanted.read)
         {
             keep_known(&mut parsed, *settled);
-            if self.is_violation(&parsed.history) {
-                return Ok(Followed::Shown(Box::new(parsed), self.options().clone()));
+            if let Some(limits) = confirm_violation(&parsed.history, self.options(), limits) {
+                return Ok(Followed::Shown(Box::new(parsed), self.options().clone(), limits));
             }
+            limits.time = limits.time.map(|time| time / 2);
         }
         output.object(|| {
-            let lines: Vec<u64> = violation.window.iter().map(|told| told.mark).collect();
-            let key = self.keys.name(violation.key.0);
-            jsonl::line(
-                "violation",
-                json!({ "file": "-", "key": key, "line": violation.at, "certain_after": line, "lines": lines }),
-            )
+            let mut fields = self.violation_fields(violation);
+            fields["certain_after"] = json!(line);
+            jsonl::line("violation", fields)
         })?;
         if violation.why == Why::Alone && !took_what_is_forgotten(violation) {
-            let history = self.history_of(violation);
-            if self.is_violation(&history) {
-                let shown = count(violation.window.len() as u64, "operation");
+            let history = self.history_of(certain);
+            if let Some(limits) = confirm_violation(&history, self.options(), limits) {
+                let shown = count(history.records.len() as u64, "operation");
                 let said = format!(
                     "A violation is certain after {} of the stream, in line {}. {shown} of {} show it:",
                     count(*line, "line"),
@@ -147,54 +189,50 @@ impl Stream<'_> {
                     faults: Vec::new(),
                     servers: Servers::default(),
                 };
-                return Ok(Followed::Shown(Box::new(parsed), self.options().clone()));
+                return Ok(Followed::Shown(Box::new(parsed), self.options().clone(), limits));
             }
         }
-        self.listed(violation, output)?;
+        let (summary, operations) = self.describe(certain);
+        output.text(&paragraph("", &format!("NOT linearizable  {summary}"), output.style))?;
+        for (marker, operation) in operations {
+            output.text(&paragraph(marker, &operation, output.style))?;
+        }
         self.verdict(Decision::NotLinearizable, output)
     }
 
-    fn is_violation(&self, history: &History) -> bool {
-        judge(history, self.options(), self.wanted.limits, &INTERRUPTED)
-            .is_ok_and(|judgement| judgement.decision() == Decision::NotLinearizable)
-    }
-
-    /// The operations of a violation, as a history of their own.
-    fn history_of(&self, violation: &Violation) -> History {
+    /// Builds a history from the operations of a violation.
+    fn history_of(&self, found: &Certain) -> History {
+        let mut operations = operations_of(found);
+        // Position in the input orders a client's operations when their timestamps are equal.
+        anachron_sorted::by_key(&mut operations, |(told, ..)| (told.call, told.mark));
         let mut history = History::default();
-        let key = Key(history.keys.number(self.keys.name(violation.key.0)));
-        for told in &violation.window {
-            let (end, outcome) = match &told.answer {
-                Some((end, reply)) => (Some(Timestamp(*end)), Outcome::Ok(reply.clone())),
-                None => (None, Outcome::Unknown),
-            };
+        let key = Key(history.keys.number(self.keys.name(found.violation.key.0)));
+        for (told, end, outcome) in &operations {
             let client = ClientId(history.clients.number(&told.client));
-            let (operation, call) = (told.operation.clone(), Timestamp(told.call));
-            history.records.push(Record { client, key, operation, call, end, outcome });
+            let (operation, call, end) = (told.operation.clone(), Timestamp(told.call), end.map(Timestamp));
+            history.records.push(Record { client, key, operation, call, end, outcome: outcome.clone() });
         }
         if history.validate().is_err() {
-            // Nobody checked that a client does one thing at a time, and nothing rests on it.
-            for (record, told) in history.records.iter_mut().zip(&violation.window) {
+            // Streams do not require a client's operations to be sequential, but histories do.
+            for (record, (told, ..)) in history.records.iter_mut().zip(&operations) {
                 record.client =
                     ClientId(history.clients.number(&format!("{}, line {}", told.client, told.mark)));
             }
         }
-        anachron_sorted::by_key(&mut history.records, |record| record.call);
         history
     }
 
-    /// Lists the operations of a violation, where they don't show it by themselves.
-    fn listed(&self, violation: &Violation, output: &mut Output) -> Result<(), Failure> {
-        let style = output.style;
+    /// Returns a summary of a violation, and a marker and a line of text for each of its last operations.
+    fn describe(&self, found: &Certain) -> (String, Vec<(&'static str, String)>) {
+        let violation = &found.violation;
         let (name, line) = (self.name(violation.key), thousands(violation.at));
         let why = match &violation.why {
             Why::Alone if took_what_is_forgotten(violation) => {
-                "It took an element that was not there: it had been taken before, or was never put in."
-                    .to_owned()
+                "It removed an element that was already removed or never inserted.".to_owned()
             }
-            Why::Alone => "These operations have no order.".to_owned(),
+            Why::Alone => "These operations have no linearization.".to_owned(),
             Why::Forgotten { since } => format!(
-                "It shows what nobody can have left there: no operation wrote it since {since}, and whatever was written before had been overwritten by then, at the latest by the operations shown before it."
+                "It read a stale or garbage value: no operation wrote it since time {since}, and every earlier value had been overwritten by then."
             ),
             Why::NoOrder { from, since } => {
                 let states: Vec<String> = from.iter().take(5).map(ToString::to_string).collect();
@@ -206,14 +244,12 @@ impl Stream<'_> {
                 )
             }
         };
-        let said = format!("NOT linearizable  {name}, line {line}. {why}");
-        output.text(&paragraph("", &said, style))?;
-        let left_out = violation.window.len().saturating_sub(LISTED);
-        for told in &violation.window[left_out..] {
-            let mark = if told.mark == violation.at { "> " } else { "  " };
-            output.text(&paragraph(mark, &shown(told), style))?;
-        }
-        Ok(())
+        let operations = operations_of(found);
+        let listed =
+            operations[operations.len().saturating_sub(LISTED)..].iter().map(|(told, end, outcome)| {
+                (if told.mark == violation.at { "> " } else { "  " }, shown(told, *end, outcome))
+            });
+        (format!("{name}, line {line}. {why}"), listed.collect())
     }
 
     fn verdict(&self, decision: Decision, output: &mut Output) -> Result<Followed, Failure> {
@@ -226,7 +262,8 @@ impl Stream<'_> {
         Ok(Followed::Told(decision))
     }
 
-    pub(super) fn interrupted(&self, output: &mut Output) -> Result<Followed, Failure> {
+    pub(super) fn interrupted(&mut self, output: &mut Output) -> Result<Followed, Failure> {
+        self.announce(true, output)?;
         let online = self.online.as_ref().map(|online| (self.told_line, self.operations, online.watermark()));
         // A line is an operation to the skim.
         let skim = self.skim.as_ref().map(Skim::sound).map(|(lines, settled)| (lines, lines, settled));
@@ -235,6 +272,7 @@ impl Stream<'_> {
             None => (self.told_line, self.operations, None),
         };
         let far = match settled {
+            _ if !self.provisional.is_empty() => "a provisional violation has not been retracted".to_owned(),
             None => "nothing was judged yet".to_owned(),
             Some(i64::MIN) => "nothing is settled yet".to_owned(),
             Some(settled) => format!("no violation among what returned before {settled}"),
@@ -260,8 +298,20 @@ impl Stream<'_> {
         if let Some(end) = self.ended(output)? {
             return Ok(end);
         }
+        let operations = count(self.operations, "operation");
+        if !self.has_success {
+            output.line(&format!("no successful operations: none of the {operations} can be checked"))?;
+            let fields = json!({ "file": "-", "operations": self.operations, "verdict": "nothing-observed" });
+            output.object(|| jsonl::line("verdict", fields))?;
+            return Ok(Followed::Vacuous);
+        }
         let decision = if self.undecided.is_empty() { Decision::Linearizable } else { Decision::Undecided };
-        output.line(&format!("{decision}: {}, judged as they came", count(self.operations, "operation")))?;
+        output.line(&format!("{decision}: {operations}, judged as they came"))?;
+        for (key, why) in self.undecided.iter().take(LISTED) {
+            let message = format!("{} is undecided: {}", self.name(*key), reason(*why));
+            output.text(&paragraph("  ", &message, output.style))?;
+            output.object(|| jsonl::line("note", json!({ "file": "-", "said": message })))?;
+        }
         self.verdict(decision, output)
     }
 }
@@ -308,14 +358,25 @@ fn first_lines(text: &[u8], lines: u64) -> &[u8] {
     end.map_or(text, |end| &text[..=end])
 }
 
+/// Returns the operations of a violation with their return times and outcomes, starting with the failed ones.
+fn operations_of(found: &Certain) -> Vec<(&Told, Option<i64>, Outcome)> {
+    let failed = found.failed.iter().map(|failed| (&failed.request, failed.end, Outcome::Failed));
+    let others = found.violation.window.iter().map(|told| match &told.answer {
+        Some((end, reply)) => (told, Some(*end), Outcome::Ok(reply.clone())),
+        None => (told, None, Outcome::Unknown),
+    });
+    failed.chain(others).collect()
+}
+
 /// One operation in one line.
-fn shown(told: &Told) -> String {
-    let end = told.answer.as_ref().map_or("?".to_owned(), |(end, _)| end.to_string());
-    let reply = match told.answer.as_ref().map(|(_, reply)| reply) {
-        None => "nobody knows".to_owned(),
-        Some(Reply::Done) => "done".to_owned(),
-        Some(Reply::Value(value)) => value.to_string(),
-        Some(Reply::Answer(answer)) => answer.to_string(),
+fn shown(told: &Told, end: Option<i64>, outcome: &Outcome) -> String {
+    let end = end.map_or("?".to_owned(), |end| end.to_string());
+    let reply = match outcome {
+        Outcome::Unknown => "unknown outcome".to_owned(),
+        Outcome::Failed => "failed".to_owned(),
+        Outcome::Ok(Reply::Done) => "done".to_owned(),
+        Outcome::Ok(Reply::Value(value)) => value.to_string(),
+        Outcome::Ok(Reply::Answer(answer)) => answer.to_string(),
     };
     format!(
         "line {}: {}{} from {} to {end}: {reply}",
@@ -328,7 +389,12 @@ fn shown(told: &Told) -> String {
 
 fn reason(why: Open) -> String {
     match why {
+        Open::Spent(Limit::Stopped) => "the time limit (`--budget`) was reached".to_owned(),
+        Open::Spent(Limit::Memory) => "the memory limit (`--memory`) was reached".to_owned(),
         Open::Spent(limit) => format!("{limit} was reached"),
-        Open::ToldLate(line) => format!("the operation in line {line} came too late to be tried everywhere"),
+        Open::ToldLate(line) => format!(
+            "the timed-out operation in line {} may explain a violation, but the state needed to check that was discarded; check the history as a file",
+            thousands(line)
+        ),
     }
 }

@@ -1,0 +1,123 @@
+//! Files and streams that are too large to hold in memory: extreme timestamps, excerpts and budgets.
+
+use crate::harness::{Folder, anachron};
+use crate::input_paths::as_large;
+
+/// Formats one operation. `rest` is appended to its fields.
+pub(crate) fn line(
+    client: u32,
+    f: &str,
+    (arg, ret): (&str, &str),
+    (call, end): (i64, i64),
+    rest: &str,
+) -> String {
+    format!(r#"{{"client":{client},"f":"{f}","arg":{arg},"ret":{ret},"call":{call},"return":{end}{rest}}}"#)
+        + "\n"
+}
+
+pub(crate) fn write(value: i64, call: i64, end: i64) -> String {
+    line(0, "write", (&value.to_string(), "null"), (call, end), "")
+}
+
+pub(crate) fn read(value: i64, call: i64, end: i64) -> String {
+    line(1, "read", ("null", &value.to_string()), (call, end), "")
+}
+
+const FAILED: &str = r#","outcome":"fail""#;
+
+#[test]
+fn extreme_timestamps_do_not_hide_a_violation() {
+    let (min, max) = (i64::MIN, i64::MAX);
+    let dequeue = |value, times| line(1, "dequeue", ("null", value), times, "");
+    let enqueue = |value, times| line(0, "enqueue", (value, "null"), times, "");
+    let folder = Folder::new();
+    for (history, code) in [
+        (write(30, -9, -8) + &read(31, -7, max), 1),
+        (write(30, -9, -8) + &read(31, max, max), 1),
+        (write(30, -9, max) + &read(30, max, max), 0),
+        (write(30, min, min) + &line(1, "read", ("null", "null"), (0, 1), ""), 1),
+        (write(30, min + 1, min + 1) + &write(31, 0, 0) + &read(30, max, max), 1),
+        (write(max, 0, 1) + &read(min, 2, 3), 1),
+        (enqueue("4", (0, 1)) + &dequeue("6", (2, max)), 1),
+        (enqueue("4", (0, max - 1)) + &dequeue("4", (2, max)), 0),
+    ] {
+        folder.file("history.jsonl", &history);
+        folder.anachron("check history.jsonl").run().ends_with(code);
+        as_large(folder.anachron("check history.jsonl")).run().ends_with(code);
+        let model = if history.contains("enqueue") { "queue" } else { "register" };
+        as_large(anachron(&format!("check - --model {model}"))).stdin(history).run().ends_with(code);
+    }
+}
+
+#[test]
+fn an_excerpt_names_the_failed_write_and_gives_no_hint() {
+    let failed = line(2, "write", ("44", "null"), (20, 25), FAILED);
+    let history = write(43, 10, 15) + &failed + &read(44, 30, 35) + &write(45, 40, 45);
+    let folder = Folder::new();
+    folder.file("history.jsonl", &history);
+    let small = folder.anachron("check history.jsonl").run().ends_with(1);
+    let explanation =
+        small.stdout.lines().find(|line| line.contains("failed")).expect("the failed write is named");
+    let large = as_large(folder.anachron("check history.jsonl"))
+        .run()
+        .ends_with(1)
+        .says("shown by 2 operations of 4");
+    let stream = as_large(anachron("check - --model register")).stdin(history).run().ends_with(1);
+    for ran in [large, stream] {
+        assert!(ran.stdout.contains("failed"), "expected something like {explanation:?}:\n{}", ran.stdout);
+        assert!(!ran.stdout.contains("--initial"), "{}", ran.stdout);
+    }
+}
+
+#[test]
+fn an_excerpt_stays_small_when_a_value_is_read_many_times() {
+    let reads: String = (0..20_000).map(|index| read(7, 10 + 2 * index, 11 + 2 * index)).collect();
+    let folder = Folder::new();
+    folder.file("history.jsonl", write(7, 0, 1) + &write(8, 39_000, 39_001) + &reads);
+    let ran = as_large(folder.anachron("check history.jsonl")).run().ends_with(1);
+    let shown = ran.stdout.split("shown by ").nth(1).and_then(|rest| rest.split(' ').next());
+    let shown: u32 = shown.expect("an excerpt").replace(',', "").parse().expect("a number");
+    assert!(shown < 6_000, "{shown} operations");
+}
+
+#[test]
+fn a_stream_without_successful_operations_is_not_a_pass() {
+    let history = line(0, "write", ("1", "null"), (0, 1), FAILED)
+        + &line(0, "write", ("2", "null"), (2, 3), r#","outcome":"unknown""#);
+    for model in ["register", "key-value --names f=f"] {
+        as_large(anachron(&format!("check - --model {model}"))).stdin(history.clone()).run().ends_with(5);
+    }
+}
+
+#[test]
+fn an_element_that_resembles_an_empty_result_is_not_misread() {
+    let history = line(0, "enqueue", ("5", "null"), (0, 1), "")
+        + &line(1, "dequeue", ("null", "-1"), (2, 3), "")
+        + &line(2, "enqueue", ("-1", "null"), (0, 9), "");
+    anachron("check - --model queue").stdin(history.clone()).run().ends_with(0);
+    // The last line changes the meaning of the second, which a stream cannot revisit.
+    let as_stack = history.replace("enqueue", "push").replace("dequeue", "pop");
+    as_large(anachron("check - --model stack")).stdin(as_stack).run().ends_with(2).notes("check that");
+}
+
+#[test]
+fn an_undecided_stream_states_the_limit() {
+    let call = as_large(anachron("check - --model cas-register --budget 50ms"));
+    call.stdin(crate::check::hard()).run().ends_with(3).says("the time limit (`--budget`) was reached");
+}
+
+#[test]
+fn an_expected_level_gives_the_same_exit_code_for_a_stream() {
+    let transaction = |client, steps, results, times| line(client, "txn", (steps, results), times, "");
+    // Write skew, followed by two transactions of one client with equal timestamps.
+    let history = transaction(0, r#"[["r","a",null],["w","b",1]]"#, "[null,null]", (0, 5))
+        + &transaction(1, r#"[["r","b",null],["w","a",2]]"#, "[null,null]", (0, 5))
+        + &transaction(2, r#"[["w","c",3]]"#, "[null]", (9, 9))
+        + &transaction(2, r#"[["r","c",null]]"#, "[3]", (9, 9));
+    let folder = Folder::new();
+    folder.file("history.jsonl", &history);
+    for (level, code) in [("serializable", 1), ("snapshot-isolation", 0), ("read-committed", 0)] {
+        folder.anachron(&format!("check history.jsonl --expect {level}")).run().ends_with(code);
+        as_large(anachron(&format!("check - --expect {level}"))).stdin(history.clone()).run().ends_with(code);
+    }
+}
