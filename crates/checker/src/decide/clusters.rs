@@ -79,6 +79,10 @@ pub(crate) enum Decided {
 
 /// Decides whether the operations are linearizable, or returns `None` where clusters can't tell.
 pub(crate) fn decide(machine: &RegisterMachine, operations: &[Timed]) -> Option<Decided> {
+    // This timestamp is reserved for the write of the initial value, which precedes every operation.
+    if operations.iter().any(|timed| timed.call == i64::MIN) {
+        return None;
+    }
     let mut clusters = Clusters::new(machine, operations)?;
     let order = match clusters.order() {
         Ok(order) => clusters.insert_failed_cas(order)?,
