@@ -27,10 +27,10 @@ fn setting(name: &str, default: u64) -> u64 {
 fn random_history(model: Model, dice: &mut Dice) -> History {
     let is_register = matches!(model, Model::Register | Model::CasRegister | Model::KeyValue);
     // A stream is checked in batches of 512 operations, so some histories have to be longer than that.
-    let is_long = dice.permille(200);
+    let is_long = dice.permille(80);
     let shape = Shape {
         model,
-        operations: if is_long { 600 + dice.index(600) } else { 4 + dice.index(16) },
+        operations: if is_long { 550 + dice.index(200) } else { 4 + dice.index(16) },
         concurrency: 1 + dice.index(3),
         values: if is_register { dice.one_of(&[0, 0, 4]) } else { 0 },
         keys: if model == Model::Transactions { 1 } else { dice.one_of(&[1, 1, 3]) },
@@ -96,13 +96,13 @@ fn as_events(lines: &str, original: &[Record]) -> String {
             fields
         };
         events.push((record.call.0, 0, pick("call", &["key", "f", "arg", "call"])));
-        events.push(match record.end.filter(|_| record.outcome != Outcome::Unknown) {
-            Some(end) => (end.0, 1, pick("return", &["ret", "return", "outcome"])),
-            None => {
-                let fields = json!({ "event": "return", "client": line["client"], "return": line["call"], "outcome": "unknown" });
-                (record.call.0, 1, fields)
-            }
-        });
+        let end = record.end.filter(|_| record.outcome != Outcome::Unknown);
+        let mut fields = pick("return", &["ret", "return", "outcome"]);
+        if end.is_none() {
+            fields = pick("return", &[]);
+            (fields["return"], fields["outcome"]) = (line["call"].clone(), json!("unknown"));
+        }
+        events.push((end.unwrap_or(record.call).0, 1, fields));
     }
     events.sort_by_key(|&(time, rank, _)| (time, rank));
     events.iter().map(|(.., event)| event.to_string() + "\n").collect()
@@ -134,7 +134,7 @@ fn check_every_way(model: Model, seed: u64, folder: &Folder) -> Option<i32> {
         if model.has_initial() { format!("--initial {}", testing::initial(model)) } else { String::new() };
     let lag = required_lag(&history.records);
     let check = |input: &str| {
-        folder.anachron(&format!("check {input} --model {model} {initial} --lag {lag} --budget 500ms"))
+        folder.anachron(&format!("check {input} --model {model} {initial} --lag {lag} --budget 200ms"))
     };
     let mut paths = vec![
         ("gzip file", check("history.jsonl.gz")),

@@ -3,15 +3,15 @@
 use crate::harness::{Folder, anachron};
 use crate::input_paths::as_large;
 
-/// Formats one operation. `rest` is appended to its fields.
+/// Formats one operation. `extra` is appended to its fields.
 pub(crate) fn line(
     client: u32,
     f: &str,
     (arg, ret): (&str, &str),
     (call, end): (i64, i64),
-    rest: &str,
+    extra: &str,
 ) -> String {
-    format!(r#"{{"client":{client},"f":"{f}","arg":{arg},"ret":{ret},"call":{call},"return":{end}{rest}}}"#)
+    format!(r#"{{"client":{client},"f":"{f}","arg":{arg},"ret":{ret},"call":{call},"return":{end}{extra}}}"#)
         + "\n"
 }
 

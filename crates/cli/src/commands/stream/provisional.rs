@@ -272,9 +272,9 @@ fn is_irrefutable(model: Model, violation: &Violation) -> bool {
     let mut others = violation.window.iter().filter(|told| told.mark != last.mark);
     match (model, &last.operation, result(last)) {
         // A list only grows at its end.
-        (Model::List, Operation::Read, Some(Value::List(list))) => others.any(|other| match result(other) {
-            Some(Value::List(before)) if precedes(other, last) => !list.starts_with(before),
-            Some(Value::List(other)) => !list.starts_with(other) && !other.starts_with(list),
+        (Model::List, Operation::Read, Some(Value::List(shown))) => others.any(|other| match result(other) {
+            Some(Value::List(before)) if precedes(other, last) => !shown.starts_with(before),
+            Some(Value::List(other)) => !shown.starts_with(other) && !other.starts_with(shown),
             _ => false,
         }),
         // Fencing tokens are unique and increasing.
