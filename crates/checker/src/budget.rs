@@ -44,13 +44,21 @@ pub struct Budget<'a> {
     pub memory: usize,
     /// False if it is enough to know that there is a violation: then its core is whatever showed it.
     pub(crate) shrinks: bool,
+    /// Size of the largest counterexample that is minimized one operation at a time.
+    pub(crate) largest_minimized: usize,
     stop: Option<&'a mut dyn FnMut() -> bool>,
 }
 
 impl Default for Budget<'_> {
     /// No limit on configurations, 4 GiB of memory, and no callback.
     fn default() -> Self {
-        Self { configurations: u64::MAX, memory: u32::MAX as usize, shrinks: true, stop: None }
+        Self {
+            configurations: u64::MAX,
+            memory: u32::MAX as usize,
+            shrinks: true,
+            largest_minimized: usize::MAX,
+            stop: None,
+        }
     }
 }
 
@@ -65,7 +73,7 @@ impl fmt::Debug for Budget<'_> {
 
 impl<'a> Budget<'a> {
     /// No limit on configurations, 4 GiB of memory, and a callback that stops the check by answering true. It is
-    /// asked about every thousand configurations.
+    /// asked about every thousand configurations, and between the steps of minimization and explanation.
     pub fn with_stop(stop: &'a mut dyn FnMut() -> bool) -> Self {
         Self { stop: Some(stop), ..Self::default() }
     }
@@ -87,5 +95,15 @@ impl<'a> Budget<'a> {
     /// Asks the callback.
     pub(crate) fn stopped(&mut self) -> bool {
         self.stop.as_mut().is_some_and(|stop| stop())
+    }
+
+    /// Returns an error if the callback asks to stop.
+    pub(crate) fn poll(&mut self) -> Result<(), Limit> {
+        if self.stopped() { Err(Limit::Stopped) } else { Ok(()) }
+    }
+
+    /// Polls the callback once per [`POLL_INTERVAL`] iterations of a loop whose steps are cheap.
+    pub(crate) fn poll_at(&mut self, step: usize) -> Result<(), Limit> {
+        if (step as u64 + 1).is_multiple_of(POLL_INTERVAL) { self.poll() } else { Ok(()) }
     }
 }

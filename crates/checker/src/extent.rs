@@ -13,7 +13,8 @@
 use std::sync::Arc;
 
 use anachron_history::{History, Record, Timestamp, staleness};
-use anachron_vocabulary::{Key, Operation, OperationId, Outcome};
+use anachron_sorted::SortedSet;
+use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::stream::{Finding, Online, Told};
 use crate::{Budget, CheckOptions, Decision, Judgement, Model};
@@ -50,7 +51,20 @@ pub struct Extent {
 
 /// The extent of what is wrong with a history that was judged. Nothing is returned if no wrong answer is found in time.
 pub fn extent_of(history: &History, options: &CheckOptions, judgement: &Judgement) -> Option<Extent> {
-    let (wrong, complete) = wrong_answers(history, options, judgement);
+    extent_within(history, options, judgement, &mut Budget::default())
+}
+
+/// Like [`extent_of`], but ends when the budget's callback asks to stop. The result is then not [complete](Extent::complete).
+pub fn extent_within(
+    history: &History,
+    options: &CheckOptions,
+    judgement: &Judgement,
+    budget: &mut Budget<'_>,
+) -> Option<Extent> {
+    let (wrong, complete) = wrong_answers(history, options, judgement, budget);
+    if wrong.is_empty() {
+        return None;
+    }
     let returns = || wrong.iter().filter_map(|&id| history.record(id).returned());
     let reads = wrong.iter().all(|&id| history.record(id).operation.is_read());
     let answered = history.records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_)));
@@ -70,15 +84,17 @@ pub(crate) fn wrong_answers(
     history: &History,
     options: &CheckOptions,
     judgement: &Judgement,
+    budget: &mut Budget<'_>,
 ) -> (Vec<OperationId>, bool) {
     let (mut wrong, mut complete) = (Vec::new(), true);
     for part in &judgement.parts {
         match part.verdict.decision() {
+            Decision::NotLinearizable if budget.stopped() => return (wrong, false),
             Decision::NotLinearizable => {
                 let initial =
                     part.initial.as_ref().map_or(options.initial_of(part.key), |found| &found.value);
                 let sieve = Sieve::new(history, part.key, options.clone().initial(initial.clone()));
-                complete &= sieve.wrong_answers(&mut wrong);
+                complete &= sieve.wrong_answers(&mut wrong, budget);
             }
             Decision::Undecided => complete = false,
             Decision::Linearizable => {}
@@ -103,6 +119,29 @@ fn stale(history: &History, options: &CheckOptions, wrong: &[OperationId]) -> us
     behind.into_iter().filter(|behind| behind.versions > 0).count()
 }
 
+/// Removes a register's writes of unknown outcome whose value no read returned. They cannot explain any result, but the
+/// streaming checker would have to keep them until the end of the history.
+fn drop_unobserved_writes(records: &mut Vec<(OperationId, &Record)>, model: Model) {
+    let is_read_or_write =
+        |record: &Record| matches!(record.operation, Operation::Read | Operation::Write(_));
+    if !matches!(model, Model::Register | Model::CasRegister)
+        || !records.iter().all(|(_, record)| is_read_or_write(record))
+    {
+        return;
+    }
+    let observed: SortedSet<&Value> = records
+        .iter()
+        .filter_map(|&(_, record)| match &record.outcome {
+            Outcome::Ok(Reply::Value(value)) => Some(value),
+            _ => None,
+        })
+        .collect();
+    records.retain(|(_, record)| match (&record.operation, &record.outcome) {
+        (Operation::Write(value), Outcome::Unknown) => observed.contains(value),
+        _ => true,
+    });
+}
+
 /// Takes the wrong answers out of one object's history.
 struct Sieve {
     key: Key,
@@ -120,6 +159,7 @@ impl Sieve {
         let of_object =
             |(_, record): &(OperationId, &Record)| record.key == key && record.outcome != Outcome::Failed;
         let mut records: Vec<_> = history.iter().filter(of_object).collect();
+        drop_unobserved_writes(&mut records, options.model);
         anachron_sorted::by_key(&mut records, |(id, record)| (record.call, *id));
         let client: Arc<str> = Arc::from("");
         let told = |(mark, (_, record)): (u64, &(OperationId, &Record))| Told {
@@ -137,7 +177,7 @@ impl Sieve {
     }
 
     /// Adds the wrong answers. False if there may be more.
-    fn wrong_answers(mut self, wrong: &mut Vec<OperationId>) -> bool {
+    fn wrong_answers(mut self, wrong: &mut Vec<OperationId>, budget: &mut Budget<'_>) -> bool {
         let all = self.operations.len();
         let mut effort = EFFORT.0 * all + EFFORT.1;
         // Each copy with the number of operations that it was told. The first one knows none.
@@ -147,11 +187,11 @@ impl Sieve {
             let (from, mut judge) = (*from, judge.clone());
             // What takes long to copy is copied less often.
             let to = all.min(from + STRIDE.max(judge.bytes() / 256));
-            if effort < to - from {
+            if effort < to - from || budget.stopped() {
                 return false;
             }
             effort -= to - from;
-            match self.tell(&mut judge, from, to).first() {
+            match self.tell(&mut judge, from, to, budget).first() {
                 None if to == all => return true,
                 None => {
                     copies.push((to, judge));
@@ -171,8 +211,9 @@ impl Sieve {
     }
 
     /// Tells the judge of these operations, and answers what is certain before the next one is called.
-    fn tell(&self, judge: &mut Online, from: usize, to: usize) -> Vec<Finding> {
-        let budget = &mut Budget::default().configurations(CONFIGURATIONS);
+    fn tell(&self, judge: &mut Online, from: usize, to: usize, budget: &mut Budget<'_>) -> Vec<Finding> {
+        let mut stop = || budget.stopped();
+        let budget = &mut Budget::with_stop(&mut stop).configurations(CONFIGURATIONS);
         for told in &self.operations[from..to] {
             judge.completed(self.key, told.clone()).expect("the model knows it, and it comes by its call");
         }

@@ -29,6 +29,7 @@ mod scans;
 pub(crate) mod turns;
 pub(crate) mod with_others;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 
 use crate::decide::reads_from::Unexplained;
@@ -77,6 +78,8 @@ pub(crate) struct Shrinker<'a, 'b> {
     latest_returns: Vec<i64>,
     /// The states that some operation leaves, sorted.
     left_states: Vec<u32>,
+    /// True if no operation hides earlier changes, so that a counterexample keeps every change up to its last return.
+    keeps_every_change: bool,
     explored: u64,
     /// What the last search took that found no order.
     effort: u64,
@@ -104,6 +107,9 @@ impl<'a, 'b> Shrinker<'a, 'b> {
             changers.iter().filter_map(|&index| machine.leaves(operations[index].class)).collect();
         left_states.sort_unstable();
         left_states.dedup();
+        let hides_changes =
+            |timed: &Timed| machine.overwrites(timed.class) || machine.as_write(timed.class).is_some();
+        let keeps_every_change = machine.is_opaque() && !operations.iter().any(hides_changes);
         Self {
             machine,
             operations,
@@ -113,6 +119,7 @@ impl<'a, 'b> Shrinker<'a, 'b> {
             changers,
             latest_returns,
             left_states,
+            keeps_every_change,
             explored: 0,
             effort: 0,
             longest: Vec::new(),
@@ -161,7 +168,7 @@ impl<'a, 'b> Shrinker<'a, 'b> {
         });
         let end = (furthest as usize + 1).min(by_return.len());
         let mut span = 6;
-        while self.explored < TRIALS {
+        while self.explored < TRIALS && !self.budget.stopped() {
             let start = end.saturating_sub(span);
             // Beyond its place as well: the search may have seen from afar that it would get stuck.
             for stop in [end, (end + span).min(by_return.len())] {
@@ -223,7 +230,7 @@ impl<'a, 'b> Shrinker<'a, 'b> {
             self.cut();
         }
         let core = self.core();
-        if !is_proof || core.operations.len() > SMALL {
+        if !is_proof || core.operations.len() > SMALL.min(self.budget.largest_minimized) {
             return core;
         }
         let core = reduction::smaller(&mut self, core);
@@ -250,6 +257,7 @@ impl<'a, 'b> Shrinker<'a, 'b> {
     /// Takes out these operations, if that leaves a violation that is smaller with all that it needs.
     fn cut_out(&mut self, stretch: &[usize]) {
         let before = self.kept();
+        let stretch: SortedSet<usize> = stretch.iter().copied().collect();
         let rest: Vec<(usize, Form)> =
             before.iter().copied().filter(|(index, _)| !stretch.contains(index)).collect();
         // To find out what is needed takes time as well.
@@ -283,9 +291,19 @@ impl<'a, 'b> Shrinker<'a, 'b> {
                 self.list(0..self.operations.len());
                 return;
             }
+            if self.keeps_every_change {
+                let missing = self.missing(usize::MAX);
+                if missing.is_empty() {
+                    return;
+                }
+                for changer in missing {
+                    self.bring_back(changer);
+                }
+                continue;
+            }
             let mut missing = Vec::new();
             match self.listed.get(next) {
-                Some(&index) => self.missing_for(index, 1, &mut missing),
+                Some(&index) => self.missing_for(index, self.window(), 1, &mut missing),
                 // An operation that came back may have moved the start or the end of it all.
                 None => missing = self.missing(1),
             }
@@ -342,8 +360,17 @@ impl<'a, 'b> Shrinker<'a, 'b> {
     /// Operations that are gone and may not be, up to `limit` of them.
     fn missing(&self, limit: usize) -> Vec<usize> {
         let mut missing = Vec::new();
+        let window = self.window();
+        if self.keeps_every_change {
+            // The operation that returned last needs every change that any other one needs.
+            let required = self.listed.iter().filter(|&&index| self.forms[index] != Form::AsUnknown);
+            if let Some(&last) = required.max_by_key(|&&index| self.kept_return(index)) {
+                self.missing_for(last, window, limit, &mut missing);
+            }
+            return missing;
+        }
         for &index in &self.listed {
-            self.missing_for(index, limit, &mut missing);
+            self.missing_for(index, window, limit, &mut missing);
             if missing.len() >= limit {
                 break;
             }
@@ -378,14 +405,13 @@ impl<'a, 'b> Shrinker<'a, 'b> {
     }
 
     /// Operations that are gone and that the listed operation `index` may notice.
-    fn missing_for(&self, index: usize, limit: usize, missing: &mut Vec<usize>) {
+    fn missing_for(&self, index: usize, (start, last): (i64, i64), limit: usize, missing: &mut Vec<usize>) {
         let opaque = self.machine.is_opaque();
         if opaque && self.forms[index] == Form::AsUnknown {
             return;
         }
         let observer = &self.operations[index];
         let class = self.class(index);
-        let (start, last) = self.window();
         // The end of its own interval, as it is kept, but no later than all that has to be placed.
         let end = self.kept_return(index).min(last);
         let earlier = || self.listed.iter().copied().filter(|&other| self.kept_return(other) < observer.call);
@@ -527,6 +553,10 @@ impl Judge for Shrinker<'_, '_> {
 
     fn is_spent(&mut self) -> bool {
         self.explored > TRIALS || self.budget.stopped()
+    }
+
+    fn is_stopped(&mut self) -> bool {
+        self.budget.stopped()
     }
 
     fn call(&self, id: OperationId) -> i64 {

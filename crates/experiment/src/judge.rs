@@ -3,6 +3,7 @@
 //! The checker knows neither threads nor clocks. Here they decide when to stop and who works, never what is found:
 //! verdicts are put together in the order of the keys.
 
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -71,7 +72,7 @@ pub fn judge(
 ) -> Result<Judgement, WrongOperation> {
     let parts = partition(history, options)?;
     if lacks_memory(history) {
-        return Ok(combine(parts.iter().map(without_memory).collect()));
+        return Ok(combine(parts.iter().map(|part| unchecked(part, Limit::Memory)).collect()));
     }
     let deadline = limits.time.map(|time| Instant::now() + time);
     let stop =
@@ -82,6 +83,9 @@ pub fn judge(
     let memory = limits.memory - PROGRAM.min(limits.memory / 4);
     let is_settled = AtomicBool::new(false);
     let check = |part: &Part<'_>, configurations: u64| -> PartVerdict {
+        if !is_alone && stop() {
+            return unchecked(part, Limit::Stopped);
+        }
         let mut stop = || stop() || configurations > FIRST_LOOK && is_settled.load(Ordering::Relaxed);
         let budget = Budget::with_stop(&mut stop).memory(memory / threads);
         let verdict = part.check(&mut budget.configurations(configurations));
@@ -92,13 +96,20 @@ pub fn judge(
         return Ok(combine(vec![check(part, u64::MAX)]));
     }
     let mut verdicts = on_threads(threads, &parts, |part| check(part, FIRST_LOOK));
-    if !is_settled.load(Ordering::Relaxed) {
-        let open: Vec<Key> = verdicts
+    if !is_settled.load(Ordering::Relaxed) && !stop() {
+        let open: BTreeSet<Key> = verdicts
             .extract_if(.., |verdict| verdict.verdict.decision() == Decision::Undecided)
             .map(|verdict| verdict.key)
             .collect();
         let open: Vec<&Part<'_>> = parts.iter().filter(|part| open.contains(&part.key())).collect();
         verdicts.extend(on_threads(threads, &open, |part| check(part, u64::MAX)));
+    } else if !is_settled.load(Ordering::Relaxed) {
+        // It is the deadline, not the limit of the first round, that leaves these objects undecided.
+        for verdict in &mut verdicts {
+            if let Verdict::Undecided(progress) = &mut verdict.verdict {
+                progress.limit = Limit::Stopped;
+            }
+        }
     }
     Ok(combine(verdicts))
 }
@@ -129,10 +140,9 @@ fn lacks_memory(history: &History) -> bool {
     operations >= WORTH_ASKING && free_memory() / BYTES_PER_OPERATION < operations
 }
 
-/// Nothing was tried, because the system would end the program first.
-fn without_memory(part: &Part<'_>) -> PartVerdict {
-    let progress =
-        Progress { longest_order: Vec::new(), placed: 0, required: part.len(), limit: Limit::Memory };
+/// The verdict on an object whose check was never started because of `limit`.
+fn unchecked(part: &Part<'_>, limit: Limit) -> PartVerdict {
+    let progress = Progress { longest_order: Vec::new(), placed: 0, required: part.len(), limit };
     PartVerdict {
         key: part.key(),
         operations: part.len(),

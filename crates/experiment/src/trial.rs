@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::AtomicBool;
 
-use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain};
-use anachron_checker::{CheckOptions, Decision, Judgement, Model};
+use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
+use anachron_checker::{Budget, CheckOptions, Decision, Judgement, Model};
 use anachron_history::Answering;
 use anachron_scenario::{self as paper, Bounds, Endpoint, Expectation, Scenario, Variant, nearest};
 use anachron_sim::plan::FaultPlan;
@@ -332,6 +332,11 @@ impl Experiment {
 
     /// Why a trial's history is not linearizable; `None` if no violation was found.
     pub fn explain(&self, trial: &Trial) -> Option<Explanation> {
+        self.explain_within(trial, &mut Budget::default())
+    }
+
+    /// Like [`explain`](Self::explain), but returns a summary if the budget's callback asks to stop.
+    pub fn explain_within(&self, trial: &Trial, budget: &mut Budget<'_>) -> Option<Explanation> {
         let (part, core) = trial.judgement.first_violation(&trial.run.history)?;
         let subject = Subject::new(
             &trial.run.history,
@@ -339,7 +344,7 @@ impl Experiment {
             self.options.model,
             self.options.initial_of(part.key).clone(),
         );
-        explain(&subject, core)
+        explain_within(&subject, core, budget)
     }
 
     /// The same with the number of wrong answers, and from when to when they came.

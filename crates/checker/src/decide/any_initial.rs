@@ -29,7 +29,14 @@ pub(crate) fn check(part: &Part<'_>, budget: &mut Budget<'_>) -> PartVerdict {
     let Some(values) = values else { return whole };
     let mut cores: Vec<(_, Core)> = Vec::new();
     let mut is_open = false;
-    for value in values {
+    for (tried, value) in values.into_iter().enumerate() {
+        if tried > 0 && budget.stopped() {
+            // An untried value may still explain the history.
+            if !is_open && let Verdict::Undecided(progress) = &mut whole.verdict {
+                progress.limit = Limit::Stopped;
+            }
+            return whole;
+        }
         let from = Part { any_initial: false, initial: value.clone(), ..part.clone() };
         let found = from.check(budget);
         whole.road = whole.road.max(found.road);

@@ -23,6 +23,7 @@
 //! more often than three times the logarithm of its returns.
 
 use anachron_history::{History, Record, Timestamp};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use crate::shrink::{object, recent};
@@ -32,15 +33,39 @@ use crate::{Budget, Core, CoreOperation, Kept, Model, Part, PartVerdict, Verdict
 /// told then may be a later violation.
 const EFFORT: (u64, u64) = (4, 200_000);
 
+/// Average number of inserts per element from which a collection counts as having many copies.
+const MANY_COPIES: usize = 4;
+/// Size of the largest counterexample of such a collection that is minimized one operation at a time. It must keep every
+/// earlier operation on its elements, so each attempt costs a search and the result stays too long to read.
+const LARGEST_WITH_COPIES: usize = 48;
+
 /// Decides by the methods of the object's model. Of several violations it tells the first.
 pub(super) fn check(part: &Part<'_>, budget: &mut Budget<'_>) -> PartVerdict {
     let whole = without_core(part, budget);
     let Verdict::NotLinearizable(shown) = &whole.verdict else { return whole };
     let effort = EFFORT.0 * whole.configurations + EFFORT.1;
     let moment = first_moment(part, shown, effort, budget);
-    let core = core(part, moment, budget);
-    let core = recent::shorter(part, &core, budget).unwrap_or(core);
+    let largest = budget.largest_minimized;
+    if !budget.stopped() && has_many_copies(part) {
+        budget.largest_minimized = largest.min(LARGEST_WITH_COPIES);
+    }
+    let mut core = core(part, moment, budget);
+    budget.largest_minimized = largest;
+    if !budget.stopped() {
+        core = recent::shorter(part, &core, budget).unwrap_or(core);
+    }
     PartVerdict { verdict: Verdict::NotLinearizable(core), ..whole }
+}
+
+/// Returns whether the object is a queue, stack or priority queue whose elements are inserted many times each.
+fn has_many_copies(part: &Part<'_>) -> bool {
+    if !matches!(part.model, Model::Queue | Model::Stack | Model::PriorityQueue) {
+        return false;
+    }
+    let records = part.ids.iter().map(|&id| part.history.record(id));
+    let inserts = records.filter(|record| object::inserts(&record.operation));
+    let inserted: Vec<&Value> = inserts.filter_map(object::elements).collect();
+    inserted.len() >= MANY_COPIES * inserted.iter().collect::<SortedSet<_>>().len()
 }
 
 /// The verdict alone: the core of a violation is what showed it.
@@ -95,12 +120,16 @@ fn first_moment(part: &Part<'_>, shown: &Core, mut effort: u64, budget: &mut Bud
 
 /// The core of a violation that is certain at this moment.
 fn core(part: &Part<'_>, moment: Timestamp, budget: &mut Budget<'_>) -> Core {
-    if let Some(core) = recent::two_holders(part, moment, budget) {
+    if !budget.stopped()
+        && let Some(core) = recent::two_holders(part, moment, budget)
+    {
         return core;
     }
     let prefix = Prefix::new(part, moment);
     let form = |id: OperationId| kept_at(part, id, moment);
-    if let Verdict::NotLinearizable(core) = prefix.part(part).check_by_model(budget).verdict {
+    if !budget.stopped()
+        && let Verdict::NotLinearizable(core) = prefix.part(part).check_by_model(budget).verdict
+    {
         let core = core.with_ids(|id| prefix.ids[id.index()]);
         if let Some(core) = object::of_the_whole(part, core, form, budget) {
             return core;
@@ -235,7 +264,7 @@ mod tests {
                 let judgement = check(&history, &options).expect("operations of the model");
                 let Some((_, core)) = judgement.first_violation(&history) else { continue };
                 let case = format!("{model}: {core:?}\n{}", table(&history));
-                let wrong = extent::wrong_answers(&history, &options, &judgement).0;
+                let wrong = extent::wrong_answers(&history, &options, &judgement, &mut Budget::default()).0;
                 several += usize::from(wrong.len() > 1);
                 for id in &wrong {
                     history.records[id.index()].outcome = Outcome::Unknown;

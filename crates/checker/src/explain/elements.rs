@@ -244,6 +244,23 @@ fn inserts_of(subject: &Subject<'_>, element: &Value, until: Option<OperationId>
     subject.possible().filter(|&id| inserted(subject, id) == Some(element)).filter(in_time).collect()
 }
 
+/// Returns whether the element that `insert` added must leave before `at` can take `out`, which one of `inserts` added.
+fn must_leave_first(
+    subject: &Subject<'_>,
+    (insert, inside): (OperationId, &Value),
+    (at, out): (OperationId, &Value),
+    inserts: &[OperationId],
+) -> bool {
+    match subject.model() {
+        Model::Queue => inserts.iter().all(|&other| subject.precedes(insert, other)),
+        Model::Stack => {
+            subject.precedes(insert, at) && inserts.iter().rev().all(|&other| subject.precedes(other, insert))
+        }
+        Model::PriorityQueue => subject.precedes(insert, at) && inside < out,
+        _ => false,
+    }
+}
+
 impl ElementFact {
     /// True if the fact is true of the whole history, or follows from the facts before it.
     #[allow(clippy::too_many_lines)] // one arm a fact: a table, and best read as one
@@ -314,16 +331,7 @@ impl ElementFact {
             }
             Self::Overtook { taken: out, inside, insert, at } => {
                 let inserts = inserts_of(subject, out, Some(*at));
-                let in_turn = match subject.model() {
-                    Model::Queue => inserts.iter().all(|&other| subject.precedes(*insert, other)),
-                    Model::Stack => {
-                        subject.precedes(*insert, *at)
-                            && inserts.iter().all(|&other| subject.precedes(other, *insert))
-                    }
-                    Model::PriorityQueue => subject.precedes(*insert, *at) && inside < out,
-                    _ => false,
-                };
-                in_turn
+                must_leave_first(subject, (*insert, inside), (*at, out), &inserts)
                     && inside != out
                     && leaves(subject, *insert, inside, true)
                     && taken(subject, *at) == Some(out)

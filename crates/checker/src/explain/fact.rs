@@ -396,7 +396,7 @@ impl Fact {
             Self::LongestOrder { order, only, .. } => no_order::replay(subject, order, only).is_some(),
             Self::Blocked { order, next, only } => no_order::is_blocked(subject, order, *next, only),
             Self::Tried { core, configurations, all, only } => {
-                let search = no_order::search(subject, core, only);
+                let search = no_order::search(subject, core, only, &mut crate::Budget::default());
                 search.complete.is_none()
                     && search.exhausted == *all
                     && search.configurations == *configurations

@@ -17,7 +17,7 @@ use super::subject::Subject;
 use super::words::{Voice, these_operations};
 use super::{AnomalyKind, Candidate, others};
 use crate::object::{Object, ObjectState};
-use crate::{CoreOperation, Kept, Model, Specification};
+use crate::{Budget, CoreOperation, Kept, Model, Specification};
 
 /// How many configurations are visited at most.
 pub(crate) const CONFIGURATION_LIMIT: usize = 100_000;
@@ -40,6 +40,8 @@ pub(crate) struct Search {
     pub(crate) configurations: usize,
     /// True if those were all.
     pub(crate) exhausted: bool,
+    /// True if the caller stopped the search.
+    stopped: bool,
 }
 
 fn object(subject: &Subject<'_>) -> Object {
@@ -217,7 +219,12 @@ struct Place {
 /// Three things keep them few, and none hides an order: an operation that only observes is placed as soon as it can be;
 /// of two that are alike the one that was called first and had to be over first comes first; one that may be left out
 /// is left out while it would change nothing.
-pub(crate) fn search(subject: &Subject<'_>, core: &[CoreOperation], only: &[Value]) -> Search {
+pub(crate) fn search(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    only: &[Value],
+    budget: &mut Budget<'_>,
+) -> Search {
     let rules = Rules::new(subject, core);
     let mut search = Search {
         required: rules.required.iter().filter(|required| **required).count(),
@@ -267,7 +274,8 @@ pub(crate) fn search(subject: &Subject<'_>, core: &[CoreOperation], only: &[Valu
             toggle(&mut placed, index);
             continue;
         }
-        if visited.len() > limit {
+        search.stopped = budget.stopped();
+        if visited.len() > limit || search.stopped {
             search.exhausted = false;
             break;
         }
@@ -294,21 +302,36 @@ pub(crate) fn weakened(subject: &Subject<'_>, core: &[CoreOperation], form: Kept
     })
 }
 
+/// Restates the checker's verdict without a search, and lists the operations of a small counterexample.
+pub(crate) fn summary(subject: &Subject<'_>, core: &[CoreOperation]) -> Candidate {
+    let listed = if core.len() <= TOLD { core } else { &[] };
+    let headline = format!("the operations on {} have no linearization", Voice::new(subject).object());
+    let sentences = listed.iter().map(|kept| vec![Fact::Did(kept.id)]).collect();
+    Candidate { kind: AnomalyKind::NoOrder, headline, sentences }
+}
+
 /// The account of the search, or nothing if the core has an order after all.
-pub(crate) fn account(subject: &Subject<'_>, core: &[CoreOperation]) -> Option<Candidate> {
+pub(crate) fn account(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Option<Candidate> {
     // In the order of their numbers.
     let mut core = core.to_vec();
     anachron_sorted::by_key(&mut core, |kept| {
         (subject.record(kept.id).call, subject.record(kept.id).returned(), kept.id)
     });
     let mut only = judged(subject, &core);
-    let mut found = search(subject, &core, &only);
+    let mut found = search(subject, &core, &only, budget);
     if found.complete.is_some() && !only.is_empty() {
         only.clear();
-        found = search(subject, &core, &only);
+        found = search(subject, &core, &only, budget);
     }
     if found.complete.is_some() {
         return None;
+    }
+    if found.stopped {
+        return Some(summary(subject, &core));
     }
     let order = found.longest;
     let waiting: Vec<&CoreOperation> =
@@ -325,14 +348,20 @@ pub(crate) fn account(subject: &Subject<'_>, core: &[CoreOperation]) -> Option<C
     sentences.push(vec![Fact::LongestOrder { order: order.clone(), required, only: only.clone() }]);
     for next in &waiting {
         let waits = waiting.iter().any(|other| other.id != next.id && precedes(subject, **other, next.id));
+        if waits {
+            continue;
+        }
+        if budget.stopped() {
+            return Some(summary(subject, &core));
+        }
         let blocked = Fact::Blocked { order: order.clone(), next: next.id, only: only.clone() };
-        if !waits && blocked.holds(subject, &[]) {
+        if blocked.holds(subject, &[]) {
             sentences.push(vec![blocked]);
         }
     }
     let (all, configurations) = (found.exhausted, found.configurations);
     sentences.push(vec![Fact::Tried { core: core.clone(), configurations, all, only }]);
-    if all {
+    if all && !budget.stopped() {
         sentences.extend(others::left_out_rightly(subject, &core).map(|fact| vec![fact]));
     }
     let voice = Voice::new(subject);

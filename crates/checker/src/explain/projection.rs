@@ -20,7 +20,7 @@ use super::fact::Fact;
 use super::subject::Subject;
 use super::words::Voice;
 use super::{AnomalyKind, Candidate, REGISTER, cycle};
-use crate::{CoreOperation, Model};
+use crate::{Budget, CoreOperation, Model};
 
 /// What the object's operations did to one register. Operations keep their places; those that leave the register alone
 /// count as failed.
@@ -115,13 +115,17 @@ fn wrapped(register: &Arc<str>, fact: Fact) -> Fact {
 }
 
 /// Every argument about one register alone.
-pub(crate) fn one_register(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn one_register(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let mut candidates = Vec::new();
     for register in registers(subject, core) {
         let history = history(subject, &register);
         let alone = subject_of(&history, subject);
         let core: Vec<CoreOperation> = core.iter().copied().filter(|kept| alone.owns(kept.id)).collect();
-        for candidate in REGISTER.iter().flat_map(|attempt| attempt(&alone, &core)) {
+        for candidate in REGISTER.iter().flat_map(|attempt| attempt.propose(&alone, &core, budget)) {
             let wrap = |facts: Vec<Fact>| facts.into_iter().map(|fact| wrapped(&register, fact)).collect();
             let sentences = candidate.sentences.into_iter().map(wrap).collect();
             candidates.push(Candidate { sentences, ..candidate });

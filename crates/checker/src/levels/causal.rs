@@ -45,12 +45,8 @@ pub(super) fn causal(
     base: &Edges,
     budget: &mut Budget<'_>,
 ) -> Causal {
-    if let Some(pattern) = weak_pattern(registers, order) {
-        return Causal {
-            memory: Grade::Violated(pattern.clone()),
-            convergence: Grade::Violated(pattern.clone()),
-            weak: Grade::Violated(pattern),
-        };
+    if let Some(grade) = weak_pattern(registers, order, budget) {
+        return Causal { memory: grade.clone(), convergence: grade.clone(), weak: grade };
     }
     let ranks = order.ranks();
     let mut extension: Vec<u32> = (0..count(registers.len())).collect();
@@ -83,28 +79,31 @@ pub(super) fn pram(registers: &Registers, budget: &mut Budget<'_>) -> Grade {
     views(registers, process_order, start, budget).unwrap_or_else(Grade::Undecided)
 }
 
-/// A bad pattern of CC.
-fn weak_pattern(registers: &Registers, order: &Closure<'_>) -> Option<Evidence> {
+/// Looks for a bad pattern of CC. Returns `None` if there is none, and otherwise the grade of all three causal levels.
+fn weak_pattern(registers: &Registers, order: &Closure<'_>, budget: &mut Budget<'_>) -> Option<Grade> {
     if let Some(&read) = registers.thin_air.first() {
-        return Some(Evidence::ThinAir { read: registers.id(read) });
+        return Some(Grade::Violated(Evidence::ThinAir { read: registers.id(read) }));
     }
     if let Some(cycle) = order.cycle() {
-        return Some(order.evidence(Contradiction::Cycle(cycle), Observer::None));
+        return Some(Grade::Violated(order.evidence(Contradiction::Cycle(cycle), Observer::None)));
     }
     for (index, op) in registers.ops.iter().enumerate() {
+        if let Err(limit) = budget.poll_at(index) {
+            return Some(Grade::Undecided(limit));
+        }
         let (read, Kind::Read(source)) = (count(index), op.kind) else { continue };
         for column in &registers.writes[op.key as usize] {
             let Some(other) = column.last_within(order.prefix(read, column.chain)) else { continue };
             match source {
                 Source::Initial => {
                     let found = Contradiction::InitialOverwritten { write: column.operations[0], read };
-                    return Some(order.evidence(found, Observer::None));
+                    return Some(Grade::Violated(order.evidence(found, Observer::None)));
                 }
                 // If an earlier one of the chain came after the write, then so does the last.
                 Source::Write(write) if write != other && order.precedes(write, other) => {
                     let mut links = order.path(write, other);
                     links.extend(order.path(other, read));
-                    return Some(Evidence::Overwritten { by: registers.id(other), links });
+                    return Some(Grade::Violated(Evidence::Overwritten { by: registers.id(other), links }));
                 }
                 Source::Write(_) => {}
                 Source::Nowhere => unreachable!("settled above"),
@@ -123,6 +122,7 @@ fn convergence(
 ) -> Result<Grade, Limit> {
     let mut edges = base.clone();
     for (index, op) in registers.ops.iter().enumerate() {
+        budget.poll_at(index)?;
         let (read, Kind::Read(Source::Write(write))) = (count(index), op.kind) else { continue };
         for column in &registers.writes[op.key as usize] {
             let Some(other) = column.last_within(order.prefix(read, column.chain)) else { continue };
@@ -157,6 +157,7 @@ fn views<'r>(
         if reads.is_empty() {
             continue;
         }
+        budget.poll()?;
         closure.mark();
         start(&mut closure, session);
         let observer = Observer::Session(session);

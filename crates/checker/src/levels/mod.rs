@@ -147,7 +147,7 @@ fn below_sequential(registers: &Registers, budget: &mut Budget<'_>, begins: &mut
     begins(Level::Regular);
     let (regular, safe) = intervals::regular_and_safe(registers);
     begins(Level::DeltaAtomicity);
-    let delta = delta::delta_atomicity(registers);
+    let delta = delta::delta_atomicity(registers, budget);
     begins(Level::CausalMemory);
     let base = base_edges(registers, true);
     let order = Closure::new(registers, &base, budget);

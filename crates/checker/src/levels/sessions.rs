@@ -107,11 +107,12 @@ fn judge_all(
     sharing: Sharing,
     budget: &mut Budget<'_>,
 ) -> Result<Grade, Limit> {
-    let scales: Vec<Scale> =
-        (0..registers.keys.len()).map(|key| Scale::new(registers, order, guarantee, key)).collect();
+    let scale = |key| budget.poll().map(|()| Scale::new(registers, order, guarantee, key));
+    let scales: Vec<Scale> = (0..registers.keys.len()).map(scale).collect::<Result<_, _>>()?;
     let mut versions = Vec::new();
     let mut shared: Vec<Vec<Row>> = registers.keys.iter().map(|_| Vec::new()).collect();
     for session in 0..count(registers.clients.len()) {
+        budget.poll()?;
         for (key, row) in rows(registers, order, guarantee, session, budget)? {
             let key = key as usize;
             if sharing == Sharing::OneOrderForAll {
@@ -130,6 +131,7 @@ fn judge_all(
     }
     if sharing == Sharing::OneOrderForAll {
         for (key, rows) in shared.iter().enumerate() {
+            budget.poll()?;
             match scales[key].weigh(registers, rows) {
                 Ok(order) => versions.push(VersionOrder { client: None, key: registers.keys[key], order }),
                 Err(links) => return Ok(Grade::Violated(Evidence::Cycle { client: None, links })),

@@ -14,7 +14,7 @@ use anachron_history::Record;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use crate::{Core, CoreOperation, Kept, Part, Start};
+use crate::{Budget, Core, CoreOperation, Kept, Part, Start};
 
 /// What a read showed.
 #[derive(Clone, Copy)]
@@ -28,7 +28,7 @@ struct Shown<'h> {
 type Appends<'h> = SortedMap<&'h Value, Vec<(OperationId, &'h Record)>>;
 
 /// Proposals, the best first.
-pub(super) fn cores(part: &Part<'_>) -> Vec<Core> {
+pub(super) fn cores(part: &Part<'_>, budget: &mut Budget<'_>) -> Vec<Core> {
     let (mut reads, mut appends) = (Vec::new(), Vec::new());
     for &id in &part.ids {
         let record = part.history.record(id);
@@ -45,8 +45,8 @@ pub(super) fn cores(part: &Part<'_>) -> Vec<Core> {
     for all in appends.values_mut() {
         anachron_sorted::by_key(all, |(id, record)| (record.call, *id));
     }
-    let mut cores = too_much(&mut reads, &appends);
-    cores.extend(too_little(&mut reads, &appends));
+    let mut cores = too_much(&mut reads, &appends, budget);
+    cores.extend(too_little(&mut reads, &appends, budget));
     anachron_sorted::by_key(&mut cores, |core| core.operations.len());
     cores
 }
@@ -58,10 +58,10 @@ fn core(reads: [Shown<'_>; 2], kept: Kept, appends: impl Iterator<Item = Operati
 }
 
 /// Neighbours by length of which the longer is not the shorter and what can have been appended since.
-fn too_much<'h>(reads: &mut [Shown<'h>], appends: &Appends<'h>) -> Vec<Core> {
+fn too_much<'h>(reads: &mut [Shown<'h>], appends: &Appends<'h>, budget: &mut Budget<'_>) -> Vec<Core> {
     anachron_sorted::by_key(reads, |read| (read.elements.len(), read.record.call, read.id));
     let mut cores = Vec::new();
-    for pair in reads.windows(2) {
+    for pair in reads.windows(2).take_while(|_| !budget.stopped()) {
         let (less, more) = (pair[0], pair[1]);
         let Some(between) = more.elements.strip_prefix(less.elements) else {
             cores.push(core([less, more], Kept::AsItWas, std::iter::empty()));
@@ -85,7 +85,7 @@ fn too_much<'h>(reads: &mut [Shown<'h>], appends: &Appends<'h>) -> Vec<Core> {
 }
 
 /// For each append the longest read before it and the shortest behind it: the longer one is not there, or shows too little.
-fn too_little<'h>(reads: &mut [Shown<'h>], appends: &Appends<'h>) -> Vec<Core> {
+fn too_little<'h>(reads: &mut [Shown<'h>], appends: &Appends<'h>, budget: &mut Budget<'_>) -> Vec<Core> {
     anachron_sorted::by_key(reads, |read| (read.record.returned(), read.id));
     let mut longest: Option<Shown<'h>> = None;
     let before: Vec<Shown<'h>> = reads
@@ -110,6 +110,9 @@ fn too_little<'h>(reads: &mut [Shown<'h>], appends: &Appends<'h>) -> Vec<Core> {
     let mut cores = Vec::new();
     for (element, all) in appends {
         for (position, &(_, append)) in all.iter().enumerate() {
+            if budget.stopped() {
+                return cores;
+            }
             let over = by_return.partition_point(|read| read.precedes(append));
             let later = reads.partition_point(|read| append.precedes(read.record));
             let (Some(first), Some(last)) =

@@ -60,7 +60,7 @@ pub(super) fn is_collection(model: Model) -> bool {
 }
 
 /// True if the operation puts an element in.
-pub(super) fn inserts(operation: &Operation) -> bool {
+pub(crate) fn inserts(operation: &Operation) -> bool {
     matches!(
         operation,
         Operation::Enqueue(_)
@@ -99,7 +99,7 @@ pub(crate) fn of_the_whole(
             Ok(()) => return Some(judge.smaller(core)),
             // That it is too large to be checked was so before.
             Err(Flaw::TooBig) => return Some(core),
-            Err(Flaw::Needed(id)) if core.operations.len() < found + WIDEST => {
+            Err(Flaw::Needed(id)) if core.operations.len() < found + WIDEST && !judge.is_stopped() => {
                 core.operations.push(CoreOperation { id, kept: form(id) });
             }
             Err(_) => return None,
@@ -109,6 +109,9 @@ pub(crate) fn of_the_whole(
 
 /// The same core with less in it. Of a collection the elements that it names are all that is looked at.
 fn shrunk(part: &Part<'_>, core: Core, budget: &mut Budget<'_>) -> Core {
+    if budget.stopped() {
+        return core;
+    }
     if is_collection(part.model)
         && let Some(small) = Projection::around(part, &core).smaller(&core, budget)
         && Proposals::new(part, budget).accepts(&small)
@@ -120,7 +123,7 @@ fn shrunk(part: &Part<'_>, core: Core, budget: &mut Budget<'_>) -> Core {
 
 /// A core that may have fewer operations than the one known, and that is judged on the object itself.
 pub(crate) fn smaller(part: &Part<'_>, known: &Core, budget: &mut Budget<'_>) -> Option<Core> {
-    if !has_cores_here(part.model) {
+    if !has_cores_here(part.model) || budget.stopped() {
         return None;
     }
     // A lock with tokens is a lock.
@@ -148,7 +151,7 @@ fn by_proposals(part: &Part<'_>, known: &Core, thorough: bool, budget: &mut Budg
     if let Some(core) = judge.spotted() {
         return Some(core);
     }
-    if !thorough {
+    if !thorough || judge.is_stopped() {
         return None;
     }
     if let Some(core) = projection::of_two_elements(part, known, judge.budget) {
@@ -169,7 +172,7 @@ fn whole(id: OperationId, record: &Record) -> CoreOperation {
 }
 
 /// The elements that an operation names.
-pub(super) fn elements(record: &Record) -> Option<&Value> {
+pub(crate) fn elements(record: &Record) -> Option<&Value> {
     match (&record.operation, &record.outcome) {
         (
             Operation::Enqueue(element)
@@ -211,7 +214,8 @@ impl<'a, 'h, 'b> Proposals<'a, 'h, 'b> {
 
     /// What a scan shows.
     fn spotted(&mut self) -> Option<Core> {
-        scans::cores(self.part).into_iter().find_map(|core| {
+        scans::cores(self.part, self.budget).into_iter().find_map(|core| {
+            self.budget.poll().ok()?;
             if !is_collection(self.part.model) || core.start == Start::Any {
                 return self.accepts(&core).then(|| self.smaller(core));
             }
@@ -283,6 +287,10 @@ impl<'a, 'h, 'b> Proposals<'a, 'h, 'b> {
     /// The same core with less in it, as far as that goes.
     pub(super) fn smaller(&mut self, mut core: Core) -> Core {
         self.drop_elements(&mut core);
+        if core.operations.len() > self.budget.largest_minimized {
+            anachron_sorted::by_key(&mut core.operations, |kept| (self.call(kept.id), kept.id));
+            return Core { minimal: false, ..core };
+        }
         reduction::smaller(self, core)
     }
 
@@ -291,9 +299,12 @@ impl<'a, 'h, 'b> Proposals<'a, 'h, 'b> {
         let all: SortedSet<&Value> =
             core.operations.iter().filter_map(|kept| elements(self.part.history.record(kept.id))).collect();
         for element in all {
+            if self.is_spent() {
+                return;
+            }
             let mut less = core.clone();
             less.operations.retain(|kept| elements(self.record(kept.id)) != Some(element));
-            if !self.is_spent() && less.operations.len() < core.operations.len() && self.accepts(&less) {
+            if less.operations.len() < core.operations.len() && self.accepts(&less) {
                 *core = less;
             }
         }
@@ -307,6 +318,10 @@ impl Judge for Proposals<'_, '_, '_> {
 
     fn is_spent(&mut self) -> bool {
         self.asked > PROPOSALS || !self.budget.shrinks || self.budget.stopped()
+    }
+
+    fn is_stopped(&mut self) -> bool {
+        self.budget.stopped()
     }
 
     fn call(&self, id: OperationId) -> i64 {

@@ -109,10 +109,11 @@ impl Projection {
     /// The core of what is here, as a core of the whole.
     fn core(&self, budget: &mut Budget<'_>) -> Option<Core> {
         let part = self.part();
-        let shrinks = budget.shrinks;
+        let (shrinks, largest_minimized) = (budget.shrinks, budget.largest_minimized);
         let mut stop = || budget.stopped();
         let mut trial = Budget::with_stop(&mut stop).configurations(TRIAL);
         trial.shrinks = shrinks;
+        trial.largest_minimized = largest_minimized;
         match part.decided(&mut trial).verdict {
             Verdict::NotLinearizable(core) => Some(self.outside(&core)),
             _ => None,
@@ -200,8 +201,11 @@ impl Best<'_, '_> {
 
 /// A core about one element alone, if there is one.
 pub(crate) fn of_one_element(part: &Part<'_>, budget: &mut Budget<'_>) -> Option<Core> {
+    if !object::is_collection(part.model) || budget.stopped() {
+        return None;
+    }
     let index = Index::new(part);
-    if index.about.len() < 2 || !object::is_collection(part.model) {
+    if index.about.len() < 2 {
         return None;
     }
     let mut best = Best { part, core: None, seen: 0 };
@@ -232,6 +236,9 @@ pub(super) fn of_two_elements(part: &Part<'_>, known: &Core, budget: &mut Budget
     let mut best = Best { part, core: None, seen: 0 };
     let mut tried: SortedSet<SortedSet<&Value>> = SortedSet::new();
     for late in last {
+        if budget.stopped() {
+            break;
+        }
         let Some(element) = elements(late) else { continue };
         // Elements that are certainly there when it takes effect.
         let is_there = |ids: &[OperationId]| {

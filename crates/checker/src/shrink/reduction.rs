@@ -23,6 +23,9 @@ pub(super) trait Judge {
     /// True if no more questions are allowed.
     fn is_spent(&mut self) -> bool;
 
+    /// Returns whether the caller has stopped the check.
+    fn is_stopped(&mut self) -> bool;
+
     /// When an operation was called.
     fn call(&self, id: OperationId) -> i64;
 
@@ -44,7 +47,7 @@ pub(super) fn smaller<J: Judge>(judge: &mut J, mut core: Core) -> Core {
     let mut minimal = reduce(judge, &mut core, &[let_go, keep_as_write, keep_as_unknown]);
     // What is kept as a write, and need not be, is kept as it was: that is easier to follow.
     for index in 0..core.operations.len() {
-        if core.operations[index].kept == Kept::AsWrite {
+        if core.operations[index].kept == Kept::AsWrite && !judge.is_stopped() {
             core.operations[index].kept = Kept::AsItWas;
             if judge.ask(&core).is_err() {
                 core.operations[index].kept = Kept::AsWrite;
@@ -57,7 +60,8 @@ pub(super) fn smaller<J: Judge>(judge: &mut J, mut core: Core) -> Core {
         minimal = reduce(judge, &mut core, &[let_go, keep_as_unknown]);
     }
     anachron_sorted::by_key(&mut core.operations, |kept| (judge.call(kept.id), kept.id));
-    core.minimal = minimal;
+    // A trial that was stopped looks like one that failed.
+    core.minimal = minimal && !judge.is_stopped();
     core
 }
 
@@ -125,7 +129,7 @@ fn weaken(judge: &mut impl Judge, core: &mut Core, kept: CoreOperation, weaker: 
 fn keep_what_took_effect(judge: &mut impl Judge, core: &mut Core) -> bool {
     let mut less = core.clone();
     less.operations.retain(|kept| kept.kept != Kept::AsUnknown);
-    while less.operations.len() < core.operations.len() {
+    while less.operations.len() < core.operations.len() && !judge.is_stopped() {
         match judge.ask(&less) {
             Ok(()) => {
                 *core = less;

@@ -18,7 +18,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::growth;
 use super::object::elements;
-use crate::{Core, CoreOperation, Kept, Model, Part, Start};
+use crate::{Budget, Core, CoreOperation, Kept, Model, Part, Start};
 
 /// How many moments before each one are looked at.
 const LOOK_BACK: usize = 8;
@@ -28,19 +28,19 @@ const PROPOSALS: usize = 8;
 const FEW: usize = 4;
 
 /// What a scan proposes, the best first.
-pub(super) fn cores(part: &Part<'_>) -> Vec<Core> {
+pub(super) fn cores(part: &Part<'_>, budget: &mut Budget<'_>) -> Vec<Core> {
     let mut cores = match part.model {
         Model::FencingLock => tokens(part),
-        Model::Counter => counter(part, true),
+        Model::Counter => counter(part, true, budget),
         Model::Queue | Model::Stack | Model::PriorityQueue => removed_too_often(part),
-        Model::List => list(part),
+        Model::List => list(part, budget),
         _ => Vec::new(),
     };
     anachron_sorted::by_key(&mut cores, |core| core.operations.len());
     cores.truncate(PROPOSALS);
     if part.model == Model::List && cores.first().is_none_or(|best| best.operations.len() > FEW) {
         // Cores that name their elements are easier to follow, if they are small.
-        let two_reads = growth::cores(part).into_iter().take(PROPOSALS);
+        let two_reads = growth::cores(part, budget).into_iter().take(PROPOSALS);
         cores.extend(two_reads);
         anachron_sorted::by_key(&mut cores, |core| core.operations.len());
     }
@@ -48,8 +48,8 @@ pub(super) fn cores(part: &Part<'_>) -> Vec<Core> {
 }
 
 /// What a scan proposes for a counter that is judged together with the others, the best first.
-pub(super) fn with_others(part: &Part<'_>) -> Vec<Core> {
-    let mut cores = counter(part, false);
+pub(super) fn with_others(part: &Part<'_>, budget: &mut Budget<'_>) -> Vec<Core> {
+    let mut cores = counter(part, false, budget);
     anachron_sorted::by_key(&mut cores, |core| core.operations.len());
     cores.truncate(PROPOSALS);
     cores
@@ -118,9 +118,22 @@ struct Added {
     amount: i128,
 }
 
+/// Returns the sum and the number of the positive and of the negative amounts in each prefix, starting with the empty one.
+fn running_totals(increments: &[Added]) -> Vec<([i128; 2], [usize; 2])> {
+    let (mut sums, mut counts) = ([0; 2], [0; 2]);
+    let mut totals = vec![(sums, counts)];
+    for increment in increments {
+        let side = usize::from(increment.amount < 0);
+        sums[side] += increment.amount;
+        counts[side] += 1;
+        totals.push((sums, counts));
+    }
+    totals
+}
+
 /// Two moments, or one since the start, between which too much was added or too little; with those that are counted
 /// `named`, or else without them.
-fn counter(part: &Part<'_>, named: bool) -> Vec<Core> {
+fn counter(part: &Part<'_>, named: bool, budget: &mut Budget<'_>) -> Vec<Core> {
     let (mut moments, mut added) = (Vec::new(), Vec::new());
     for (id, record) in records(part) {
         let (call, returned) = (record.call.0, returned(record));
@@ -139,6 +152,10 @@ fn counter(part: &Part<'_>, named: bool) -> Vec<Core> {
     }
     anachron_sorted::by_key(&mut moments, |moment| (moment.returned, moment.id));
     anachron_sorted::by_key(&mut added, |added| (added.call, added.id));
+    // Increments of unknown outcome overlap everything after their call, so prefix sums account for them.
+    let is_pending = |added: &Added| part.history.record(added.id).returned().is_none();
+    let (pending, added): (Vec<Added>, Vec<Added>) = added.into_iter().partition(is_pending);
+    let pending_totals = running_totals(&pending);
     let mut latest = i64::MIN;
     let latest_returns: Vec<i64> = added
         .iter()
@@ -153,7 +170,11 @@ fn counter(part: &Part<'_>, named: bool) -> Vec<Core> {
     };
     let mut best: Vec<Core> = Vec::new();
     let mut least = usize::MAX;
-    for last in &moments {
+    for (step, last) in moments.iter().enumerate() {
+        if budget.poll_at(step).is_err() {
+            break;
+        }
+        let open = pending.partition_point(|added| added.call <= last.returned);
         let before = moments.partition_point(|first| first.returned < last.call);
         let firsts = moments[..before].iter().rev().take(LOOK_BACK).map(Some);
         // Near the start the start itself is a moment.
@@ -162,7 +183,7 @@ fn counter(part: &Part<'_>, named: bool) -> Vec<Core> {
             let (begin_call, begin_end) = first.map_or((i64::MIN, i64::MIN), |f| (f.call, f.returned));
             let change = last.before - first.map_or(initial, |first| first.after);
             let end = added.partition_point(|added| added.call <= last.returned);
-            let mut sums = [0_i128; 2];
+            let (mut sums, open_counts) = pending_totals[open];
             let mut counted: [Vec<OperationId>; 2] = [Vec::new(), Vec::new()];
             let mut certain: Vec<&Added> = Vec::new();
             for position in (0..end).rev() {
@@ -197,10 +218,16 @@ fn counter(part: &Part<'_>, named: bool) -> Vec<Core> {
                     over += helper.amount.abs();
                     used.push(helper.id);
                 }
-                let ids = if named { ids } else { Vec::new() };
-                let size = ids.len() + used.len() + 1 + usize::from(first.is_some());
+                let listed = if named { ids.len() + open_counts[side] } else { 0 };
+                let size = listed + used.len() + 1 + usize::from(first.is_some());
                 if over > 0 && size < least {
                     least = size;
+                    let open = pending[..open].iter().filter(|added| usize::from(added.amount < 0) == side);
+                    let mut ids: Vec<OperationId> =
+                        ids.into_iter().chain(open.map(|added| added.id)).take(listed).collect();
+                    anachron_sorted::by_key(&mut ids, |&id| {
+                        std::cmp::Reverse((part.history.record(id).call, id))
+                    });
                     let ends = first.map(|first| first.id).into_iter().chain([last.id]);
                     let kept = ends.chain(used).map(|id| (id, Kept::AsItWas));
                     let start = match (named, first) {
@@ -230,20 +257,32 @@ fn removed_too_often(part: &Part<'_>) -> Vec<Core> {
     for ids in by_element.into_values() {
         let (mut removes, inserts): (Vec<OperationId>, Vec<OperationId>) = ids.into_iter().partition(removes);
         anachron_sorted::by_key(&mut removes, |id| (end(id), *id));
+        let calls = sorted_calls(part, &inserts);
         for (index, remove) in removes.iter().enumerate() {
-            let in_time: Vec<OperationId> =
-                inserts.iter().copied().filter(|insert| call(insert) <= end(remove)).collect();
-            if in_time.len() <= index {
+            if calls.partition_point(|&call| call <= end(remove)) <= index {
+                let in_time = inserts.iter().copied().filter(|insert| call(insert) <= end(remove));
                 let kept = removes[..=index].iter().map(|&id| (id, Kept::AsItWas));
-                cores.push(core(
-                    Start::Initial,
-                    kept.chain(in_time.into_iter().map(|id| (id, Kept::AsUnknown))),
-                ));
+                cores.push(core(Start::Initial, kept.chain(in_time.map(|id| (id, Kept::AsUnknown)))));
                 break;
             }
         }
     }
     cores
+}
+
+fn sorted_calls(part: &Part<'_>, ids: &[OperationId]) -> Vec<i64> {
+    let mut calls: Vec<i64> = ids.iter().map(|&id| part.history.record(id).call.0).collect();
+    calls.sort_unstable();
+    calls
+}
+
+/// Counts how often each element occurs.
+fn occurrences(elements: &[Value]) -> BTreeMap<&Value, usize> {
+    let mut counts = BTreeMap::new();
+    for element in elements {
+        *counts.entry(element).or_insert(0) += 1;
+    }
+    counts
 }
 
 /// What a read of a list showed.
@@ -253,7 +292,7 @@ struct Shown<'h> {
     elements: &'h [Value],
 }
 
-fn list(part: &Part<'_>) -> Vec<Core> {
+fn list(part: &Part<'_>, budget: &mut Budget<'_>) -> Vec<Core> {
     let mut reads: Vec<Shown<'_>> = records(part)
         .filter_map(|(id, record)| match (&record.operation, &record.outcome) {
             (Operation::Read, Outcome::Ok(Reply::Value(Value::List(elements)))) => {
@@ -273,18 +312,24 @@ fn list(part: &Part<'_>) -> Vec<Core> {
         _ => &[],
     };
     let of = |element: &Value| appends.get(element).map_or(&[][..], Vec::as_slice);
-    let times =
-        |elements: &[Value], element: &Value| elements.iter().filter(|other| *other == element).count();
+    let calls: SortedMap<&Value, Vec<i64>> =
+        appends.iter().map(|(element, ids)| (*element, sorted_calls(part, ids))).collect();
+    let at_first = occurrences(initial);
     let mut suspects = disagreements(&reads);
     for read in &reads {
+        if budget.stopped() {
+            return Vec::new();
+        }
+        let shown = occurrences(read.elements);
         let mut seen: BTreeSet<&Value> = BTreeSet::new();
         // From the end: what is appended last returned last, so the first that is too late shows soon.
         let mut earliest: Option<(i64, &Value)> = None;
         for element in read.elements.iter().rev() {
-            let in_time =
-                of(element).iter().filter(|&&id| !read.record.precedes(part.history.record(id))).count();
+            let in_time = calls
+                .get(element)
+                .map_or(0, |calls| calls.partition_point(|&call| call <= returned(read.record)));
             let too_often = !seen.insert(element) || in_time == 0;
-            if too_often && times(read.elements, element) > in_time + times(initial, element) {
+            if too_often && shown[element] > in_time + at_first.get(element).unwrap_or(&0) {
                 suspects.push((vec![read.id], vec![element]));
                 break;
             }
@@ -314,10 +359,10 @@ fn list(part: &Part<'_>) -> Vec<Core> {
         if before + initial.len() <= read.elements.len() && suspects.len() > PROPOSALS {
             continue;
         }
-        let mut shown: BTreeMap<&Value, usize> = BTreeMap::new();
-        for element in read.elements {
-            *shown.entry(element).or_insert(0) += 1;
+        if budget.stopped() {
+            return Vec::new();
         }
+        let shown = occurrences(read.elements);
         let lacks = |(_, element, times): &&(i64, &Value, usize)| {
             shown.get(element).is_none_or(|shown| shown < times)
         };

@@ -21,6 +21,7 @@
 use anachron_vocabulary::{OperationId, Outcome};
 
 use super::object::Proposals;
+use super::reduction::Judge as _;
 use super::{scans, turns};
 use crate::{Budget, Core, CoreOperation, Kept, Model, Part, Start};
 
@@ -46,15 +47,16 @@ fn with_others(part: &Part<'_>, known: &Core, budget: &mut Budget<'_>) -> Option
             Proposals::new(part, budget).accepts(&crowd).then_some(crowd)
         }
         Model::Counter => {
+            let cores = scans::with_others(part, budget);
             let mut judge = Proposals::new(part, budget);
-            let core = scans::with_others(part).into_iter().find(|core| judge.accepts(core))?;
+            let core = cores.into_iter().find(|core| !judge.is_stopped() && judge.accepts(core))?;
             Some(judge.smaller(core))
         }
         Model::Register | Model::CasRegister | Model::KeyValue | Model::LeaderRegister => {
             let all = Core { start: Start::WithOthers, longest_order: Vec::new(), ..known.clone() };
             let mut judge = Proposals::new(part, budget);
             let mut cores = [without_unknown(&all), all].into_iter().chain(last(part, known));
-            let core = cores.find(|core| judge.accepts(core))?;
+            let core = cores.find(|core| !judge.is_stopped() && judge.accepts(core))?;
             Some(judge.smaller(core))
         }
         _ => None,

@@ -14,5 +14,6 @@ mod notation;
 mod own_specification;
 mod retold;
 mod rules;
+mod stopping;
 mod verifier;
 mod width;

@@ -16,7 +16,7 @@ use crate::explain::stretch::{From, Stretch, Times, Until};
 use crate::explain::subject::Subject;
 use crate::explain::words::{Voice, is_acquire, times as often};
 use crate::explain::{AnomalyKind, Candidate};
-use crate::{CoreOperation, Model};
+use crate::{Budget, CoreOperation, Model};
 
 /// Of more moments than this only the first are looked at.
 const MOMENTS: usize = 40;
@@ -109,10 +109,17 @@ fn stretches(subject: &Subject<'_>, moments: &[OperationId], most: usize) -> Vec
 }
 
 /// The best story by counting.
-pub(crate) fn miscounted(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn miscounted(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let times = Times::of(subject);
     let mut best: Option<Miscount> = None;
     for quantity in quantities(subject, core) {
+        if budget.stopped() {
+            break;
+        }
         let movers: Vec<(OperationId, Range)> = subject
             .possible()
             .map(|id| (id, quantity.change(subject, id)))
@@ -120,7 +127,8 @@ pub(crate) fn miscounted(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<C
             .collect();
         let moments = moments(subject, core, &quantity);
         let affordable = (EFFORT / movers.len().max(1) / 8).isqrt().clamp(4, MOMENTS);
-        for stretch in stretches(subject, &moments, affordable) {
+        for stretch in stretches(subject, &moments, affordable).into_iter().take_while(|_| !budget.stopped())
+        {
             if !stretch.is_sound(&times) {
                 continue;
             }

@@ -24,7 +24,7 @@ use super::super::words::Voice;
 use super::super::{AnomalyKind, Candidate};
 use super::attempts::{TOLD, element, ok, spoken_of, told};
 use super::{ElementFact, inserted, inserts_of, may_remove, taken};
-use crate::{CoreOperation, Model};
+use crate::{Budget, CoreOperation, Model};
 
 /// Copies of one element that had to leave before another was taken.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,6 +46,12 @@ fn are_distinct(ids: &[OperationId]) -> bool {
     ids.iter().collect::<SortedSet<_>>().len() == ids.len()
 }
 
+/// Counts those of `others` that were called before all of `inserts`, which are ok, had returned.
+fn count_not_behind(subject: &Subject<'_>, others: &[OperationId], inserts: &[OperationId]) -> usize {
+    let last = inserts.iter().copied().max_by_key(|&id| subject.record(id).returned());
+    last.map_or(0, |last| others.iter().filter(|&&other| !subject.precedes(last, other)).count())
+}
+
 impl Ahead {
     /// True if all those copies have left by the time at which `at` takes effect, in every legal order.
     pub(super) fn holds(&self, subject: &Subject<'_>) -> bool {
@@ -61,12 +67,10 @@ impl Ahead {
         is_known
             && match subject.model() {
                 Model::Queue => {
-                    let behind =
-                        |&&other: &&OperationId| inserts.iter().all(|&id| subject.precedes(id, other));
                     let went = |&id: &OperationId| {
                         subject.owns(id) && taken(subject, id) == Some(out) && subject.precedes(id, *at)
                     };
-                    let early = others.len() - others.iter().filter(behind).count();
+                    let early = count_not_behind(subject, &others, inserts);
                     are_distinct(gone) && gone.iter().all(went) && early <= gone.len()
                 }
                 Model::Stack => {
@@ -105,7 +109,7 @@ fn ahead(subject: &Subject<'_>, at: OperationId, out: &Value, inside: &Value) ->
         inserts_of(subject, inside, Some(at)).into_iter().filter(|&id| subject.is_ok(id)).collect::<Vec<_>>();
     let (gone, inserts) = if subject.model() == Model::Stack {
         let above = |&id: &OperationId| {
-            subject.precedes(id, at) && others.iter().all(|&other| subject.precedes(other, id))
+            subject.precedes(id, at) && others.iter().rev().all(|&other| subject.precedes(other, id))
         };
         (Vec::new(), copies.into_iter().filter(above).collect())
     } else {
@@ -113,11 +117,12 @@ fn ahead(subject: &Subject<'_>, at: OperationId, out: &Value, inside: &Value) ->
         let went = |&id: &OperationId| taken(subject, id) == Some(out) && subject.precedes(id, at);
         let mut gone: Vec<OperationId> = subject.possible().filter(went).collect();
         gone.truncate(others.len().saturating_sub(1));
-        let front = |&id: &OperationId| others[gone.len()..].iter().all(|&other| subject.precedes(id, other));
+        // `others` is sorted by call, so what precedes the first of them precedes them all.
+        let front =
+            |&id: &OperationId| others.get(gone.len()).is_none_or(|&other| subject.precedes(id, other));
         let inserts: Vec<OperationId> = copies.into_iter().filter(front).collect();
         // As few of those that had taken one as are needed.
-        let behind = |&&other: &&OperationId| inserts.iter().all(|&id| subject.precedes(id, other));
-        gone.truncate(others.len() - others.iter().filter(behind).count());
+        gone.truncate(count_not_behind(subject, &others, &inserts));
         (gone, inserts)
     };
     let found = Ahead { taken: out.clone(), at, gone, inside: inside.clone(), inserts };
@@ -128,7 +133,11 @@ fn ahead(subject: &Subject<'_>, at: OperationId, out: &Value, inside: &Value) ->
 const LOOKED_AT: usize = 60;
 
 /// Out of order, counted: copies that were still inside should have left first.
-pub(crate) fn left_behind(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn left_behind(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     if !matches!(subject.model(), Model::Queue | Model::Stack) {
         return Vec::new();
     }
@@ -138,7 +147,7 @@ pub(crate) fn left_behind(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<
     let mut best: Option<(usize, Ahead, Vec<OperationId>)> = None;
     for at in ok(subject, core).into_iter().take(subject.compared(LOOKED_AT)) {
         let Some(out) = taken(subject, at) else { continue };
-        for inside in elements.iter().filter(|&inside| inside != out) {
+        for inside in elements.iter().filter(|&inside| inside != out).take_while(|_| !budget.stopped()) {
             let Some(mut found) = ahead(subject, at, out, inside) else { continue };
             let takes = |found: &Ahead| -> Vec<OperationId> {
                 let stretch = found.stretch(subject);

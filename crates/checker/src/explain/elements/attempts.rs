@@ -8,8 +8,11 @@ use super::super::fact::Fact;
 use super::super::subject::Subject;
 use super::super::words::{Voice, times};
 use super::super::{AnomalyKind, Candidate};
-use super::{ElementFact, all_taken, count, inserted, inserts_of, leaves, says, shown, starts_with, taken};
-use crate::{CoreOperation, Model};
+use super::{
+    ElementFact, all_taken, count, inserted, inserts_of, leaves, must_leave_first, says, shown, starts_with,
+    taken,
+};
+use crate::{Budget, CoreOperation, Model};
 
 /// The operations of the core that are ok, earliest return first.
 pub(super) fn ok(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<OperationId> {
@@ -60,19 +63,28 @@ pub(crate) fn told(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Vec<Fact>>
 pub(super) const TOLD: usize = 6;
 
 /// Phantom, from the future, delivered twice, duplicate append.
-pub(crate) fn too_often(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn too_often(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let voice = Voice::new(subject);
     let ok = ok(subject, core);
     let mut candidates = Vec::new();
     for value in spoken_of(subject, core) {
+        if budget.stopped() {
+            break;
+        }
         let takers: Vec<OperationId> =
             ok.iter().copied().filter(|&id| taken(subject, id) == Some(&value)).collect();
         let singles = ok.iter().map(|&id| vec![id]);
         let crowds = (1..=takers.len()).skip(1).map(|count| takers[..count].to_vec());
-        for crowd in singles.chain(crowds) {
+        let all = inserts_of(subject, &value, None);
+        for crowd in singles.chain(crowds).take_while(|_| !budget.stopped()) {
             let often: usize = crowd.iter().map(|&id| count(subject, id, &value)).sum();
             let last = *crowd.last().expect("a crowd has members");
-            let (all, in_time) = (inserts_of(subject, &value, None), inserts_of(subject, &value, Some(last)));
+            let in_time: Vec<OperationId> =
+                all.iter().copied().filter(|&id| !subject.precedes(last, id)).collect();
             if often <= in_time.len() || starts_with(subject, &value) {
                 continue;
             }
@@ -141,16 +153,25 @@ fn nothing_between(subject: &Subject<'_>, none: ElementFact) -> Option<Vec<Vec<F
 }
 
 /// Vanished, and the stale read of a set.
-pub(crate) fn vanished(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn vanished(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let voice = Voice::new(subject);
     let ok = ok(subject, core);
-    let mut candidates = Vec::new();
     for value in spoken_of(subject, core) {
+        if budget.stopped() {
+            break;
+        }
         for (&at, inside) in ok.iter().flat_map(|at| [(at, true), (at, false)]) {
             if says(subject, at, &value) != Some(!inside) || subject.model() == Model::List {
                 continue;
             }
             for &since in ok.iter().filter(|&&since| leaves(subject, since, &value, inside)) {
+                if budget.stopped() {
+                    return Vec::new();
+                }
                 let none = ElementFact::NoneBetween { element: value.clone(), removes: inside, since, at };
                 let conclusion = ElementFact::MustBeInside { element: value.clone(), inside, since, at };
                 let facts = [Fact::Element(none.clone())];
@@ -170,32 +191,44 @@ pub(crate) fn vanished(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Can
                 let mut sentences = told(subject, &[since, at]);
                 sentences.extend(none);
                 sentences.push(element(conclusion));
-                candidates.push(Candidate { kind, headline, sentences });
+                return vec![Candidate { kind, headline, sentences }];
             }
         }
     }
-    candidates.truncate(1);
-    candidates
+    Vec::new()
 }
 
 /// Out of order: something that was still inside should have left first.
-pub(crate) fn overtook(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn overtook(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let voice = Voice::new(subject);
     let ok = ok(subject, core);
     for &at in &ok {
         let Some(out) = taken(subject, at) else { continue };
+        if budget.stopped() {
+            break;
+        }
+        let inserts = inserts_of(subject, out, Some(at));
+        let until = (inserts.len() < inserts_of(subject, out, None).len()).then_some(at);
         for &insert in &ok {
             let Some(inside) = inserted(subject, insert).filter(|inside| *inside != out) else { continue };
-            let inserts = inserts_of(subject, out, Some(at));
-            let until = (inserts.len() < inserts_of(subject, out, None).len()).then_some(at);
+            if !must_leave_first(subject, (insert, inside), (at, out), &inserts) {
+                continue;
+            }
+            if budget.stopped() {
+                return Vec::new();
+            }
             let none = ElementFact::NoneBetween { element: inside.clone(), removes: true, since: insert, at };
+            let Some(between) = nothing_between(subject, none.clone()) else { continue };
             let puts = ElementFact::Inserts { element: out.clone(), inserts: inserts.clone(), until };
             let conclusion = ElementFact::Overtook { taken: out.clone(), inside: inside.clone(), insert, at };
             let facts = [Fact::Element(none.clone()), Fact::Element(puts.clone())];
             if !conclusion.holds(subject, &facts) {
                 continue;
             }
-            let Some(none) = nothing_between(subject, none) else { continue };
             let mut named = vec![insert, at];
             if inserts.len() <= TOLD {
                 named.extend(&inserts);
@@ -207,7 +240,7 @@ pub(crate) fn overtook(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Can
             if subject.model() != Model::PriorityQueue {
                 sentences.push(element(puts));
             }
-            sentences.extend(none);
+            sentences.extend(between);
             sentences.push(element(conclusion));
             let headline = format!("{}, though {inside} had to leave first", voice.did(at));
             return vec![Candidate { kind: AnomalyKind::OutOfOrder, headline, sentences }];
@@ -217,27 +250,30 @@ pub(crate) fn overtook(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Can
 }
 
 /// Lost append, fork, a list that shrinks, elements in the wrong order.
-pub(crate) fn lists(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn lists(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let voice = Voice::new(subject);
     let ok = ok(subject, core);
     let reads: Vec<OperationId> = ok.iter().copied().filter(|&id| shown(subject, id).is_some()).collect();
     let appends: Vec<OperationId> =
         core.iter().map(|kept| kept.id).filter(|&id| inserted(subject, id).is_some()).collect();
-    let mut candidates = Vec::new();
     for &read in &reads {
-        for &append in &appends {
+        for &append in appends.iter().take_while(|_| !budget.stopped()) {
             let lacks = ElementFact::Lacks { append, read };
             if lacks.holds(subject, &[]) {
                 let element_ = inserted(subject, append).expect("it appends");
                 let headline = format!("{}, without {element_} that had been appended", voice.did(read));
                 let mut sentences = told(subject, &[append, read]);
                 sentences.push(element(lacks));
-                candidates.push(Candidate { kind: AnomalyKind::LostAppend, headline, sentences });
+                return vec![Candidate { kind: AnomalyKind::LostAppend, headline, sentences }];
             }
         }
     }
     for &second in &reads {
-        for &first in reads.iter().filter(|&&first| first != second) {
+        for &first in reads.iter().filter(|&&first| first != second).take_while(|_| !budget.stopped()) {
             let disagree = ElementFact::Disagree { first, second };
             if !disagree.holds(subject, &[]) {
                 continue;
@@ -255,11 +291,14 @@ pub(crate) fn lists(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candid
             };
             let mut sentences = told(subject, &[first, second]);
             sentences.push(element(disagree));
-            candidates.push(Candidate { kind, headline, sentences });
+            return vec![Candidate { kind, headline, sentences }];
         }
     }
     for (&read, &first) in reads.iter().flat_map(|read| appends.iter().map(move |first| (read, first))) {
         for &second in appends.iter().filter(|&&second| subject.precedes(first, second)) {
+            if budget.stopped() {
+                return Vec::new();
+            }
             let only = |append: OperationId| {
                 let element = inserted(subject, append).expect("it appends").clone();
                 Fact::Element(ElementFact::Inserts { element, inserts: vec![append], until: None })
@@ -271,10 +310,9 @@ pub(crate) fn lists(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candid
                 let mut sentences = told(subject, &[first, second, read]);
                 sentences.push(facts.to_vec());
                 sentences.push(element(wrong));
-                candidates.push(Candidate { kind: AnomalyKind::OutOfOrder, headline, sentences });
+                return vec![Candidate { kind: AnomalyKind::OutOfOrder, headline, sentences }];
             }
         }
     }
-    candidates.truncate(1);
-    candidates
+    Vec::new()
 }
