@@ -320,7 +320,7 @@ pub(crate) struct Played {
 /// What a search may take.
 #[derive(Args, Debug, Clone, Copy)]
 pub(crate) struct Budget {
-    /// How long one history may take to judge; then it is *not decided*
+    /// Time limit per history, including the counterexample, its explanation and `--levels`
     #[arg(
         long = "budget",
         value_name = "TIME",

@@ -1,14 +1,15 @@
 //! `anachron check`: judges histories from files.
 
+mod equal_timestamps;
 mod long;
 mod said;
 mod taken;
 
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anachron_checker::explain::explain_first;
+use anachron_checker::explain::explain_first_within;
 use anachron_checker::levels::Grades;
 use anachron_checker::{CheckOptions, Decision, Judgement, Model, fit};
 use anachron_experiment::judge::judge;
@@ -19,6 +20,7 @@ use anachron_report::{Account, Style, Telling, jsonl, text, verdict};
 use anachron_vocabulary::Value;
 use serde_json::json;
 
+use super::deadline::Deadline;
 use super::guess::guess;
 use super::hints::{Assumed, Refuted};
 use super::isolation::Isolation;
@@ -277,13 +279,13 @@ fn told(
     let (certificate, report) = (open(&args.certificate)?, open(&args.report)?);
 
     let progress = Progress::start(&format!("checking {name}"), style);
-    let start = Instant::now();
     let limits = args.budget.limits();
+    let deadline = Deadline::start(limits);
+    let verdict_limits = deadline.verdict_limits(args.levels);
     let (judged, known) = match Isolation::judged(&parsed.history, options, limits) {
         Some((judgement, isolation)) => (Ok(judgement), Some(isolation)),
-        None => (judge(&parsed.history, options, limits, &INTERRUPTED), None),
+        None => (judge(&parsed.history, options, verdict_limits, &INTERRUPTED), None),
     };
-    let took = start.elapsed();
     drop(progress);
     let judgement = match judged {
         Ok(judgement) => judgement,
@@ -292,22 +294,29 @@ fn told(
             return Err(Failure::usage(format!("{name}: {wrong}; `--model` names another")));
         }
     };
-    tally.checking += took;
+    deadline.record_minimization(&parsed.history, &judgement, verdict_limits);
     if args.verify {
-        recheck(&name, &parsed.history, options, &judgement)?;
+        recheck(&name, &parsed.history, options, &judgement, &deadline)?;
     }
-    if let Some(said) = taken::failed_cas(parsed, options, &judgement, args.budget.limits()) {
-        tell(file, &name, &said, output)?;
+    let failed_cas = taken::failed_cas(parsed, options, &judgement, &deadline);
+    for message in
+        failed_cas.into_iter().chain(equal_timestamps::note(&parsed.history, options, &judgement, &deadline))
+    {
+        tell(file, &name, &message, output)?;
     }
-    let explanation = match &known {
+    let (explanation, is_unnamed) = deadline.explain(|budget| match &known {
         Some(isolation) => isolation.explain(&parsed.history, options, &judgement),
-        None => explain_first(&parsed.history, options, &judgement),
-    };
+        None => explain_first_within(&parsed.history, options, &judgement, budget),
+    });
     // People are not told the extent of what is wrong with transactions.
     let needs_extent =
         known.is_none() || matches!(output.format, crate::args::Format::Jsonl) || args.report.is_some();
     let explanation = explanation.map(|explanation| {
-        if needs_extent { explanation.with_extent(&parsed.history, options, &judgement) } else { explanation }
+        if needs_extent {
+            deadline.add_extent(explanation, &parsed.history, options, &judgement)
+        } else {
+            explanation
+        }
     });
     let kind = explanation.as_ref().map(|explanation| explanation.kind);
     let expected = args.expect.and_then(|expected| expected.level);
@@ -317,6 +326,9 @@ fn told(
     let isolation =
         isolation.or_else(|| is_graded.then(|| Isolation::of(&parsed.history, options, limits)).flatten());
     match (expected, &isolation) {
+        (None, _) if is_unnamed && args.expect.is_some_and(|expected| expected.kind.is_some()) => {
+            tally.verdicts.count(judgement.decision(), Met::NotDecided)
+        }
         (None, _) => tally.verdicts.add(judgement.decision(), kind, args.expect),
         (Some(level), Some(isolation)) => tally.verdicts.count(judgement.decision(), isolation.met(level)),
         (Some(_), None) if options.model == Model::Transactions => {
@@ -329,10 +341,13 @@ fn told(
             )));
         }
     };
-    let hints = if is_broken { hints(parsed, options, &judgement, args) } else { Vec::new() };
+    let hints = if is_broken { hints(parsed, options, &judgement, args, &deadline) } else { Vec::new() };
     // Transactions have levels of their own.
     let grades = (args.levels && options.model != Model::Transactions)
-        .then(|| grade(&name, &parsed.history, options, &judgement, limits, style));
+        .then(|| grade(&name, &parsed.history, options, &judgement, &deadline, style));
+    if let Some(message) = deadline.note() {
+        tell(file, &name, &message, output)?;
+    }
     let nodes = nemesis::servers(parsed);
     let telling = Telling {
         history: &parsed.history,
@@ -350,6 +365,8 @@ fn told(
     };
     let telling = Telling { events: &events, ..telling };
     let account = telling.account(style);
+    let took = deadline.elapsed();
+    tally.checking += took;
     let judged = Judged { args, file, parsed, options, telling, account, grades, isolation, hints, took };
     if args.files.len() == 1 {
         judged.page(&name, output)?;
@@ -371,12 +388,19 @@ fn told(
 }
 
 /// What may be wrong with the question, rather than with the history.
-fn hints(parsed: &Parsed, options: &CheckOptions, judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
+fn hints(
+    parsed: &Parsed,
+    options: &CheckOptions,
+    judgement: &Judgement,
+    args: &CheckArgs,
+    deadline: &Deadline,
+) -> Vec<String> {
     let assumed = Assumed {
         model: args.model.is_none(),
         initial: args.initial.is_none() && parsed.initial_hint.is_none(),
     };
-    Refuted { history: &parsed.history, options, judgement, assumed, limits: args.budget.limits() }.hints()
+    let checks = deadline.optional_checks("looking for hints");
+    Refuted { history: &parsed.history, options, judgement, assumed, checks }.hints()
 }
 
 /// The model, and what its objects hold at first.

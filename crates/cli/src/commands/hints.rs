@@ -11,21 +11,16 @@
 //! values look alike is said because they do.
 
 use std::borrow::Cow;
-use std::sync::atomic::AtomicBool;
-use std::time::{Duration, Instant};
 
 use anachron_checker::{CheckOptions, Decision, Judgement, Model, fit};
-use anachron_experiment::judge::{Limits, judge};
 use anachron_history::{History, Record};
 use anachron_report::jsonl::json_value;
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
+use super::deadline::OptionalChecks;
 use super::guess::others;
-use crate::interrupt::INTERRUPTED;
 
-/// How long one trial may take.
-const TRIAL: Duration = Duration::from_secs(2);
 /// So many changes may have taken effect twice.
 const MOST_RESENT: usize = 20;
 
@@ -44,7 +39,7 @@ pub(super) struct Refuted<'a> {
     pub(super) options: &'a CheckOptions,
     pub(super) judgement: &'a Judgement,
     pub(super) assumed: Assumed,
-    pub(super) limits: Limits,
+    pub(super) checks: OptionalChecks<'a>,
 }
 
 impl Refuted<'_> {
@@ -60,16 +55,8 @@ impl Refuted<'_> {
     }
 
     fn is_linearizable(&self, history: &History, options: &CheckOptions) -> Option<Judgement> {
-        let judged = self.judged(history, options)?;
+        let judged = self.checks.check(history, options)?;
         (judged.decision() == Decision::Linearizable).then_some(judged)
-    }
-
-    /// The verdict on another question, if it is found in time.
-    fn judged(&self, history: &History, options: &CheckOptions) -> Option<Judgement> {
-        static NEVER: AtomicBool = AtomicBool::new(false);
-        let time = Some(self.limits.time.map_or(TRIAL, |time| time.min(TRIAL)));
-        let interrupted = if crate::interrupt::interrupted() { &INTERRUPTED } else { &NEVER };
-        judge(history, options, Limits { time, ..self.limits }, interrupted).ok()
     }
 
     /// A transaction read a value that no other wrote: registers may have held it at first.
@@ -144,7 +131,7 @@ impl Refuted<'_> {
         if !read.operation.is_read() || self.history.records.iter().any(is_written) {
             return None;
         }
-        let judged = self.judged(self.history, &self.options.clone().initial(seen.clone()))?;
+        let judged = self.checks.check(self.history, &self.options.clone().initial(seen.clone()))?;
         let (_, other) = judged.first_violation(self.history)?;
         let value = json_value(seen);
         (other.operations != core.operations).then(|| {
@@ -156,13 +143,19 @@ impl Refuted<'_> {
 
     /// The model was a guess, and another one accepts the history.
     fn model(&self) -> Option<String> {
+        if !self.assumed.model {
+            return None;
+        }
         let guessed = self.options.model;
         let accepts = |model: &Model| {
+            if self.checks.remaining().is_none() {
+                return false;
+            }
             let mut history = self.history.clone();
             fit(&mut history, *model);
             self.is_linearizable(&history, &CheckOptions::new(*model)).is_some()
         };
-        let other = others(self.history, guessed).into_iter().find(accepts).filter(|_| self.assumed.model)?;
+        let other = others(self.history, guessed).into_iter().find(accepts)?;
         Some(format!(
             "the model {guessed} is a guess, and as {other} the history is linearizable; `--model {other}` or `--model \
              {guessed}` settles it"
@@ -174,7 +167,7 @@ impl Refuted<'_> {
     /// Each violation is taken away, one after the other, by a change of its core that is there twice, both times between its call
     /// and its return.
     fn resent(&self) -> Option<String> {
-        let deadline = Instant::now() + TRIAL;
+        self.checks.remaining()?;
         let mut history = self.history.clone();
         let mut judgement = Cow::Borrowed(self.judgement);
         let mut twice: Vec<OperationId> = Vec::new();
@@ -183,12 +176,13 @@ impl Refuted<'_> {
             let mut changes: Vec<OperationId> = core.operations.iter().map(|kept| kept.id).collect();
             changes.retain(|&id| is_plain_change(history.record(id)) && !twice.contains(&id));
             let found = changes.into_iter().find_map(|id| {
+                self.checks.remaining()?;
                 let mut again = history.clone();
                 again.records.push(history.record(id).clone());
-                let judged = self.judged(&again, self.options)?;
+                let judged = self.checks.check(&again, self.options)?;
                 let first = judged.first_violation(&again).map(|(_, core)| core.certain_at(&again));
                 let helps = first.map_or(judged.decision() == Decision::Linearizable, |at| at > certain_at);
-                (helps && Instant::now() < deadline).then_some((id, again, judged))
+                helps.then_some((id, again, judged))
             });
             let (id, again, judged) = found.filter(|_| twice.len() < MOST_RESENT)?;
             twice.push(id);
@@ -214,6 +208,7 @@ impl Refuted<'_> {
     /// What was found looks like what was written, and is another value.
     fn look_alike(&self) -> Option<String> {
         let (part, core) = self.judgement.first_violation(self.history)?;
+        self.checks.remaining()?;
         let of_object = || self.history.records.iter().filter(|record| record.key == part.key);
         let written: SortedSet<Value> = of_object()
             .filter(|record| !record.operation.is_read())
@@ -222,6 +217,7 @@ impl Refuted<'_> {
         let found = core.operations.iter().flat_map(|kept| found(self.history, kept.id));
         let mut odd = found.filter(|value| !written.contains(value) && *value != Value::Null);
         let (seen, meant) = odd.find_map(|seen| {
+            self.checks.remaining()?;
             let meant = written.iter().find(|value| bare(value) == bare(&seen))?;
             Some((seen, meant.clone()))
         })?;

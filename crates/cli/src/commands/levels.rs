@@ -3,22 +3,22 @@
 //! Why it exists: the judge grades (see [`levels`](anachron_checker::levels)), and this file says what it found: a ladder
 //! for people, one object a level for programs.
 //!
-//! Every level gets the whole of `--budget` anew, as every object of a history gets the whole of the search's
-//! configurations: a level that is NP-complete may be *undecided* without taking the others with it. Evidence of a level that
-//! holds is shown where no level above it holds; below, it would only be said again.
+//! Each group of levels may use half of the remaining `--budget`, and the last one all of it, so a level that is NP-complete
+//! can be *undecided* without taking the others with it. Evidence of a level that holds
+//! is shown where no level above it holds; below, it would only be said again.
 
 use std::cell::Cell;
-use std::time::Instant;
+use std::time::Duration;
 
 use anachron_checker::levels::{Evidence, Grade, Grades, Level, Measure, State, grade_judged};
 use anachron_checker::{Budget, CheckOptions, Judgement, Limit};
-use anachron_experiment::judge::Limits;
 use anachron_history::{History, TimeUnit};
 use anachron_report::ladder::{Rung, Standing, ladder};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl};
 use anachron_vocabulary::{OperationId, VirtualDuration};
 
+use super::deadline::Deadline;
 use super::proof::limit;
 use crate::exit::Failure;
 use crate::interrupt::interrupted;
@@ -37,20 +37,19 @@ pub(super) fn grade(
     history: &History,
     options: &CheckOptions,
     judgement: &Judgement,
-    limits: Limits,
+    deadline: &Deadline,
     style: Style,
 ) -> Grades {
-    let deadline = || limits.time.map(|time| Instant::now() + time);
-    let ends = Cell::new(deadline());
-    let mut stop = || interrupted() || ends.get().is_some_and(|end| Instant::now() >= end);
+    let reserved = Cell::new(Duration::ZERO);
+    let mut stop = || interrupted() || deadline.remaining() <= reserved.get();
     let mut progress: Option<Progress> = None;
     let mut begins = |level: Level| {
-        ends.set(deadline());
+        reserved.set(if level == Level::Sequential { Duration::ZERO } else { deadline.remaining() / 2 });
         // The one before ends first, so that there are never two bars.
         progress = None;
         progress = Some(Progress::start(&format!("grading {name}: {}", level.title()), style));
     };
-    let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
+    let mut budget = Budget::with_stop(&mut stop).memory(deadline.memory());
     grade_judged(history, options, judgement.clone(), &mut budget, &mut begins)
         .expect("the model judged it just now")
 }

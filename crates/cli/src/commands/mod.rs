@@ -5,6 +5,7 @@ pub(crate) mod campaign;
 pub(crate) mod catalogue;
 pub(crate) mod check;
 pub(crate) mod compare;
+mod deadline;
 pub(crate) mod explain;
 pub(crate) mod explore;
 mod glossary;

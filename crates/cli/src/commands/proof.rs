@@ -8,6 +8,7 @@ use anachron_report::verdict::{self, Undecided, Violation};
 use anachron_report::{Account, Style, Telling, jsonl, text};
 use anachron_vocabulary::OperationId;
 
+use super::deadline::Deadline;
 use crate::exit::Failure;
 use crate::interrupt::interrupted;
 use crate::output::{Output, note};
@@ -18,11 +19,16 @@ pub(super) fn recheck(
     history: &History,
     options: &CheckOptions,
     judgement: &Judgement,
+    deadline: &Deadline,
 ) -> Result<(), Failure> {
     let decided = judgement.parts.iter().filter(|part| part.verdict.decision() != Decision::Undecided);
     let verifier = Verifier::new(history);
-    let mut too_big = 0;
+    let (mut too_big, mut too_late) = (0, 0);
     for part in decided {
+        if deadline.has_passed() {
+            too_late += 1;
+            continue;
+        }
         match verifier.verify(options, part) {
             Ok(()) => {}
             // The small checker's limits are no flaw of the certificate, and no pass either.
@@ -34,9 +40,13 @@ pub(super) fn recheck(
             }
         }
     }
-    if too_big == 0 {
+    if too_late > 0 {
+        let (limit, _) = limit(Limit::Stopped);
+        note(&format!("{name}: {} NOT verified because of {limit}", count(too_late, "certificate")));
+    } else if too_big == 0 {
         note(&format!("{name}: certificates re-checked"));
-    } else {
+    }
+    if too_big > 0 {
         let what = count(too_big, "certificate");
         note(&format!("{name}: {what} NOT re-checked, because the core is too big for the small checker"));
     }

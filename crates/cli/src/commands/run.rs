@@ -19,6 +19,7 @@ use anachron_trace::{EVENTS_MAX, Event, Fingerprint, Happening, Room, Trace};
 use anachron_vocabulary::{Blank, OperationFact, Outcome, Piece, Value, VirtualTime};
 use serde_json::json;
 
+use super::deadline::Deadline;
 use super::explain::invariants;
 use super::initial_writes::with_initial_writes;
 use super::levels::{Graded, grade};
@@ -50,7 +51,10 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
     let start = Instant::now();
     let progress = Progress::start(&format!("running {}", source.scenario.id), output.style);
     let room = room(args, &source.scenario, variant);
-    let (trial, trace) = experiment.told_trial(seed, args.budget.limits(), room, &INTERRUPTED);
+    let deadline = Deadline::start(args.budget.limits());
+    let (trial, trace) =
+        experiment.told_trial(seed, deadline.verdict_limits(args.levels), room, &INTERRUPTED);
+    let deadline = deadline.after_simulation();
     let events = &trace.events;
     drop(progress);
     let took = start.elapsed();
@@ -63,7 +67,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
         return Ok(Exit::Interrupted);
     }
 
-    let explanation = experiment.explain_with_extent(&trial);
+    let explanation = deadline.explain_run(&experiment, &trial);
     let told = Told {
         source: &source,
         variant: &program::as_it_came(variant, trial.decision()),
@@ -81,9 +85,9 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
     measures::of_run(&experiment, &trial, &measured, output)?;
     output.finish()?;
     if args.levels {
-        let (history, options, limits) = (&trial.run.history, &experiment.options, args.budget.limits());
+        let (history, options) = (&trial.run.history, &experiment.options);
         let id = &source.scenario.id;
-        let grades = &grade(id, history, options, &trial.judgement, limits, output.style);
+        let grades = &grade(id, history, options, &trial.judgement, &deadline, output.style);
         let ladder = Graded { history, grades };
         output.line("")?;
         output.text(&ladder.text(output.style))?;
@@ -91,7 +95,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
         output.finish()?;
     }
     if args.verify {
-        recheck(&source.scenario.id, &trial.run.history, &experiment.options, &trial.judgement)?;
+        recheck(&source.scenario.id, &trial.run.history, &experiment.options, &trial.judgement, &deadline)?;
     }
     // A file that can't be written costs nobody the rest.
     let page = files.report.take().map(|target| page::story(&told, args.budget.limits(), args.small, target));

@@ -293,8 +293,9 @@ impl Again {
             limits.time = Some(Duration::ZERO);
         }
         let room = Room { events: EVENTS_MAX, bytes: limits.memory / 2, in_words: true };
+        let deadline = super::deadline::Deadline::start(lab.args.budget.limits());
         let (trial, trace) = experiment.told_trial(seed, limits, room, &INTERRUPTED);
-        let explanation = experiment.explain_with_extent(&trial);
+        let explanation = deadline.after_simulation().explain_run(&experiment, &trial);
         scenario.variants[0] = program::as_it_came(&scenario.variants[0], trial.decision());
         Ok(Self { scenario, trial, events: trace.events, explanation, options: experiment.options })
     }

@@ -3,11 +3,13 @@
 //! Every test runs the real `anachron`. What people read is held against `tests/golden/*.txt` (see [`harness`]); what
 //! programs and shells rely on (exit codes, JSON Lines, quoting, signals) is checked for itself.
 
+mod budget;
 mod catalogue;
 mod certificates;
 mod check;
 mod ci;
 mod course;
+mod equal_timestamps;
 mod explore;
 #[cfg(target_os = "linux")]
 mod files;

@@ -1,36 +1,31 @@
 //! Says where a verdict hangs on how an answer was taken.
 
-use std::time::Duration;
-
 use anachron_checker::{CheckOptions, Decision, Judgement, Model};
-use anachron_experiment::judge::{Limits, judge};
 use anachron_history::format::observe_failed_cas;
 use anachron_history::{History, Note, Parsed};
 use anachron_report::number::count;
 use anachron_vocabulary::{Operation, Outcome, Reply};
 
-use crate::interrupt::INTERRUPTED;
-
-/// How long it may take to judge once more.
-const TRIAL: Duration = Duration::from_secs(2);
+use super::super::deadline::Deadline;
 
 /// What to say if the history is only linearizable because compare-and-sets that failed without a reason count as not done.
 pub(super) fn failed_cas(
     parsed: &Parsed,
     options: &CheckOptions,
     judgement: &Judgement,
-    limits: Limits,
+    deadline: &Deadline,
 ) -> Option<String> {
     let has_failed = parsed.notes.iter().any(|note| matches!(note, Note::FailedCas(_)));
     if !has_failed || judgement.decision() != Decision::Linearizable {
         return None;
     }
+    let checks = deadline.optional_checks("checking the failed compare-and-sets");
+    checks.remaining()?;
     let mut observed = parsed.history.clone();
     if !observe_failed_cas(&mut observed, &parsed.notes) {
         return None;
     }
-    let time = Some(limits.time.map_or(TRIAL, |time| time.min(TRIAL)));
-    let judged = judge(&observed, options, Limits { time, ..limits }, &INTERRUPTED).ok()?;
+    let judged = checks.check(&observed, options)?;
     (judged.decision() == Decision::NotLinearizable).then(|| {
         "a cas that failed without a reason counts as not done. If it means that the value was another one, the history is not \
          linearizable: `--failed-cas observed` shows why"

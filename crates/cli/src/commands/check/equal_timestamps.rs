@@ -1,0 +1,148 @@
+//! Warns when a history is linearizable only because a client's consecutive operations share a timestamp.
+//!
+//! Intervals are closed, so an operation that is called at the time at which the same client's previous one returned is
+//! concurrent with it. If the linearization reverses such a pair on one object, the history is checked again with finer
+//! timestamps that keep the client's order.
+
+use anachron_checker::{CheckOptions, Decision, Judgement, Model, Verdict};
+use anachron_history::{History, Record, Timestamp};
+use anachron_sorted::SortedSet;
+use anachron_vocabulary::{ClientId, OperationId, Outcome};
+
+use super::super::deadline::Deadline;
+
+/// Number of clients whose order is tested on its own.
+const CLIENTS_TRIED: usize = 8;
+
+/// Two operations of one client, in the order in which it issued them.
+type Pair = [OperationId; 2];
+
+/// Returns a note unless the history is known to have a linearization that keeps each client's order on each object.
+pub(super) fn note(
+    history: &History,
+    options: &CheckOptions,
+    judgement: &Judgement,
+    deadline: &Deadline,
+) -> Option<String> {
+    if options.model == Model::Transactions || judgement.decision() != Decision::Linearizable {
+        return None;
+    }
+    let reversed = reversed_pairs(history, judgement);
+    let &example = reversed.first()?;
+    let checks = deadline.optional_checks("checking the order of operations with equal timestamps");
+    let check = |only: Option<ClientId>| {
+        checks.remaining()?;
+        checks.check(&separate(history, only), options)
+    };
+    if check(None).is_some_and(|strict| strict.decision() == Decision::Linearizable) {
+        return None;
+    }
+    let client_of = |pair: &Pair| history.record(pair[0]).client;
+    let clients: SortedSet<ClientId> = reversed.iter().map(client_of).collect();
+    let proven = clients.into_iter().take(CLIENTS_TRIED).find_map(|client| {
+        let exact = check(Some(client))?;
+        let (_, core) = exact.first_violation(history)?;
+        let involved: SortedSet<OperationId> = core.operations.iter().map(|kept| kept.id).collect();
+        let pairs = reversed.iter().filter(|pair| client_of(pair) == client);
+        pairs.min_by_key(|pair| pair.iter().filter(|id| !involved.contains(id)).count())
+    });
+    let consequence = match proven {
+        Some(_) => "The history is linearizable only if such operations are treated as concurrent",
+        None => {
+            "The linearization treats them as concurrent and reverses them, and none was found that keeps every client's order"
+        }
+    };
+    let [first, second] = *proven.unwrap_or(&example);
+    let describe = |id: OperationId| {
+        let operation = &history.record(id).operation;
+        format!(
+            "`{}{}` (operation {})",
+            operation.name(),
+            operation.arguments_shown(ToString::to_string),
+            id.0
+        )
+    };
+    Some(format!(
+        "client {} called {} at the timestamp at which its {} returned. {consequence}. Use `--levels` to check sequential \
+         consistency, or record with a finer clock",
+        history.client_name(history.record(first).client),
+        describe(second),
+        describe(first),
+    ))
+}
+
+/// Sort key for the order in which a client issued its operations.
+fn issue_order(history: &History, id: OperationId) -> (Timestamp, Timestamp, OperationId) {
+    let record = history.record(id);
+    (record.call, record.returned().unwrap_or(Timestamp(i64::MAX)), id)
+}
+
+/// Finds operations that a linearization places after a later operation of the same client.
+fn reversed_pairs(history: &History, judgement: &Judgement) -> Vec<Pair> {
+    let mut pairs = Vec::new();
+    // For each client, the latest operation placed so far.
+    let mut latest: Vec<Option<OperationId>> = vec![None; history.clients.len()];
+    for part in &judgement.parts {
+        let Verdict::Linearizable(order) = &part.verdict else { continue };
+        for &id in &order.0 {
+            let record = history.record(id);
+            let latest = &mut latest[record.client.0 as usize];
+            match latest.filter(|&placed| history.record(placed).key == part.key) {
+                Some(placed) if issue_order(history, id) < issue_order(history, placed) => {
+                    if record.returned() == Some(history.record(placed).call) {
+                        pairs.push([id, placed]);
+                    }
+                }
+                _ => *latest = Some(id),
+            }
+        }
+    }
+    pairs
+}
+
+/// Splits each timestamp into ticks, so that a return precedes the same client's next call on the same object.
+///
+/// With `only`, exactly that client's order is added to the real-time order. Without it, every client's order is added, and
+/// some operations of different clients become ordered as well: a pass is then conclusive, but a violation is not.
+fn separate(history: &History, only: Option<ClientId>) -> History {
+    const TICKS: i64 = 1 << 31;
+    let times = history.records.iter().flat_map(|record| [Some(record.call), record.end]);
+    let mut times: Vec<Timestamp> = times.flatten().collect();
+    times.sort_unstable();
+    times.dedup();
+    let at = |time: Timestamp, tick: i64| {
+        let rank = i64::try_from(times.partition_point(|&other| other < time)).expect("a length fits in i64");
+        Timestamp(rank * TICKS + tick)
+    };
+    let widen = |record: &Record| Record {
+        call: at(record.call, 0),
+        end: record.end.map(|end| at(end, TICKS - 1)),
+        ..record.clone()
+    };
+    let mut records: Vec<Record> = history.records.iter().map(widen).collect();
+    let is_ordered = |record: &Record| {
+        record.outcome != Outcome::Failed && only.is_none_or(|client| client == record.client)
+    };
+    let mut ids: Vec<OperationId> =
+        history.iter().filter(|(_, record)| is_ordered(record)).map(|(id, _)| id).collect();
+    let session = |id: OperationId| (history.record(id).key, history.record(id).client);
+    anachron_sorted::by_key(&mut ids, |&id| (session(id), issue_order(history, id)));
+    // The last operation that returned, and the first tick at which it can do so.
+    let mut previous: Option<(OperationId, i64)> = None;
+    for id in ids {
+        let record = history.record(id);
+        let mut call_tick = 0;
+        if let Some((before, tick)) = previous
+            && session(before) == session(id)
+            && history.record(before).returned() == Some(record.call)
+        {
+            call_tick = tick + 1;
+            records[before.index()].end = Some(at(record.call, tick));
+            records[id.index()].call = at(record.call, call_tick);
+        }
+        if let Some(returned) = record.returned() {
+            previous = Some((id, if returned == record.call { call_tick } else { 0 }));
+        }
+    }
+    History { records, ..History::default() }
+}
