@@ -23,6 +23,8 @@ use super::guess::others;
 
 /// So many changes may have taken effect twice.
 const MOST_RESENT: usize = 20;
+/// Each candidate for a repeated change costs a check, so of a large counterexample only this many, the latest, are tried.
+const LATEST_CHANGES: usize = 4;
 
 /// What the reader left open.
 #[derive(Clone, Copy)]
@@ -83,11 +85,21 @@ impl Refuted<'_> {
         ))
     }
 
+    /// Returns whether a write had completed before anything in the counterexample could observe the initial value.
+    fn is_initial_overwritten(&self) -> bool {
+        let Some((part, core)) = self.judgement.first_violation(self.history) else { return false };
+        let is_write = |record: &&Record| matches!(record.operation, Operation::Write(_));
+        let records = core.operations.iter().map(|kept| self.history.record(kept.id));
+        let first = records.filter(|record| !is_write(record)).min_by_key(|record| record.call);
+        let mut writes = self.history.records.iter().filter(is_write);
+        first.is_some_and(|first| writes.any(|write| write.key == part.key && write.precedes(first)))
+    }
+
     /// Another initial value explains it.
     fn initial(&self) -> Option<String> {
         let model = self.options.model;
         let has_one = model.has_initial() && !matches!(model, Model::MultiRegister | Model::Transactions);
-        if !self.assumed.initial || !has_one {
+        if !self.assumed.initial || !has_one || self.is_initial_overwritten() {
             return None;
         }
         let judged = self.is_linearizable(self.history, &self.options.clone().any_initial())?;
@@ -175,6 +187,9 @@ impl Refuted<'_> {
             let certain_at = core.certain_at(&history);
             let mut changes: Vec<OperationId> = core.operations.iter().map(|kept| kept.id).collect();
             changes.retain(|&id| is_plain_change(history.record(id)) && !twice.contains(&id));
+            if changes.len() > MOST_RESENT {
+                changes.drain(..changes.len() - LATEST_CHANGES);
+            }
             let found = changes.into_iter().find_map(|id| {
                 self.checks.remaining()?;
                 let mut again = history.clone();

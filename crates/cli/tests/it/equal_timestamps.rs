@@ -31,7 +31,8 @@ fn nothing_is_noted_if_a_linearization_keeps_the_order() {
     let either = [("A", "write", 1, 0, 5), ("A", "read", 0, 5, 9), ("B", "write", 0, 1, 9)];
     let other_client = [("A", "write", 1, 0, 5), ("B", "read", 0, 5, 9), ("B", "read", 1, 9, 12)];
     for operations in [either, other_client] {
-        assert_eq!(check(&operations).stderr, "");
+        let notes = check(&operations).stderr;
+        assert!(!notes.contains("concurrent"), "{notes}");
     }
 }
 

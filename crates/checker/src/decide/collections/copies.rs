@@ -32,6 +32,8 @@ const MATCHINGS: usize = 24;
 const PAIRS_TRIED: usize = 4_000;
 /// Operations that are looked at in all trials together, and in the search for what to try.
 const OPERATIONS_LOOKED_AT: usize = 20_000_000;
+/// Comparisons of copies between two polls of the budget.
+const COMPARISONS_PER_POLL: usize = 100_000;
 
 /// Which copy leaves first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -231,6 +233,8 @@ impl Trials<'_, '_> {
             patience: self.patience,
             pairs_left: PAIRS_TRIED + self.copies[number].inserts.len(),
             found: Vec::new(),
+            unpolled: 0,
+            budget: self.budget,
         };
         let is_all = search.extend(&mut Vec::new());
         self.patience = search.patience;
@@ -245,7 +249,7 @@ impl Trial {
 }
 
 /// The search for the matchings of one value.
-struct Search<'a> {
+struct Search<'a, 'b> {
     inserts: Vec<&'a Event>,
     removes: Vec<&'a Event>,
     leaves: Leaves,
@@ -258,6 +262,9 @@ struct Search<'a> {
     patience: usize,
     pairs_left: usize,
     found: Vec<Matching>,
+    /// Comparisons since the last poll of the budget.
+    unpolled: usize,
+    budget: &'a mut Budget<'b>,
 }
 
 fn end(event: &Event) -> i64 {
@@ -269,7 +276,7 @@ fn comes_first(first: &Event, second: &Event) -> bool {
     (first.call, end(first), first.id) < (second.call, end(second), second.id) && end(first) <= end(second)
 }
 
-impl Search<'_> {
+impl Search<'_, '_> {
     /// Finds all that begin so; false if there are too many.
     fn extend(&mut self, matching: &mut Matching) -> bool {
         let Some(&remove) = self.removes.get(matching.len()) else {
@@ -292,6 +299,13 @@ impl Search<'_> {
             }
             let Some(patience) = self.patience.checked_sub(matching.len()) else { return false };
             self.patience = patience;
+            self.unpolled += self.inserts.len();
+            if self.unpolled >= COMPARISONS_PER_POLL {
+                self.unpolled = 0;
+                if self.budget.stopped() {
+                    return false;
+                }
+            }
             let is_possible = |other| self.is_possible((matching[other], other), (insert, matching.len()));
             if !(0..matching.len()).all(is_possible) || self.skips_one(matching, insert) {
                 continue;

@@ -20,6 +20,9 @@ use crate::{Budget, CoreOperation, Model};
 
 /// Of more moments than this only the first are looked at.
 const MOMENTS: usize = 40;
+/// In a collection's counterexample of more than this many operations, only the last [`LAST_MOMENTS`] moments are examined.
+const LARGE_COLLECTION: usize = 100;
+const LAST_MOMENTS: usize = 6;
 /// Operations that all stretches together may look at.
 const EFFORT: usize = 50_000_000;
 /// Up to this many operations are told one by one.
@@ -125,7 +128,13 @@ pub(crate) fn miscounted(
             .map(|id| (id, quantity.change(subject, id)))
             .filter(|(_, change)| *change != [0, 0])
             .collect();
-        let moments = moments(subject, core, &quantity);
+        let mut moments = moments(subject, core, &quantity);
+        if matches!(subject.model(), Model::Queue | Model::Stack | Model::PriorityQueue)
+            && core.len() > LARGE_COLLECTION
+        {
+            // Such a counterexample holds every earlier operation on its elements, and the violation is at its end.
+            moments.drain(..moments.len().saturating_sub(LAST_MOMENTS));
+        }
         let affordable = (EFFORT / movers.len().max(1) / 8).isqrt().clamp(4, MOMENTS);
         for stretch in stretches(subject, &moments, affordable).into_iter().take_while(|_| !budget.stopped())
         {

@@ -129,7 +129,7 @@ fn ahead(subject: &Subject<'_>, at: OperationId, out: &Value, inside: &Value) ->
     (!found.inserts.is_empty() && found.holds(subject)).then_some(found)
 }
 
-/// Of more operations than this only the first are looked at.
+/// Of more operations than this only the last are looked at: the violation is at the end of a counterexample.
 const LOOKED_AT: usize = 60;
 
 /// Out of order, counted: copies that were still inside should have left first.
@@ -145,7 +145,8 @@ pub(crate) fn left_behind(
     let mut elements = spoken_of(subject, core);
     elements.truncate(subject.compared(LOOKED_AT));
     let mut best: Option<(usize, Ahead, Vec<OperationId>)> = None;
-    for at in ok(subject, core).into_iter().take(subject.compared(LOOKED_AT)) {
+    let ok = ok(subject, core);
+    for &at in &ok[ok.len().saturating_sub(subject.compared(LOOKED_AT))..] {
         let Some(out) = taken(subject, at) else { continue };
         for inside in elements.iter().filter(|&inside| inside != out).take_while(|_| !budget.stopped()) {
             let Some(mut found) = ahead(subject, at, out, inside) else { continue };

@@ -9,15 +9,16 @@ use super::{
     BaseFlaw, Ends, GrowthFact, Part, Rest, appends_between, bases, certainly_replaced, count, is_known,
     part_holds, piece, rest,
 };
-use crate::CoreOperation;
 use crate::explain::elements::attempts::told;
 use crate::explain::fact::{Fact, Point};
 use crate::explain::subject::Subject;
 use crate::explain::words::Voice;
 use crate::explain::{AnomalyKind, Candidate};
+use crate::{Budget, CoreOperation};
 
 /// What is wrong with a base, the shortest reason first.
-fn flaw(subject: &Subject<'_>, read: OperationId, base: Point) -> Option<BaseFlaw> {
+fn flaw(subject: &Subject<'_>, read: OperationId, base: Point, budget: &mut Budget<'_>) -> Option<BaseFlaw> {
+    budget.poll().ok()?;
     let pieces = match rest(subject, read, base) {
         Rest::OtherBeginning => return Some(BaseFlaw::OtherBeginning),
         Rest::NoCut => return Some(BaseFlaw::NoCut),
@@ -37,6 +38,7 @@ fn flaw(subject: &Subject<'_>, read: OperationId, base: Point) -> Option<BaseFla
     if flaws.is_empty() {
         let anchors = appends_between(subject, whole).into_values().flatten();
         for part in anchors.flat_map(|anchor| [Part::Before(anchor), Part::After(anchor)]) {
+            budget.poll().ok()?;
             if let Some((pieces, ends)) = part.of(subject, &pieces, read, base) {
                 flaws.extend(miscounts(subject, &pieces, part, &ends));
             }
@@ -124,23 +126,33 @@ fn points(subject: &Subject<'_>, core: &[CoreOperation]) -> [Vec<OperationId>; 2
 }
 
 /// What is wrong with every base of the read, if it comes after the point; nothing if one of them may be right.
-fn unfounded(subject: &Subject<'_>, read: OperationId, since: Point) -> Option<Unfounded> {
+fn unfounded(
+    subject: &Subject<'_>,
+    read: OperationId,
+    since: Point,
+    budget: &mut Budget<'_>,
+) -> Option<Unfounded> {
     let flaws: Option<Vec<(Point, BaseFlaw)>> = bases(subject, read, since)
         .into_iter()
-        .map(|base| flaw(subject, read, base).map(|flaw| (base, flaw)))
+        .map(|base| flaw(subject, read, base, budget).map(|flaw| (base, flaw)))
         .collect();
     Some(Unfounded { read, since, flaws: flaws? })
 }
 
 /// A read that grew from nothing.
-pub(crate) fn impossible(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn impossible(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let [ids, reads] = points(subject, core);
     let with_points = reads.iter().flat_map(|&read| {
         let before = ids.iter().rev().copied().filter(move |&id| subject.precedes(id, read));
         before.take(POINTS).map(Some).chain([None]).map(move |since| (read, since))
     });
     with_points
-        .filter_map(|(read, since)| unfounded(subject, read, since))
+        .map_while(|(read, since)| (!budget.stopped()).then(|| unfounded(subject, read, since, budget)))
+        .flatten()
         .min_by_key(Unfounded::cost)
         .filter(|best| best.cost() <= TOLD)
         .map(|best| story(subject, best))
@@ -149,12 +161,21 @@ pub(crate) fn impossible(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<C
 }
 
 /// Two reads that overlap, of which neither grew from the other.
-pub(crate) fn neither(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn neither(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let [_, reads] = points(subject, core);
     let pairs = reads.iter().enumerate().flat_map(|(index, &b)| reads[..index].iter().map(move |&a| (a, b)));
     pairs
         .filter(|&(a, b)| !subject.precedes(a, b) && !subject.precedes(b, a))
-        .filter_map(|(a, b)| Some([unfounded(subject, b, Some(a))?, unfounded(subject, a, Some(b))?]))
+        .map_while(|(a, b)| {
+            budget.poll().ok()?;
+            let first = unfounded(subject, b, Some(a), budget);
+            Some(first.and_then(|first| Some([first, unfounded(subject, a, Some(b), budget)?])))
+        })
+        .flatten()
         .min_by_key(|both| both.iter().map(Unfounded::cost).sum::<usize>())
         .filter(|both| both.iter().map(Unfounded::cost).sum::<usize>() <= TOLD)
         .map(|both| {
