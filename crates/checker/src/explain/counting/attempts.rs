@@ -16,10 +16,13 @@ use crate::explain::stretch::{From, Stretch, Times, Until};
 use crate::explain::subject::Subject;
 use crate::explain::words::{Voice, is_acquire, times as often};
 use crate::explain::{AnomalyKind, Candidate};
-use crate::{CoreOperation, Model};
+use crate::{Budget, CoreOperation, Model};
 
 /// Of more moments than this only the first are looked at.
 const MOMENTS: usize = 40;
+/// In a collection's counterexample of more than this many operations, only the last [`LAST_MOMENTS`] moments are examined.
+const LARGE_COLLECTION: usize = 100;
+const LAST_MOMENTS: usize = 6;
 /// Operations that all stretches together may look at.
 const EFFORT: usize = 50_000_000;
 /// Up to this many operations are told one by one.
@@ -109,18 +112,32 @@ fn stretches(subject: &Subject<'_>, moments: &[OperationId], most: usize) -> Vec
 }
 
 /// The best story by counting.
-pub(crate) fn miscounted(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
+pub(crate) fn miscounted(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Vec<Candidate> {
     let times = Times::of(subject);
     let mut best: Option<Miscount> = None;
     for quantity in quantities(subject, core) {
+        if budget.stopped() {
+            break;
+        }
         let movers: Vec<(OperationId, Range)> = subject
             .possible()
             .map(|id| (id, quantity.change(subject, id)))
             .filter(|(_, change)| *change != [0, 0])
             .collect();
-        let moments = moments(subject, core, &quantity);
+        let mut moments = moments(subject, core, &quantity);
+        if matches!(subject.model(), Model::Queue | Model::Stack | Model::PriorityQueue)
+            && core.len() > LARGE_COLLECTION
+        {
+            // Such a counterexample holds every earlier operation on its elements, and the violation is at its end.
+            moments.drain(..moments.len().saturating_sub(LAST_MOMENTS));
+        }
         let affordable = (EFFORT / movers.len().max(1) / 8).isqrt().clamp(4, MOMENTS);
-        for stretch in stretches(subject, &moments, affordable) {
+        for stretch in stretches(subject, &moments, affordable).into_iter().take_while(|_| !budget.stopped())
+        {
             if !stretch.is_sound(&times) {
                 continue;
             }
