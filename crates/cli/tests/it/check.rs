@@ -222,13 +222,16 @@ fn malformed_files_are_shown_where_they_are_wrong() {
             "{\"client\":0,\"f\":\"read\",\"ret\":1,\"call\":0,\"return\":5}\n{\"client\":0,\"f\":\"read\",\"ret\":1,\"call\":3,\"return\":9}\n",
         ),
         ("deep.jsonl", &format!("{{\"client\":0,\"f\":\"write\",\"arg\":{}", "[".repeat(100_000))),
-        ("orphan.edn", "[{:process 0, :type :ok, :f :read, :value 1}]"),
+        (
+            "orphan.edn",
+            "[{:process 0, :type :ok, :f :read, :value 1}\n{:process 1, :type :invoke, :f :read}]",
+        ),
         (
             "twice.edn",
             "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :invoke, :f :read, :value nil}\n",
         ),
         ("open.edn", "[{:process 0, :type :invoke"),
-        ("orphan.log", "INFO  jepsen.util - 0\t:ok\t:read\t1\n"),
+        ("orphan.log", "INFO  jepsen.util - 0\t:ok\t:read\t1\nINFO  jepsen.util - 1\t:invoke\t:read\tnil\n"),
         ("odd.log", "INFO  jepsen.util - 0\t:invoke\t:frob\tnil\n"),
         ("prose.txt", "Dear judge,\nI saw nothing.\n"),
         ("empty.txt", ""),

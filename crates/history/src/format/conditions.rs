@@ -40,8 +40,20 @@ impl Condition {
                 | "nonematch",
                 true,
             )
-            | ("nx" | "xx" | "cond" | "condition" | "conditional" | "precondition" | "onlyif", false)
-            | ("conditionexpression" | "createonly" | "fence" | "fencingtoken", false) => Self::Other,
+            | (
+                "nx"
+                | "xx"
+                | "cond"
+                | "condition"
+                | "conditional"
+                | "precondition"
+                | "onlyif"
+                | "conditionexpression"
+                | "createonly"
+                | "fence"
+                | "fencingtoken",
+                false,
+            ) => Self::Other,
             (
                 "ttl" | "ttlms" | "ttlseconds" | "expire" | "expires" | "expiry" | "expiresat" | "expiresin",
                 false,

@@ -224,7 +224,7 @@ pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseEr
 fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
     let locate = |fault: Fault| fault.locate(text);
     let start = text.trim_start();
-    if options.format.is_none() && plume::is_plume(text) {
+    if options.format.is_none() && plume::is_plume(start) {
         return plume::parse(text).map(|paired| paired.into_parsed(Format::JsonLines)).map_err(locate);
     }
     if matches!(options.format, None | Some(Format::JsonLines)) && dbcop::is_dbcop(text) {
@@ -241,7 +241,9 @@ fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
         || start.starts_with(';') && [":type", ":invoke"].iter().any(|keyword| text.contains(keyword));
     let format = match options.format {
         Some(format) => format,
-        None if is_edn || start.starts_with(['{', '[', '(']) => detect(text).map_err(locate)?,
+        None if is_edn || start.is_empty() || start.starts_with(['{', '[', '(']) => {
+            detect(text).map_err(locate)?
+        }
         None if jepsen_log::is_log(text) => Format::JepsenLog,
         None => match Table::read(text).map_err(locate)? {
             Some(table) => {

@@ -79,7 +79,7 @@ fn a_mistake_is_named_with_its_place() {
         (r#"{"type":"invoke","process":3}"#, "expected a field `f`"),
         (r#"{"process":0,"type":"invoke","f":"teleport"}"#, "an operation that a model knows"),
         (
-            r#"{"process":0,"type":"ok","f":"read","value":1}"#,
+            r#"[{"process":0,"type":"ok","f":"read","value":1},{"process":1,"type":"invoke","f":"read"}]"#,
             "expected an :invoke of process `0` before its :ok",
         ),
     ] {
