@@ -131,6 +131,15 @@ fn running_totals(increments: &[Added]) -> Vec<([i128; 2], [usize; 2])> {
     totals
 }
 
+/// Returns the latest return time in each non-empty prefix of `increments`.
+fn latest_returns(increments: &[Added]) -> Vec<i64> {
+    let running_maximum = |latest: &mut i64, added: &Added| {
+        *latest = added.returned.max(*latest);
+        Some(*latest)
+    };
+    increments.iter().scan(i64::MIN, running_maximum).collect()
+}
+
 /// Two moments, or one since the start, between which too much was added or too little; with those that are counted
 /// `named`, or else without them.
 fn counter(part: &Part<'_>, named: bool, budget: &mut Budget<'_>) -> Vec<Core> {
@@ -156,14 +165,7 @@ fn counter(part: &Part<'_>, named: bool, budget: &mut Budget<'_>) -> Vec<Core> {
     let is_pending = |added: &Added| part.history.record(added.id).returned().is_none();
     let (pending, added): (Vec<Added>, Vec<Added>) = added.into_iter().partition(is_pending);
     let pending_totals = running_totals(&pending);
-    let mut latest = i64::MIN;
-    let latest_returns: Vec<i64> = added
-        .iter()
-        .map(|added| {
-            latest = latest.max(added.returned);
-            latest
-        })
-        .collect();
+    let latest_returns = latest_returns(&added);
     let initial = match part.initial {
         Value::Integer(count) => i128::from(count),
         _ => 0,

@@ -9,7 +9,7 @@ use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anachron_checker::explain::explain_first_within;
+use anachron_checker::explain::{Explanation, explain_first_within};
 use anachron_checker::levels::Grades;
 use anachron_checker::{CheckOptions, Decision, Judgement, Model, fit};
 use anachron_experiment::judge::{Limits, judge};
@@ -303,33 +303,21 @@ fn told(
     if args.verify {
         recheck(&name, &parsed.history, options, &judgement, &deadline)?;
     }
-    let failed_cas = taken::failed_cas(parsed, options, &judgement, &deadline);
-    for message in
-        failed_cas.into_iter().chain(equal_timestamps::note(&parsed.history, options, &judgement, &deadline))
-    {
+    for message in caveats(parsed, options, &judgement, &deadline) {
         tell(file, &name, &message, output)?;
     }
-    let (explanation, is_unnamed) = deadline.explain(|budget| match &known {
-        Some(isolation) => isolation.explain(&parsed.history, options, &judgement),
-        None => explain_first_within(&parsed.history, options, &judgement, budget),
-    });
-    // People are not told the extent of what is wrong with transactions.
-    let needs_extent =
+    // The text output for transactions does not show the extent.
+    let shows_extent =
         known.is_none() || matches!(output.format, crate::args::Format::Jsonl) || args.report.is_some();
-    let explanation = explanation.map(|explanation| {
-        if needs_extent && excerpt.is_none() {
-            deadline.add_extent(explanation, &parsed.history, options, &judgement)
-        } else {
-            explanation
-        }
-    });
+    let with_extent = shows_extent && excerpt.is_none();
+    let (explanation, is_unnamed) =
+        explain(parsed, options, &judgement, known.as_ref(), with_extent, &deadline);
     let kind = explanation.as_ref().map(|explanation| explanation.kind);
     let expected = args.expect.and_then(|expected| expected.level);
     let is_broken = judgement.decision() == Decision::NotLinearizable;
     let is_graded = args.levels || is_broken || expected.is_some();
-    let isolation = known.filter(|_| is_graded);
-    let isolation =
-        isolation.or_else(|| is_graded.then(|| Isolation::of(&parsed.history, options, limits)).flatten());
+    let classify = || known.or_else(|| Isolation::of(&parsed.history, options, limits));
+    let isolation = is_graded.then(classify).flatten();
     match (expected, &isolation) {
         (None, _) if is_unnamed && args.expect.is_some_and(|expected| expected.kind.is_some()) => {
             tally.verdicts.count(judgement.decision(), Met::NotDecided)
@@ -394,6 +382,38 @@ fn told(
         super::page::history(file, command, telling, options, args.small, target)
     });
     proof.unwrap_or(Ok(())).and(page.unwrap_or(Ok(())))
+}
+
+/// Returns notes on how the verdict depends on the interpretation of the input.
+fn caveats(
+    parsed: &Parsed,
+    options: &CheckOptions,
+    judgement: &Judgement,
+    deadline: &Deadline,
+) -> Vec<String> {
+    let failed_cas = taken::failed_cas(parsed, options, judgement, deadline);
+    let reordering = equal_timestamps::note(&parsed.history, options, judgement, deadline);
+    failed_cas.into_iter().chain(reordering).collect()
+}
+
+/// Explains the first violation. Also returns whether time ran out before the anomaly was identified.
+fn explain(
+    parsed: &Parsed,
+    options: &CheckOptions,
+    judgement: &Judgement,
+    isolation: Option<&Isolation>,
+    with_extent: bool,
+    deadline: &Deadline,
+) -> (Option<Explanation>, bool) {
+    let history = &parsed.history;
+    let (mut explanation, is_unnamed) = deadline.explain(|budget| match isolation {
+        Some(isolation) => isolation.explain(history, options, judgement),
+        None => explain_first_within(history, options, judgement, budget),
+    });
+    if with_extent {
+        explanation = explanation.map(|found| deadline.add_extent(found, history, options, judgement));
+    }
+    (explanation, is_unnamed)
 }
 
 /// What may be wrong with the question, rather than with the history.
