@@ -20,14 +20,19 @@ fn names_and_values_of_a_history_are_only_shown() {
          {{\"client\":\"--help\",\"key\":\"{EVIL}\",\"f\":\"read\",\"ret\":[\"{EVIL}\"],\"call\":2,\"return\":3}}\n"
     );
     folder.file("evil.jsonl", history).file("other.jsonl", "\u{1b}[2J{");
-    for call in ["check evil.jsonl", "check evil.jsonl evil.jsonl --explain", "check other.jsonl"] {
+    for call in [
+        "check evil.jsonl",
+        "check evil.jsonl --model register",
+        "check evil.jsonl evil.jsonl --model register --explain",
+        "check other.jsonl",
+    ] {
         for format in ["human", "jsonl"] {
             let ran = folder.anachron(&format!("{call} --output {format}")).run();
             harmless(&ran.stdout);
             harmless(&ran.stderr);
         }
     }
-    folder.anachron("check evil.jsonl").run().ends_with(1).says("Phantom");
+    folder.anachron("check evil.jsonl --model register").run().ends_with(1).says("Phantom");
 }
 
 #[test]
