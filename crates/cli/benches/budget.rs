@@ -17,7 +17,7 @@ use anachron_history::write_json_lines;
 const BUDGET_MS: u32 = 1_000;
 
 /// Model, operations, clients, distinct values, timeouts per thousand operations, and extra flags.
-const FAMILIES: [(Model, usize, u32, u64, u64, &str); 14] = [
+const FAMILIES: [(Model, usize, usize, u64, u64, &str); 14] = [
     (Model::Queue, 200, 1, 3, 0, ""),
     (Model::Stack, 200, 1, 3, 0, ""),
     (Model::Queue, 100_000, 1, 3, 0, ""),

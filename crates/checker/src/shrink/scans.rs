@@ -118,22 +118,8 @@ struct Added {
     amount: i128,
 }
 
-/// Returns the sum and the number of the positive and of the negative amounts in each prefix, starting with the empty one.
-fn running_totals(increments: &[Added]) -> Vec<([i128; 2], [usize; 2])> {
-    let (mut sums, mut counts) = ([0; 2], [0; 2]);
-    let mut totals = vec![(sums, counts)];
-    for increment in increments {
-        let side = usize::from(increment.amount < 0);
-        sums[side] += increment.amount;
-        counts[side] += 1;
-        totals.push((sums, counts));
-    }
-    totals
-}
-
-/// Two moments, or one since the start, between which too much was added or too little; with those that are counted
-/// `named`, or else without them.
-fn counter(part: &Part<'_>, named: bool, budget: &mut Budget<'_>) -> Vec<Core> {
+/// Returns a counter's observations, sorted by return, and its increments, sorted by call.
+fn moments_and_increments(part: &Part<'_>) -> (Vec<Moment>, Vec<Added>) {
     let (mut moments, mut added) = (Vec::new(), Vec::new());
     for (id, record) in records(part) {
         let (call, returned) = (record.call.0, returned(record));
@@ -152,6 +138,26 @@ fn counter(part: &Part<'_>, named: bool, budget: &mut Budget<'_>) -> Vec<Core> {
     }
     anachron_sorted::by_key(&mut moments, |moment| (moment.returned, moment.id));
     anachron_sorted::by_key(&mut added, |added| (added.call, added.id));
+    (moments, added)
+}
+
+/// Returns the sum and the number of the positive and of the negative amounts in each prefix, starting with the empty one.
+fn running_totals(increments: &[Added]) -> Vec<([i128; 2], [usize; 2])> {
+    let (mut sums, mut counts) = ([0; 2], [0; 2]);
+    let mut totals = vec![(sums, counts)];
+    for increment in increments {
+        let side = usize::from(increment.amount < 0);
+        sums[side] += increment.amount;
+        counts[side] += 1;
+        totals.push((sums, counts));
+    }
+    totals
+}
+
+/// Two moments, or one since the start, between which too much was added or too little; with those that are counted
+/// `named`, or else without them.
+fn counter(part: &Part<'_>, named: bool, budget: &mut Budget<'_>) -> Vec<Core> {
+    let (moments, added) = moments_and_increments(part);
     // Increments of unknown outcome overlap everything after their call, so prefix sums account for them.
     let is_pending = |added: &Added| part.history.record(added.id).returned().is_none();
     let (pending, added): (Vec<Added>, Vec<Added>) = added.into_iter().partition(is_pending);

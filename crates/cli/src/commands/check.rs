@@ -298,10 +298,7 @@ fn told(
     if args.verify {
         recheck(&name, &parsed.history, options, &judgement, &deadline)?;
     }
-    let failed_cas = taken::failed_cas(parsed, options, &judgement, &deadline);
-    for message in
-        failed_cas.into_iter().chain(equal_timestamps::note(&parsed.history, options, &judgement, &deadline))
-    {
+    for message in caveats(parsed, options, &judgement, &deadline) {
         tell(file, &name, &message, output)?;
     }
     let (explanation, is_unnamed) = deadline.explain(|budget| match &known {
@@ -311,13 +308,8 @@ fn told(
     // People are not told the extent of what is wrong with transactions.
     let needs_extent =
         known.is_none() || matches!(output.format, crate::args::Format::Jsonl) || args.report.is_some();
-    let explanation = explanation.map(|explanation| {
-        if needs_extent {
-            deadline.add_extent(explanation, &parsed.history, options, &judgement)
-        } else {
-            explanation
-        }
-    });
+    let add_extent = |found| deadline.add_extent(found, &parsed.history, options, &judgement);
+    let explanation = if needs_extent { explanation.map(add_extent) } else { explanation };
     let kind = explanation.as_ref().map(|explanation| explanation.kind);
     let expected = args.expect.and_then(|expected| expected.level);
     let is_broken = judgement.decision() == Decision::NotLinearizable;
@@ -385,6 +377,20 @@ fn told(
         super::page::history(file, command, telling, options, args.small, target)
     });
     proof.unwrap_or(Ok(())).and(page.unwrap_or(Ok(())))
+}
+
+/// Returns the notes on assumptions that a pass depends on.
+fn caveats(
+    parsed: &Parsed,
+    options: &CheckOptions,
+    judgement: &Judgement,
+    deadline: &Deadline,
+) -> Vec<String> {
+    let failed_cas = taken::failed_cas(parsed, options, judgement, deadline);
+    failed_cas
+        .into_iter()
+        .chain(equal_timestamps::note(&parsed.history, options, judgement, deadline))
+        .collect()
 }
 
 /// What may be wrong with the question, rather than with the history.

@@ -152,10 +152,10 @@ impl Deadline {
     pub(super) fn note(&self) -> Option<String> {
         let phases = self.cut_short.borrow();
         let (last, others) = phases.split_last().filter(|_| !interrupted())?;
-        let list =
+        let activities =
             if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };
         Some(format!(
-            "time ran out while {list}. The verdict is not affected; a larger `--budget` may give more detail"
+            "time ran out while {activities}. The verdict is not affected; a larger `--budget` may give more detail"
         ))
     }
 }
