@@ -304,6 +304,22 @@ fn order_is_legal(object: &Records<'_>, options: &CheckOptions, order: &Order) -
             latest = Some(id);
         }
     }
+    if options.model == Model::Transactions {
+        // A client's transactions are ordered even if their timestamps are equal.
+        let mut latest = std::collections::BTreeMap::new();
+        for &id in order {
+            let (current, latest) =
+                ((id, object.record(id)), latest.entry(object.record(id).client).or_insert(id));
+            if transactions::precedes_in_session(current, (*latest, object.record(*latest))) {
+                return Err(Flaw::RealTime(*latest, id));
+            }
+            if transactions::session_rank(current)
+                > transactions::session_rank((*latest, object.record(*latest)))
+            {
+                *latest = id;
+            }
+        }
+    }
     let mut state = Replay::new(options);
     if options.any_initial && options.model == Model::Transactions {
         state.start_with(order.iter().map(|&id| object.record(id)));

@@ -14,6 +14,7 @@
 //! failing case is one number.
 
 mod events;
+mod mvcc;
 mod operations;
 
 use anachron_history::{History, Names, Record, Timestamp};
@@ -22,6 +23,8 @@ use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply,
 use crate::{Model, Object, Specification};
 
 pub use events::events;
+#[doc(hidden)]
+pub use mvcc::Mvcc;
 pub use operations::{any_operation, any_reply, has_small_cores, some_text, take_effect};
 
 use operations::operation;

@@ -75,11 +75,13 @@ pub enum AnomalyKind {
     Cycle,
     /// No short proof: every order was tried.
     NoOrder,
+    /// A transaction read the same key twice and got different values.
+    NonRepeatableRead,
 }
 
 impl AnomalyKind {
     /// Every kind, in the order in which explanations try them.
-    pub const ALL: [Self; 30] = [
+    pub const ALL: [Self; 31] = [
         Self::Phantom,
         Self::FromTheFuture,
         Self::StaleRead,
@@ -110,6 +112,7 @@ impl AnomalyKind {
         Self::OwnWriteMissed,
         Self::Cycle,
         Self::NoOrder,
+        Self::NonRepeatableRead,
     ];
 
     /// The stable name: `stale-read`.
@@ -145,6 +148,7 @@ impl AnomalyKind {
             Self::OwnWriteMissed => "own-write-missed",
             Self::Cycle => "cycle",
             Self::NoOrder => "no-order",
+            Self::NonRepeatableRead => "non-repeatable-read",
         }
     }
 
@@ -186,6 +190,7 @@ impl AnomalyKind {
             Self::OwnWriteMissed => "Own write missed",
             Self::Cycle => "Cycle",
             Self::NoOrder => "No order",
+            Self::NonRepeatableRead => "Non-repeatable read",
         }
     }
 
@@ -222,6 +227,7 @@ impl AnomalyKind {
             Self::OwnWriteMissed => "a transaction did not see what it had written or read itself",
             Self::Cycle => "each operation of a ring has to come before the next",
             Self::NoOrder => "no short proof, but every order was tried and none works",
+            Self::NonRepeatableRead => "a transaction read the same key twice and got different values",
         }
     }
 
@@ -258,6 +264,7 @@ impl AnomalyKind {
             Self::OwnWriteMissed => include_str!("pages/own-write-missed.md"),
             Self::Cycle => include_str!("pages/cycle.md"),
             Self::NoOrder => include_str!("pages/no-order.md"),
+            Self::NonRepeatableRead => include_str!("pages/non-repeatable-read.md"),
         }
     }
 }

@@ -243,8 +243,9 @@ impl Voice<'_> {
             Fact::Of { register, fact } => projection::say(self, register, fact),
             Fact::Count(fact) => fact.say(self),
             Fact::NeverGranted(release) => tokens::say_never_granted(self, *release),
-            Fact::Depends(dependency) => self.say_dependency(dependency),
-            Fact::Misread(misread) => format!("{}.", self.say_misread(misread)),
+            Fact::Depends(_) | Fact::Misread(_) => {
+                unreachable!("`explain::transactions` words its own facts")
+            }
             Fact::Element(fact) => fact.say(self),
             Fact::Growth(fact) => fact.say(self),
             Fact::Others(fact) => fact.say(self),

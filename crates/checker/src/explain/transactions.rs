@@ -1,133 +1,177 @@
-//! Explains what transactions saw of one another.
+//! Explains a [`Counterexample`] to an isolation level.
 //!
 //! ```text
-//! Write skew: c1 did not see c2's append of 1 to x, and c2 did not see c1's append of 1 to y
-//!   1. ① c1 read x=[] and appended 1 to y. …
+//! Write skew: c1 wrote y=1 and c2 wrote x=1, and neither saw what the other wrote
+//!   1. ① c1 read x=null and wrote y=1.
+//!   2. ② c2 read y=null and wrote x=1.
+//!   3. ① → ② (rw): ① read x=null, without ②'s write of x=1.
+//!   …
 //! ```
-//!
-//! What is wrong is found by [`transactions`](crate::transactions), whatever the core: it is what breaks the lowest isolation level.
 
 use anachron_vocabulary::OperationId;
 
+use super::sentences::transactions::{Names, rule};
 use super::subject::Subject;
 use super::words::Voice;
-use super::{Candidate, Fact};
-use crate::CoreOperation;
-use crate::transactions::{Anomaly, Claims, Dependency, Shown, anomaly};
+use super::{Explanation, Fact, Sentence};
+use crate::transactions::counterexample::{Evidence, Lemma, Link, Refutation, Relation};
+use crate::transactions::{Counterexample, Shown, weakest_counterexample};
+use crate::{Budget, CoreOperation};
 
-/// What breaks the lowest level that is violated, if a ring or a read shows it. With another initial value it may be something
-/// else: what the core speaks of comes first.
-pub(super) fn broken(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candidate> {
-    let is_of_core = |candidate: &Candidate| {
-        let named = candidate.sentences.iter().flatten().flat_map(Fact::operations);
-        named.filter(|&id| subject.owns(id)).all(|id| core.iter().any(|kept| kept.id == id))
+/// The most transactions that an explanation describes one by one.
+const MAX_DESCRIBED: usize = 50;
+
+/// Explains the weakest level that an object violates.
+///
+/// The subject does not say whether its keys may start with any value. If they may, the core is about a different
+/// anomaly than the garbage reads that the fixed initial value leads to.
+pub(super) fn explain_core(
+    subject: &Subject<'_>,
+    core: &[CoreOperation],
+    budget: &mut Budget<'_>,
+) -> Option<Explanation> {
+    let mut find = |initial| weakest_counterexample(subject.history(), subject.key(), initial, budget);
+    let fixed = find(Some(subject.initial()));
+    let is_beside_core = |one: &Counterexample| match &one.evidence {
+        Evidence::Read(read) => core.iter().all(|kept| kept.id != read.reader) || core.len() > 1,
+        Evidence::Cycle(_) | Evidence::Search => false,
     };
-    let candidate = |initial| told(subject, anomaly(subject.history(), subject.key(), initial)?);
-    let from_here = candidate(Some(subject.initial()));
-    if from_here.as_ref().is_some_and(is_of_core) {
-        return from_here.into_iter().collect();
-    }
-    candidate(None).into_iter().chain(from_here).collect()
-}
-
-/// What is told of an anomaly, if a ring or a read shows it.
-pub(super) fn told(subject: &Subject<'_>, found: Anomaly) -> Option<Candidate> {
-    let voice = Voice::new(subject);
-    let (headline, named, facts, ring) = match found.claims {
-        Claims::Misread(misread) => {
-            (voice.say_misread(&misread), misread.operations(), vec![Fact::Misread(misread)], None)
-        }
-        Claims::Ring(ring, dependencies) => {
-            let named: Vec<OperationId> = dependencies.iter().flat_map(Dependency::operations).collect();
-            let headline = headline(&voice, &ring, &dependencies);
-            let facts: Vec<Fact> = dependencies.into_iter().map(fact).collect();
-            let ring = Fact::Ring(ring.into_iter().map(Some).collect());
-            (headline, named, facts, Some(ring))
-        }
-        Claims::NoOrder(_) => return None,
+    let is_garbage = |one: &Counterexample| one.kind() == super::AnomalyKind::Phantom;
+    let counterexample = match fixed {
+        Some(fixed) if is_garbage(&fixed) && is_beside_core(&fixed) => find(None).unwrap_or(fixed),
+        fixed => fixed?,
     };
-    let mut named: Vec<OperationId> = named.into_iter().filter(|&id| subject.owns(id)).collect();
-    anachron_sorted::by_key(&mut named, |&id| (subject.record(id).call, id));
-    named.dedup();
-    let mut sentences: Vec<Vec<Fact>> = named.into_iter().map(|id| vec![Fact::Did(id)]).collect();
-    sentences.extend(facts.into_iter().chain(ring).map(|fact| vec![fact]));
-    Some(Candidate { kind: found.kind, headline, sentences })
+    Some(explain(subject, &counterexample))
 }
 
-/// The fact that a dependency is. Real time has one of its own.
-fn fact(dependency: Dependency) -> Fact {
-    match dependency.shown {
-        Shown::Time => Fact::FinishedBefore { earlier: dependency.earlier, later: dependency.later },
-        _ => Fact::Depends(dependency),
+pub(super) fn explain(subject: &Subject<'_>, counterexample: &Counterexample) -> Explanation {
+    let mut numbered = counterexample.transactions().to_vec();
+    if counterexample.evidence == Evidence::Search {
+        numbered.truncate(MAX_DESCRIBED);
     }
+    let voice = Voice::numbered(subject, &numbered);
+    let mut narrator = Narrator { voice: &voice, sentences: Vec::new() };
+    for &id in &numbered {
+        narrator.add(voice.say_transaction(id), Some(Fact::Did(id)));
+    }
+    if counterexample.is_ambiguous {
+        let text = "Several of these transactions wrote the same value, so a read has several possible writers. A \
+                    search found that every choice violates the level. The following steps assume the most plausible one.";
+        narrator.add(text.to_owned(), None);
+    }
+    let level = counterexample.level();
+    let summary = match &counterexample.evidence {
+        Evidence::Read(read) => {
+            narrator.add(
+                format!("{}.", voice.say_invalid_read(read, Names::Marks)),
+                Some(Fact::Misread(read.misread())),
+            );
+            voice.say_invalid_read(read, Names::Clients)
+        }
+        Evidence::Cycle(refutation) => {
+            narrator.add_refutation(refutation, true);
+            let cycle = narrator.cycle(&refutation.cycle);
+            let ring = Fact::Ring(refutation.cycle.iter().map(|link| Some(link.from)).collect());
+            narrator
+                .add(format!("The cycle {cycle} violates {}: {}.", level.title(), rule(level)), Some(ring));
+            voice.summarize_cycle(&refutation.cycle)
+        }
+        Evidence::Search => {
+            let count = counterexample.transactions().len();
+            let summary = format!("no execution of {count} transactions satisfies {}", level.title());
+            narrator.add(format!("A search found that {summary}. It did not find a short proof."), None);
+            summary
+        }
+    };
+    let (kind, sentences) = (counterexample.kind(), narrator.sentences);
+    Explanation { kind, headline: format!("{}: {summary}", kind.title()), sentences, numbered, extent: None }
 }
 
-/// More dependencies of a ring than these are not told in a headline: then it names those that missed something.
-const MOST_TOLD: usize = 5;
+struct Narrator<'a> {
+    voice: &'a Voice<'a>,
+    sentences: Vec<Sentence>,
+}
 
-/// Who wrote what, saw what, and missed what.
-fn headline(voice: &Voice<'_>, ring: &[OperationId], dependencies: &[Dependency]) -> String {
-    let in_ring = |one: &&Dependency| ring.contains(&one.earlier) && ring.contains(&one.later);
-    let told: Vec<&Dependency> = dependencies.iter().filter(in_ring).collect();
-    if let [one, other] = told[..] {
-        let of_own = |missed: &Dependency, session: &Dependency| {
-            matches!(session.shown, Shown::Session).then(|| voice.missed_own(missed)).flatten()
+impl Narrator<'_> {
+    /// Adds a sentence. Its fact is attached only if it can be checked against the history and the earlier facts.
+    fn add(&mut self, text: String, fact: Option<Fact>) {
+        let earlier: Vec<Fact> = self.sentences.iter().flat_map(|sentence| sentence.facts.clone()).collect();
+        let facts = fact.into_iter().filter(|fact| fact.holds(self.voice.subject, &earlier)).collect();
+        self.sentences.push(Sentence { facts, text });
+    }
+
+    /// Adds the lemmas and edges of a refutation. Only the outermost one states facts: the others are hypothetical.
+    fn add_refutation(&mut self, refutation: &Refutation, is_outermost: bool) {
+        refutation.lemmas.iter().for_each(|lemma| self.add_lemma(lemma));
+        for link in &refutation.cycle {
+            let (from, to) = (self.mark(link.from), self.mark(link.to));
+            let text = format!(
+                "{from} → {to} ({}): {}.",
+                label(link.relation),
+                self.voice.say_link(link, Names::Marks)
+            );
+            let fact =
+                link.dependency(self.voice.subject.history()).filter(|_| is_outermost).map(|dependency| {
+                    match dependency.shown {
+                        Shown::Time => Fact::FinishedBefore { earlier: link.from, later: link.to },
+                        _ => Fact::Depends(dependency),
+                    }
+                });
+            self.add(text, fact);
+        }
+    }
+
+    fn add_lemma(&mut self, lemma: &Lemma) {
+        let (first, second) = (self.mark(lemma.first), self.mark(lemma.second));
+        let both = format!("{first} and {second} both write {}", Voice::key(&lemma.key));
+        let Refutation { lemmas, cycle } = &lemma.opposite;
+        let is_assumed = |link: &Link| {
+            (link.from, link.to, link.relation)
+                == (lemma.second, lemma.first, Relation::WriteWrite { reader: None })
         };
-        let said =
-            voice.neither_saw(one, other).or_else(|| of_own(one, other)).or_else(|| of_own(other, one));
-        if let Some(said) = said {
-            return said;
-        }
-    }
-    let is_miss = |one: &Dependency| {
-        matches!(one.shown, Shown::Missed { .. } | Shown::WasThere { .. } | Shown::WasReplaced { .. })
-    };
-    let is_timed = |one: &Dependency| matches!(one.shown, Shown::Time | Shown::Session);
-    let is_short = told.len() <= MOST_TOLD;
-    let has_misses = told.iter().any(|one| is_miss(one));
-    let (mut said, mut though): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
-    for one in &told {
-        // Who saw one thing and missed another says it in one breath.
-        let seen_with = |miss: &Dependency| {
-            let by_same =
-                |seen: &&&Dependency| matches!(seen.shown, Shown::Read { .. }) && seen.later == miss.earlier;
-            told.iter()
-                .find(by_same)
-                .copied()
-                .filter(|_| is_short && matches!(miss.shown, Shown::Missed { .. }))
+        let reasons = |links: &mut dyn Iterator<Item = &Link>| {
+            let reasons =
+                links.filter(|link| !is_assumed(link)).map(|link| self.voice.say_link(link, Names::Marks));
+            reasons.collect::<Vec<String>>().join(", and ")
         };
-        let is_part = told.iter().any(|miss| seen_with(miss).is_some_and(|seen| std::ptr::eq(seen, *one)));
-        if is_timed(one) {
-            though.extend(voice.ended_before(one));
-        } else if let Some(seen) = seen_with(one) {
-            said.push(voice.saw_but_not(seen, one));
-        } else if is_miss(one) || !has_misses || is_short && !is_part {
-            said.push(voice.claim(one));
-        }
+        let assumed = cycle.iter().position(is_assumed);
+        let text = match assumed {
+            _ if !lemmas.is_empty() => {
+                self.add(format!("{both}. Suppose that {second} commits first."), None);
+                self.add_refutation(&lemma.opposite, false);
+                format!("The cycle {} is forbidden, so {first} commits before {second}.", self.cycle(cycle))
+            }
+            Some(assumed) if !cycle.iter().any(|link| link.relation.is_antidependency()) => {
+                let path = &mut cycle[assumed..].iter().chain(&cycle[..assumed]);
+                format!("{first} commits before {second}, because {}.", reasons(path))
+            }
+            _ => format!(
+                "{both}, and {first} must commit first. The opposite order closes the forbidden cycle {}, because {}.",
+                self.cycle(cycle),
+                reasons(&mut cycle.iter())
+            ),
+        };
+        self.add(text, None);
     }
-    said.dedup();
-    let count = |wanted: fn(&Shown) -> bool| told.iter().filter(|one| wanted(&one.shown)).count();
-    let reads = count(|shown| matches!(shown, Shown::Read { .. }));
-    let misses = count(|shown| matches!(shown, Shown::Missed { .. }));
-    let so = if reads == told.len() {
-        ", so something was read before it was committed"
-    } else if count(|shown| matches!(shown, Shown::Appended { .. })) == told.len() {
-        ", so their writes were mixed"
-    } else if (reads, misses) == (2, 1) && told.len() == 3 {
-        ", so it saw an effect without its cause"
-    } else if (reads, misses, said.len()) == (2, 2, 2) && told.len() == 4 {
-        ", so they saw two changes in different orders"
-    } else {
-        ""
-    };
-    let said = clauses(&said);
-    if though.is_empty() || !is_short { said + so } else { format!("{said}, though {}", clauses(&though)) }
+
+    fn mark(&self, id: OperationId) -> String {
+        self.voice.mark(id)
+    }
+
+    /// Formats a cycle with the types of its edges: `① → ② → ① (wr, rw)`.
+    fn cycle(&self, cycle: &[Link]) -> String {
+        let marks: Vec<String> = cycle.iter().chain(cycle.first()).map(|link| self.mark(link.from)).collect();
+        let labels: Vec<&str> = cycle.iter().map(|link| label(link.relation)).collect();
+        format!("{} ({})", marks.join(" → "), labels.join(", "))
+    }
 }
 
-/// Clauses that have an *and* of their own: `c1 saw this and that, and c2 saw neither`.
-fn clauses(said: &[String]) -> String {
-    match said {
-        [] | [_] => said.concat(),
-        [most @ .., last] => format!("{}, and {last}", most.join(", ")),
+fn label(relation: Relation) -> &'static str {
+    match relation {
+        Relation::WriteRead => "wr",
+        Relation::WriteWrite { .. } => "ww",
+        Relation::ReadWrite { .. } => "rw",
+        Relation::Session => "session",
+        Relation::RealTime => "real time",
     }
 }

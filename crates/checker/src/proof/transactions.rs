@@ -64,6 +64,8 @@ struct Candidate<'h> {
     call: i64,
     returned: Option<i64>,
     is_required: bool,
+    /// The required transactions that precede it in its session, as a set of bits.
+    session: u64,
 }
 
 /// What the registers hold that were changed.
@@ -138,6 +140,10 @@ impl<'h> Transactions<'h> {
                     call: record.call.0,
                     returned: record.returned().map(|returned| returned.0),
                     is_required: kept.kept != Kept::AsUnknown,
+                    session: bits(core, |earlier| {
+                        earlier.kept != Kept::AsUnknown
+                            && precedes_in_session((earlier.id, self.records[&earlier.id]), (kept.id, record))
+                    }),
                 }
             })
             .collect();
@@ -194,7 +200,9 @@ impl<'h> Transactions<'h> {
             let first_return =
                 left.clone().filter(|(_, one)| one.is_required).filter_map(|(_, one)| one.returned).min();
             for (number, candidate) in left.clone() {
-                if first_return.is_some_and(|returned| candidate.call > returned) {
+                if first_return.is_some_and(|returned| candidate.call > returned)
+                    || candidate.session & !placed != 0
+                {
                     continue;
                 }
                 let Some(after) = self.after(&state, candidate) else { continue };
@@ -258,7 +266,19 @@ impl<'h> Transactions<'h> {
     }
 }
 
-fn bits(candidates: &[Candidate<'_>], is_in: impl Fn(&Candidate<'_>) -> bool) -> u64 {
+/// Returns whether one transaction precedes another of the same client. If timestamps cannot distinguish them, their
+/// positions in the history do.
+pub(super) fn precedes_in_session(earlier: (OperationId, &Record), later: (OperationId, &Record)) -> bool {
+    earlier.1.client == later.1.client
+        && earlier.1.returned().is_some_and(|returned| returned <= later.1.call)
+        && session_rank(earlier) < session_rank(later)
+}
+
+pub(super) fn session_rank((id, record): (OperationId, &Record)) -> (i64, bool, OperationId) {
+    (record.call.0, record.end > Some(record.call), id)
+}
+
+fn bits<T>(candidates: &[T], is_in: impl Fn(&T) -> bool) -> u64 {
     candidates
         .iter()
         .enumerate()

@@ -1,169 +1,140 @@
-//! Makes a core of a cycle: its transactions, and the reads that show why each comes before the next.
+//! Turns a counterexample into the [`Core`] of a certificate that strict serializability is violated.
 //!
-//! ```text
-//! ① append x 1, append y 2   ② append x 2, append y 1   ③ r x → [1, 2], r y → [1, 2]
-//! ① → ② overwrote it (x), ② → ① overwrote it (y): ③ shows both
-//! ```
-//!
-//! The check of certificates has the last word: what it does not need is left out, and what it does not accept is no core.
+//! The independent verifier decides which transactions the core needs.
 
-use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{OperationId, Outcome, Step, Value};
 
-use super::graph::{Edge, Kind};
-use super::misread::Wrong;
-use super::observed::{Fate, Flaw, Look, OPEN, Observed, START};
-use crate::proof::{Records, Transactions};
-use crate::{CheckOptions, Core, CoreOperation, Kept, Part, Start};
+use super::counterexample::{Counterexample, Evidence};
+use super::dependency::{answered, shown, steps};
+use super::index::{Index, normalized};
+use crate::proof::{Flaw, Records, Transactions};
+use crate::{Budget, CheckOptions, Core, CoreOperation, Kept, Part, Start};
 
-/// How much the check of one proposal may take.
+/// The verifier's effort for one candidate.
 const EFFORT: usize = 1_000_000;
-/// A read may show any number of writers; more than these are not looked at.
-const MOST_WRITERS: usize = 40;
 
-impl Observed<'_> {
-    /// The transactions that show a flaw.
-    pub(super) fn around_flaw(&self, flaw: &Flaw) -> Vec<u32> {
-        let mut shown = vec![flaw.reader];
-        shown.extend(flaw.other);
-        if flaw.wrong == Wrong::Unwritten {
-            // Where the register may have held anything, another read tells what it was.
-            let tells = |look: &&Look| look.register == flaw.register && look.version == START;
-            shown.extend(self.looks.iter().find(tells).map(|look| look.transaction));
-        }
-        if matches!(flaw.wrong, Wrong::Internal | Wrong::Incompatible) {
-            let readers = shown.clone();
-            shown.extend(self.writers_of_difference(&readers, flaw.register));
-        }
-        shown
-    }
+/// The size up to which an entire history is tried as a core.
+const MAX_TRANSACTIONS: usize = 20;
 
-    /// Those that wrote the values in which these transactions' reads of a register differ.
-    fn writers_of_difference(&self, readers: &[u32], register: u32) -> Vec<u32> {
-        let name = self.register(register);
-        let mut reads: Vec<&[Value]> = Vec::new();
-        for &reader in readers {
-            let record = self.history.record(self.transactions[reader as usize].id);
-            let (Operation::Transaction(steps), Outcome::Ok(Reply::Value(Value::List(answers)))) =
-                (&record.operation, &record.outcome)
-            else {
-                continue;
-            };
-            let of_register = steps.iter().zip(&**answers).filter_map(|(step, answer)| match step {
-                Step::Read(other) if **other == *name => Some(match answer {
-                    Value::List(elements) => &**elements,
-                    value => std::slice::from_ref(value),
-                }),
-                _ => None,
-            });
-            reads.extend(of_register);
-        }
-        let mut writers: Vec<u32> = Vec::new();
-        for pair in reads.windows(2) {
-            let same = pair[0].iter().zip(pair[1]).take_while(|(one, other)| one == other).count();
-            let differing =
-                pair.iter().flat_map(|read| read.iter().skip(same.saturating_sub(1)).take(MOST_WRITERS / 2));
-            writers.extend(differing.filter_map(|value| self.writer_of(register, value)));
-        }
-        if let [read] = reads[..] {
-            writers.extend(
-                read.iter().rev().take(MOST_WRITERS).filter_map(|value| self.writer_of(register, value)),
-            );
-        }
-        writers
-    }
+/// The most elements of one read whose writers are considered.
+const MAX_ELEMENTS: usize = 20;
 
-    /// The transactions of a cycle, and those whose reads show its edges.
-    pub(super) fn around_cycle(&self, cycle: &[Edge]) -> Vec<u32> {
-        let mut shown: Vec<u32> = cycle.iter().map(|edge| edge.from).collect();
-        for edge in cycle {
-            let is_unknown = self.transactions[edge.to as usize].fate == Fate::Unknown;
-            let witness = match edge.kind {
-                Kind::Overwrote => self.reader_between(edge.from, edge.to, &shown),
-                Kind::Missed if is_unknown => self.reader_of(edge.to, &shown),
-                _ => None,
-            };
-            shown.extend(witness);
-        }
-        let looks = shown.iter().flat_map(|&reader| self.looks_of(reader));
-        let plain = looks.filter(|look| !self.is_list(look.register));
-        let sources: Vec<u32> = plain.filter_map(|look| self.writer(look.version)).collect();
-        shown.extend(sources);
-        shown
-    }
-
-    /// A transaction that saw both of two versions of a list in their order, or the first alone.
-    fn reader_between(&self, first: u32, second: u32, preferred: &[u32]) -> Option<u32> {
-        let register = |version: u32| self.versions[version as usize].register;
-        self.versions_of(first).find_map(|earlier| {
-            let later = self.versions_of(second).find(|&later| register(later) == register(earlier))?;
-            let least = match (self.certain_place(earlier), self.certain_place(later)) {
-                (OPEN, _) => return None,
-                (earlier, OPEN) => earlier,
-                (earlier, later) if earlier < later => later,
-                _ => return None,
-            };
-            self.reader_from(register(earlier), least, preferred)
-        })
-    }
-
-    /// A transaction that saw something that this one wrote.
-    fn reader_of(&self, writer: u32, preferred: &[u32]) -> Option<u32> {
-        self.versions_of(writer).find_map(|version| match self.certain_place(version) {
-            OPEN => self.looks.iter().find(|look| look.version == version).map(|look| look.transaction),
-            place => self.reader_from(self.versions[version as usize].register, place, preferred),
-        })
-    }
-
-    /// A transaction that saw the version at this place of a list, or a later one: one of the preferred ones, or the first.
-    pub(super) fn reader_from(&self, register: u32, place: u32, preferred: &[u32]) -> Option<u32> {
-        let saw = |version: u32| version != START && (place..OPEN).contains(&self.certain_place(version));
-        let readers = self.looks.iter().filter(|look| look.register == register && saw(look.version));
-        let mut readers = readers.map(|look| look.transaction);
-        let first = readers.next()?;
-        Some(if preferred.contains(&first) {
-            first
-        } else {
-            readers.find(|one| preferred.contains(one)).unwrap_or(first)
-        })
-    }
+/// Returns a core, or `None` if the verifier finds a serial order for the counterexample's transactions.
+///
+/// A core that is too large for the verifier is returned as it is, and is not marked as minimal.
+pub(super) fn core(
+    part: &Part<'_>,
+    index: &Index<'_>,
+    counterexample: &Counterexample,
+    budget: &mut Budget<'_>,
+) -> Option<Core> {
+    let members = &counterexample.transactions;
+    let mut attempt = |ids| verified(part, operations(part, ids), budget);
+    attempt(members.clone())
+        .or_else(|| attempt(members.iter().copied().chain(writers(index, counterexample)).collect()))
+        // With repeated elements, the writers may in turn depend on other writers.
+        .or_else(|| (part.ids.len() <= MAX_TRANSACTIONS).then(|| attempt(part.ids.clone()))?)
 }
 
-/// The smallest core among these transactions. `None` if the check of certificates does not accept them.
-pub(super) fn core_among(part: &Part<'_>, observed: &Observed<'_>, suspects: &[u32]) -> Option<Core> {
-    let mut suspects: Vec<u32> = suspects.to_vec();
-    suspects.sort_unstable_by_key(|&number| (observed.transactions[number as usize].call, number));
-    suspects.dedup();
-    let mut core: Vec<CoreOperation> = suspects
-        .iter()
-        .map(|&number| observed.transactions[number as usize])
-        .filter(|transaction| transaction.fate != Fate::Failed)
-        .map(|transaction| {
-            let is_known = transaction.fate == Fate::Known;
-            CoreOperation { id: transaction.id, kept: if is_known { Kept::AsItWas } else { Kept::AsUnknown } }
-        })
-        .collect();
+/// Returns a counterexample's transactions as a core, without asking the verifier.
+pub(super) fn unverified(part: &Part<'_>, counterexample: &Counterexample) -> Core {
+    let operations = operations(part, counterexample.transactions.clone());
+    Core { operations, longest_order: Vec::new(), minimal: false, start: Start::Initial }
+}
+
+fn operations(part: &Part<'_>, mut ids: Vec<OperationId>) -> Vec<CoreOperation> {
+    ids.sort_unstable_by_key(|&id| (part.history.record(id).call, id));
+    ids.dedup();
+    let operation = |id| match part.history.record(id).outcome {
+        Outcome::Ok(_) => Some(CoreOperation { id, kept: Kept::AsItWas }),
+        Outcome::Unknown => Some(CoreOperation { id, kept: Kept::AsUnknown }),
+        Outcome::Failed => None,
+    };
+    ids.into_iter().filter_map(operation).collect()
+}
+
+/// Minimizes a core with the verifier.
+fn verified(part: &Part<'_>, mut operations: Vec<CoreOperation>, budget: &mut Budget<'_>) -> Option<Core> {
     let options = CheckOptions::new(part.model).initial(part.initial.clone());
     let options = if part.any_initial { options.any_initial() } else { options };
-    let check = Transactions::new(&Records::of(part.history, part.key), &options, &core);
-    check.check(&core, EFFORT).ok()?;
-    let mut is_changed = true;
-    while std::mem::take(&mut is_changed) {
-        for index in (0..core.len()).rev() {
-            let mut less = core.clone();
-            less.remove(index);
-            if check.check(&less, EFFORT).is_ok() {
-                core = less;
-                is_changed = true;
+    let finish = |operations, minimal| {
+        Some(Core { operations, longest_order: Vec::new(), minimal, start: Start::Initial })
+    };
+    if budget.stopped() {
+        return finish(operations, false);
+    }
+    let verifier = Transactions::new(&Records::of(part.history, part.key), &options, &operations);
+    match verifier.check(&operations, EFFORT) {
+        Ok(()) => {}
+        Err(Flaw::TooBig) => return finish(operations, false),
+        Err(_) => return None,
+    }
+    let mut is_smaller = true;
+    while std::mem::take(&mut is_smaller) {
+        for position in (0..operations.len()).rev() {
+            if budget.stopped() {
+                return finish(operations, false);
+            }
+            let mut fewer = operations.clone();
+            fewer.remove(position);
+            if verifier.check(&fewer, EFFORT).is_ok() {
+                (operations, is_smaller) = (fewer, true);
             }
         }
     }
-    let is_read = |id| part.history.record(id).operation.is_read();
-    for index in 0..core.len() {
-        let mut less = core.clone();
-        less[index].kept = Kept::AsUnknown;
-        if !is_read(core[index].id) && check.check(&less, EFFORT).is_ok() {
-            core = less;
+    for position in 0..operations.len() {
+        let mut weaker = operations.clone();
+        weaker[position].kept = Kept::AsUnknown;
+        let is_read = part.history.record(weaker[position].id).operation.is_read();
+        if !is_read && !budget.stopped() && verifier.check(&weaker, EFFORT).is_ok() {
+            operations = weaker;
         }
     }
-    Some(Core { operations: core, longest_order: Vec::new(), minimal: true, start: Start::Initial })
+    finish(operations, true)
+}
+
+/// Returns the writers of the values that the counterexample's reads are about. The verifier ignores a value unless
+/// all of its writers are in the core.
+fn writers(index: &Index<'_>, counterexample: &Counterexample) -> Vec<OperationId> {
+    let invalid = match &counterexample.evidence {
+        Evidence::Read(read) if !counterexample.is_ambiguous => Some(read),
+        _ => None,
+    };
+    let mut reads: Vec<(&str, &[Value])> = Vec::new();
+    for &id in &counterexample.transactions {
+        for (step, result) in steps(index.history.record(id)) {
+            if let (Step::Append(name, value), None) = (step, invalid) {
+                reads.push((name, std::slice::from_ref(value)));
+            }
+            if let (Step::Read(name), Some(result)) = (step, result)
+                && invalid.is_none_or(|read| read.key == **name)
+            {
+                reads.push((
+                    name,
+                    if result == &Value::Null { std::slice::from_ref(result) } else { shown(result) },
+                ));
+            }
+        }
+    }
+    let mut ids = Vec::new();
+    for (key, number) in index.keys.iter().zip(0..) {
+        let lists = || reads.iter().filter(|(name, _)| *name == key.name).map(|&(_, list)| list);
+        let Some(first) = lists().next() else { continue };
+        let shared = |list: &[Value]| list.iter().zip(first).take_while(|(one, other)| one == other).count();
+        let agreed = invalid.and_then(|_| lists().map(shared).min()).unwrap_or(0).saturating_sub(2);
+        let values = lists().flat_map(|list| list.iter().skip(agreed).take(MAX_ELEMENTS));
+        for value in values.chain(invalid.map(|read| &read.value)) {
+            ids.extend(index.writes_of(number, value).take(MAX_ELEMENTS).map(|write| index.writer(write).id));
+        }
+        // If the key may start with any value, another read shows which one it was.
+        if key.initial.is_none() {
+            let is_initial = |value: &Value| {
+                *normalized(value) != Value::Null && index.writes_of(number, value).next().is_none()
+            };
+            let shows_initial =
+                |&id: &OperationId| answered(index.history.record(id), key.name).any(is_initial);
+            ids.extend(index.transactions.iter().map(|one| one.id).find(shows_initial));
+        }
+    }
+    ids
 }

@@ -10,8 +10,7 @@
 use anachron_history::{History, Record};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 
-use super::graph::{Edge, Kind};
-use super::observed::{OPEN, Observed, START, Version};
+use super::index::session_key;
 
 /// What shows that one transaction comes before another.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,7 +76,7 @@ pub struct Dependency {
 }
 
 /// The steps of a transaction, with what each was answered if that is known.
-pub(super) fn steps(record: &Record) -> impl Iterator<Item = (&Step, Option<&Value>)> {
+pub(crate) fn steps(record: &Record) -> impl Iterator<Item = (&Step, Option<&Value>)> {
     let steps = if let Operation::Transaction(steps) = &record.operation { &**steps } else { &[] };
     let answers = match &record.outcome {
         Outcome::Ok(Reply::Value(Value::List(answers))) => &**answers,
@@ -131,7 +130,7 @@ impl Dependency {
             }
             Shown::Missed { register, value } => {
                 wrote(second, register, value)
-                    && answered(first, register).next().is_some_and(|read| !shown(read).contains(value))
+                    && answered(first, register).any(|read| !shown(read).contains(value))
             }
             Shown::Appended { register, first: one, second: other, reader } => {
                 wrote(first, register, one)
@@ -150,7 +149,11 @@ impl Dependency {
                     && answered(first, register).next() == Some(value)
                     && comes_before(*writer, self.later)
             }
-            Shown::Session => first.client == second.client && first.precedes(second),
+            Shown::Session => {
+                first.client == second.client
+                    && first.returned().is_some_and(|returned| returned <= second.call)
+                    && session_key(history, self.earlier) < session_key(history, self.later)
+            }
             Shown::Time => first.precedes(second),
         }
     }
@@ -169,7 +172,7 @@ impl Dependency {
 }
 
 /// True if these dependencies lead from one transaction to the other.
-pub(super) fn is_before(known: &[Dependency], one: OperationId, other: OperationId) -> bool {
+fn is_before(known: &[Dependency], one: OperationId, other: OperationId) -> bool {
     let mut reached = vec![one];
     let mut next = 0;
     while let Some(&at) = reached.get(next) {
@@ -184,100 +187,4 @@ pub(super) fn is_before(known: &[Dependency], one: OperationId, other: Operation
         }
     }
     false
-}
-
-impl Observed<'_> {
-    pub(super) fn id(&self, transaction: u32) -> OperationId {
-        self.transactions[transaction as usize].id
-    }
-
-    /// What an edge of the graph of certain dependencies says.
-    pub(super) fn dependency(&self, edge: Edge) -> Dependency {
-        let shown = match edge.kind {
-            Kind::Read => self.read(edge.from, edge.to),
-            Kind::Overwrote => {
-                self.appended(edge.from, edge.to).or_else(|| self.appended_between(edge.from, edge.to))
-            }
-            // One that saw the last version and wrote the next missed what the other wrote.
-            Kind::Missed | Kind::OverwroteUnlessLost => self.missed(edge.from, edge.to),
-            Kind::Session => Some(Shown::Session),
-            Kind::Time => Some(Shown::Time),
-        };
-        let shown = shown.expect("an edge has its reason");
-        Dependency { earlier: self.id(edge.from), later: self.id(edge.to), shown }
-    }
-
-    pub(super) fn read(&self, writer: u32, reader: u32) -> Option<Shown> {
-        let look = self.looks_of(reader).find(|look| self.writer(look.version) == Some(writer))?;
-        Some(Shown::Read {
-            register: self.register(look.register).to_owned(),
-            value: self.value(look.version).clone(),
-        })
-    }
-
-    pub(super) fn missed(&self, reader: u32, writer: u32) -> Option<Shown> {
-        let missed = self.versions_of(writer).find(|&version| {
-            let register = self.versions[version as usize].register;
-            let mut looks = self.looks_of(reader).filter(|look| look.register == register);
-            looks.any(|look| self.is_followed(look.version, version))
-        })?;
-        Some(Shown::Missed {
-            register: self.register(self.versions[missed as usize].register).to_owned(),
-            value: self.value(missed).clone(),
-        })
-    }
-
-    /// True if the second version of a register certainly came after the first.
-    fn is_followed(&self, first: u32, second: u32) -> bool {
-        let Version { transaction, register, .. } = self.versions[second as usize];
-        if first == START || !self.is_list(register) {
-            // Whoever wrote it had seen the first one.
-            return first == START || self.looks_of(transaction).any(|look| look.version == first);
-        }
-        let place = self.certain_place(first);
-        place != OPEN && place < self.certain_place(second)
-    }
-
-    /// The second one appended several elements, and the first one did so between them.
-    fn appended_between(&self, first: u32, second: u32) -> Option<Shown> {
-        let record = |transaction: u32| self.history.record(self.id(transaction));
-        let registers = self.versions_of(first).map(|version| self.versions[version as usize].register);
-        registers.map(|register| self.register(register)).find_map(|register| {
-            let later = || writes(record(second), register);
-            let mut pairs =
-                writes(record(first), register).flat_map(|one| later().map(move |other| (one, other)));
-            pairs.find_map(|(one, other)| {
-                let mut all = (0..).take(self.transactions.len());
-                let reader = all.find(|&reader| saw_in_order(record(reader), register, one, other))?;
-                Some(Shown::Appended {
-                    register: register.to_owned(),
-                    first: one.clone(),
-                    second: other.clone(),
-                    reader: self.id(reader),
-                })
-            })
-        })
-    }
-
-    pub(super) fn appended(&self, first: u32, second: u32) -> Option<Shown> {
-        let register = |version: u32| self.versions[version as usize].register;
-        self.versions_of(first).find_map(|earlier| {
-            let later = self.versions_of(second).find(|&later| register(later) == register(earlier))?;
-            let (one, other) = (self.certain_place(earlier), self.certain_place(later));
-            if one == OPEN || one >= other {
-                return None;
-            }
-            let reader = self.reader_from(
-                register(earlier),
-                if other == OPEN { one } else { other },
-                &[first, second],
-            )?;
-            Some(Shown::Appended {
-                register: self.register(register(earlier)).to_owned(),
-                first: self.value(earlier).clone(),
-                second: self.value(later).clone(),
-                reader: self.id(reader),
-            })
-        })
-    }
 }

@@ -1,161 +1,123 @@
-//! Judges transactions by what they saw of one another.
+//! Checks histories of transactions against isolation levels.
 //!
-//! ```text
-//! ① r x → [], append y 1     ② r y → [], append x 1
-//! each missed what the other wrote: ① → ② → ①, so no order explains both
+//! ```
+//! use anachron_checker::transactions::{IsolationChecker, IsolationLevel};
+//! use anachron_checker::{Budget, CheckOptions, Model, levels::State};
+//!
+//! let history = anachron_history::parse(br#"
+//! {"client":0,"f":"txn","arg":[["r","x",null],["w","y",1]],"ret":[null,null],"call":0,"return":9}
+//! {"client":1,"f":"txn","arg":[["r","y",null],["w","x",1]],"ret":[null,null],"call":1,"return":8}
+//! "#, None).unwrap().history;
+//! let options = CheckOptions::new(Model::Transactions);
+//! let mut checker = IsolationChecker::new(&history, &options).unwrap();
+//! let budget = &mut Budget::default();
+//!
+//! assert_eq!(checker.decide(IsolationLevel::SNAPSHOT_ISOLATION, budget), State::Holds);
+//! assert_eq!(checker.decide(IsolationLevel::SERIALIZABLE, budget), State::Violated);
+//! assert_eq!(checker.grades().counterexamples().next().unwrap().name(), "write skew (G2-item)");
 //! ```
 //!
-//! A transaction that read what another wrote came after it, and one that missed it came before it. If these dependencies
-//! form no cycle, they have an order, and it is replayed. So histories take linear time where a search through the orders
-//! would take for ever (Adya 1999; Kingsbury and Alvaro, VLDB 2020).
+//! A history passes through these modules:
 //!
-//! - `observed` reads off the history who saw whose version of which register;
-//! - `dependencies` makes a graph of it, and `cycles` looks for the cycles that a level forbids;
-//! - `standing` puts versions in order that no read shows in order, with `arrange`, `learned` and `search`;
-//! - `core` makes a core of a cycle, which the check of certificates accepts.
+//! 1. `index`, `reads` and `sources` match each read to the writes that it could have returned, and reject reads
+//!    that have none. The result is an `observed` history. If values repeat, `attribution` searches among the matches.
+//! 2. `weak` decides the levels up to causal consistency in polynomial time, and `strong` searches for the others.
+//! 3. `minimize` reduces a violation to a few transactions, and `prove` derives a cycle that the level forbids.
+//! 4. `core` turns a counterexample into a certificate for `anachron verify`.
 
 mod anomaly;
-mod arrange;
-mod chains;
+mod attribution;
+mod checker;
+mod clocks;
 mod core;
-mod cycles;
-mod dependencies;
+pub(crate) mod counterexample;
 mod dependency;
+mod effort;
+mod grades;
 mod graph;
-mod learned;
-mod levels;
+mod groups;
+mod index;
+mod level;
+mod minimize;
 mod misread;
 mod observed;
-mod search;
-mod standing;
+mod prove;
+mod reads;
+mod sources;
+mod strong;
+mod verdict;
+mod weak;
 
 use anachron_history::History;
-use anachron_vocabulary::{Key, OperationId, Value};
 
-use crate::decide::call_order;
-use crate::levels::State;
-use crate::{
-    Budget, CheckOptions, Decision, FoundInitial, Method, Order, Part, PartVerdict, Verdict, WrongOperation,
-    partition,
-};
-use levels::{Because, Ladder, ladder};
-use observed::Initial;
+use crate::{Budget, CheckOptions, Limit, PartVerdict, WrongOperation, partition};
+use effort::Effort;
+use level::Definition;
+use observed::Observed;
 
 pub use anomaly::{Anomaly, Claims};
+pub use checker::IsolationChecker;
+pub use counterexample::Counterexample;
 pub use dependency::{Dependency, Shown};
-pub(crate) use dependency::{answered, shown as elements, writes};
-pub use levels::Level;
+pub(crate) use dependency::{answered, shown as elements, steps, writes};
+pub use grades::Grades;
+pub use index::Unfit;
+pub(crate) use level::Axioms;
+pub use level::{IsolationLevel, Level};
 pub(crate) use misread::contradiction;
 pub use misread::{Misread, Wrong};
-pub use observed::Unfit;
+pub(crate) use reads::ReadAnomaly;
+pub(crate) use verdict::{check, weakest_counterexample};
 
-/// Decides whether the transactions of a part are strictly serializable. `None` if their dependencies don't tell.
-pub(crate) fn check(part: &Part<'_>, budget: &mut Budget<'_>) -> Option<PartVerdict> {
-    judged(part, &climbed(part, budget)?)
-}
-
-/// Decides and grades a history in one go: the same as [`Part::check`] and [`grade`]. `None` if its transactions are not on one
-/// object, or if their dependencies don't tell.
+/// Decides every [standard](IsolationLevel::STANDARD) level, searching until the budget stops the check.
+///
+/// No level is defined for a malformed history: see [`IsolationChecker::new`].
 ///
 /// # Errors
-/// The first operation that is no transaction.
+/// If a key is used both as a register and as a list.
+pub fn grade(history: &History, options: &CheckOptions, budget: &mut Budget<'_>) -> Result<Grades, Unfit> {
+    let mut checker = IsolationChecker::new(history, options)?;
+    checker.survey(IsolationLevel::STRICT_SERIALIZABLE, budget);
+    checker.decide_all(IsolationLevel::STANDARD, budget);
+    Ok(checker.grades().clone())
+}
+
+/// Decides strict serializability, as [`Part::check`](crate::Part::check) does, and
+/// [surveys](IsolationChecker::survey) the other levels.
+///
+/// Returns `None` if the history has several objects, or a key that is used both as a register and as a list.
+///
+/// # Errors
+/// The first operation that is not a valid transaction.
 pub fn judge_and_grade(
     history: &History,
     options: &CheckOptions,
     budget: &mut Budget<'_>,
 ) -> Result<Option<(PartVerdict, Grades)>, WrongOperation> {
     let parts = partition(history, options)?;
-    let [part] = &parts[..] else { return Ok(None) };
-    let Some(ladder) = climbed(part, budget) else { return Ok(None) };
-    let verdict = match call_order::order(part).filter(|_| !part.any_initial) {
-        Some(order) => {
-            Some(PartVerdict { road: Method::CallOrder, ..verdict(part, Verdict::Linearizable(order)) })
-        }
-        None => judged(part, &ladder),
+    let ([part], Ok(mut checker)) = (&parts[..], IsolationChecker::new(history, options)) else {
+        return Ok(None);
     };
-    Ok(verdict.map(|verdict| (verdict, Grades::of(ladder))))
+    let verdict = checker.part_verdict(part, budget);
+    Ok(Some((verdict, checker.grades().clone())))
 }
 
-fn climbed<'p>(part: &'p Part<'p>, budget: &mut Budget<'_>) -> Option<Ladder<'p>> {
-    let ids: Vec<OperationId> =
-        part.history.iter().filter(|(_, record)| record.key == part.key).map(|(id, _)| id).collect();
-    let initial = if part.any_initial { Initial::Any } else { Initial::Is(&part.initial) };
-    ladder(part.history, &ids, initial, budget).ok()
+/// The result of checking an [`Observed`] history against one level.
+enum Outcome {
+    /// For the serializable levels, the transactions are in a serial order.
+    Holds(Vec<u32>),
+    /// The transactions that the violation involves, in any order.
+    Violated(Vec<u32>),
 }
 
-fn judged(part: &Part<'_>, ladder: &Ladder<'_>) -> Option<PartVerdict> {
-    let observed = &ladder.observed;
-    let suspects = match &ladder.broken {
-        Some((_, Because::Flaw(flaw))) => observed.around_flaw(flaw),
-        Some((_, Because::Cycle(cycle))) => observed.around_cycle(cycle),
-        Some((_, Because::NoOrder(transactions))) => transactions.clone(),
-        None if ladder.states[0] == State::Holds => {
-            let order = ladder.order.iter().map(|&number| observed.transactions[number as usize].id);
-            return Some(verdict(part, Verdict::Linearizable(Order(order.collect()))));
-        }
-        None => return None,
-    };
-    let core = core::core_among(part, observed, &suspects)?;
-    Some(verdict(part, Verdict::NotLinearizable(core)))
-}
-
-/// What is known of each level.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Grades {
-    states: Vec<State>,
-    broken: Option<(Level, Anomaly)>,
-}
-
-impl Grades {
-    fn of(ladder: Ladder<'_>) -> Self {
-        let broken = ladder.anomaly();
-        Self { states: ladder.states, broken }
-    }
-
-    /// Whether a level holds.
-    pub fn state(&self, level: Level) -> State {
-        self.states[level as usize]
-    }
-
-    /// The highest level that holds.
-    pub fn highest(&self) -> Option<Level> {
-        Level::ALL.into_iter().find(|&level| self.state(level) == State::Holds)
-    }
-
-    /// The lowest level that is violated, and what breaks it and all above it.
-    pub fn broken(&self) -> Option<(Level, &Anomaly)> {
-        self.broken.as_ref().map(|(level, anomaly)| (*level, anomaly))
-    }
-}
-
-/// Grades a history of transactions.
-///
-/// # Errors
-/// When it can't be told which transaction wrote a value that was read.
-pub fn grade(history: &History, options: &CheckOptions, budget: &mut Budget<'_>) -> Result<Grades, Unfit> {
-    let ids: Vec<OperationId> = history.iter().map(|(id, _)| id).collect();
-    let initial = if options.any_initial { Initial::Any } else { Initial::Is(&options.initial) };
-    Ok(Grades::of(ladder(history, &ids, initial, budget)?))
-}
-
-/// What breaks the lowest level that is violated in one object of a history. Without `initial`, each register may have held anything
-/// at first.
-pub(crate) fn anomaly(history: &History, key: Key, initial: Option<&Value>) -> Option<Anomaly> {
-    let ids: Vec<OperationId> =
-        history.iter().filter(|(_, record)| record.key == key).map(|(id, _)| id).collect();
-    let initial = initial.map_or(Initial::Any, Initial::Is);
-    ladder(history, &ids, initial, &mut Budget::default()).ok()?.anomaly().map(|(_, anomaly)| anomaly)
-}
-
-fn verdict(part: &Part<'_>, verdict: Verdict) -> PartVerdict {
-    // Each register may have held something else, so there is no one value to tell.
-    let is_any = part.any_initial && verdict.decision() == Decision::NotLinearizable;
-    PartVerdict {
-        key: part.key,
-        operations: part.len(),
-        verdict,
-        road: Method::Dependencies,
-        configurations: 0,
-        initial: is_any.then(|| FoundInitial { value: Value::Null, others: Vec::new() }),
+fn check_observed(
+    observed: &Observed<'_>,
+    level: Definition,
+    effort: &mut Effort<'_, '_>,
+) -> Result<Outcome, Limit> {
+    if level.axioms <= Axioms::Causal {
+        weak::check(observed, level, effort)
+    } else {
+        strong::check(observed, level, effort)
     }
 }

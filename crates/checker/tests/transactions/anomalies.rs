@@ -9,7 +9,8 @@ use anachron_checker::transactions::Level::{
 };
 use anachron_checker::transactions::{Level, grade};
 use anachron_checker::{Budget, CheckOptions, Model, partition};
-use anachron_history::parse;
+use anachron_history::{History, parse};
+use anachron_vocabulary::{Operation, Outcome, Reply};
 
 /// What it is, its transactions, the lowest level that it breaks, and the highest that it keeps.
 type Case = (&'static str, &'static str, Level, Option<Level>);
@@ -111,7 +112,7 @@ const CASES: [Case; 14] = [
         "1 0 1 :ok [[:w x 1]]
          2 2 3 :ok [[:r x 1]]
          2 4 5 :ok [[:r x nil]]",
-        SessionSerializable,
+        Causal,
         Some(Serializable),
     ),
     (
@@ -163,5 +164,56 @@ fn each_anomaly_breaks_its_level_alone_and_among_many() {
             let judged = part.check(&mut Budget::default());
             assert_eq!(verify(&history, &options, &judged), Ok(()), "{name}, among {others}");
         }
+    }
+}
+
+/// A read is invalid wherever it appears in its transaction, and in whatever form its list is read.
+#[test]
+fn later_reads_and_earlier_list_elements_count() {
+    let options = CheckOptions::new(Model::Transactions);
+    for (transactions, level, name) in [
+        ("1 0 1 :fail [[:w k 3]]\n2 2 3 :ok [[:w k 4] [:r k 3]]", "read-committed", "aborted read (G1a)"),
+        (
+            "1 0 9 :ok [[:w k 3] [:w k 4]]\n2 1 8 :ok [[:r k nil] [:r k 3]]",
+            "read-committed",
+            "intermediate read (G1b)",
+        ),
+        ("1 0 9 :ok [[:append k 3] [:r k [8 3]]]", "read-uncommitted", "garbage read"),
+        ("1 0 9 :ok [[:w k 3]]\n2 1 8 :ok [[:r k nil] [:r k 3]]", "read-atomic", "non-repeatable read (P2)"),
+        (
+            "1 0 9 :ok [[:append a 1] [:append b 1]]\n2 0 9 :ok [[:append a 2]]\n3 0 9 :ok [[:append a 3]]
+             4 0 9 :ok [[:r b nil] [:r a [1 2 3]]]",
+            "read-atomic",
+            "fractured read (read skew, G-single)",
+        ),
+        (
+            "1 0 1 :ok [[:w a 7] [:w b 7]]\n2 2 9 :ok [[:r a 7] [:w a 8] [:w b 8]]\n3 2 9 :ok [[:r a 8] [:r b 7]]",
+            "monotonic-atomic-view",
+            "fractured read (read skew, G-single)",
+        ),
+    ] {
+        let history = parse(events(transactions).as_bytes(), None).expect("a history").history;
+        let grades = grade(&history, &options, &mut Budget::default()).expect("registers or lists");
+        let weakest = grades.counterexamples().next().expect(transactions);
+        assert_eq!((weakest.level().name(), weakest.name().as_str()), (level, name), "{transactions}");
+    }
+}
+
+#[test]
+fn no_level_is_defined_for_a_malformed_history() {
+    let options = CheckOptions::new(Model::Transactions);
+    let valid = parse(events("1 0 1 :ok [[:w k 3] [:r k 3]]").as_bytes(), None).expect("a history").history;
+    let damages: [fn(&mut History); 5] = [
+        |history| history.records[0].outcome = Outcome::Ok(Reply::Value(3.into())),
+        |history| history.records[0].outcome = Outcome::Ok(Reply::Value([3.into()].into_iter().collect())),
+        |history| history.records[0].operation = Operation::Read,
+        |history| history.records[0].call.0 = 5,
+        |history| history.records.clear(),
+    ];
+    for damage in damages {
+        let mut history = valid.clone();
+        damage(&mut history);
+        let grades = grade(&history, &options, &mut Budget::default()).expect("no key is a list");
+        assert!(Level::ALL.iter().all(|&level| grades.state(level) == State::NotDefined), "{history:?}");
     }
 }

@@ -18,6 +18,10 @@ const TOLD: [Level; 5] = [
     Level::ReadCommitted,
 ];
 
+/// Cases that the table lists as read committed because it considers only the first access to each key. A later
+/// read returns a value that was never written, or, in case 010, shows a G0 that Elle reports too.
+const INVALID_LATER_READ: [&str; 4] = ["010", "041", "044", "077"];
+
 fn shared() -> Option<PathBuf> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/transactions");
     if !folder.is_dir() {
@@ -55,6 +59,8 @@ fn cases_have_the_levels_that_are_known() {
         let expected = [(options.clone(), Some((cells[5], cells[6]))), (options.any_initial(), from_any)];
         for (options, expected) in expected {
             let Some(expected) = expected.filter(|(violated, _)| *violated != "?") else { continue };
+            let is_invalid = INVALID_LATER_READ.iter().any(|case| cells[0].starts_with(case));
+            let expected = if is_invalid { ("read committed", "none of these") } else { expected };
             let grades =
                 grade(&history, &options, &mut Budget::default()).expect("it is told who wrote what");
             let found = found(&grades);

@@ -1,10 +1,12 @@
-//! Transactions: levels held against trying every order, and cases whose levels are known.
+//! Isolation levels: comparison with an axiomatic oracle, known anomalies, and large histories.
 
 // Tests read files and clocks.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod anomalies;
 mod cases;
-mod every_order;
-mod generate;
+mod generator;
+mod large;
+mod oracle;
+mod oracle_examples;
 mod random;

@@ -1,258 +1,303 @@
-//! Says what transactions saw of one another.
+//! Sentences about dependencies between transactions and about invalid reads.
 
-use anachron_history::Record;
-use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{OperationId, Outcome, Step, Value};
 
 use crate::explain::words::{Voice, name};
-use crate::transactions::{Dependency, Misread, Shown, Wrong, answered, contradiction, elements, writes};
+use crate::transactions::counterexample::{InvalidRead, Link, Relation};
+use crate::transactions::{
+    Axioms, IsolationLevel, ReadAnomaly, answered, contradiction, elements, steps, writes,
+};
 
-/// Of longer lists, so many elements from the end are told.
-const TOLD: usize = 4;
+/// The number of trailing elements by which a long list is shown.
+const LIST_TAIL: usize = 4;
 
-/// What a read showed: a long list by its end.
+/// The most edges that a one-line summary mentions. For a longer cycle it mentions the anti-dependencies.
+const MAX_SUMMARIZED: usize = 5;
+
+/// Formats the result of a read, abbreviating a long list.
 pub(crate) fn brief(value: &Value) -> String {
     match value {
-        Value::List(elements) if elements.len() > TOLD + 1 => {
-            let last: Vec<String> = elements[elements.len() - TOLD..].iter().map(Value::to_string).collect();
+        Value::List(elements) if elements.len() > LIST_TAIL + 1 => {
+            let last: Vec<String> =
+                elements[elements.len() - LIST_TAIL..].iter().map(Value::to_string).collect();
             format!("[…, {}]", last.join(", "))
         }
         other => other.to_string(),
     }
 }
 
-impl Voice<'_> {
-    fn appends(&self, writer: OperationId, register: &str) -> bool {
-        appends(self.subject.record(writer), register)
-    }
-
-    /// What the transaction wrote to the register: `append of 1 to x`, `write of x=1`.
-    fn change(&self, writer: OperationId, register: &str, value: &Value) -> String {
-        let appends = self.appends(writer, register);
-        let register = name(register, "register");
-        if appends {
-            format!("append of {value} to {register}")
-        } else {
-            format!("write of {register}={value}")
+/// Returns the guarantee of a level that rules out its forbidden cycles.
+pub(crate) fn rule(level: IsolationLevel) -> &'static str {
+    match level.necessary.axioms {
+        Axioms::ReadUncommitted => "writes must follow one commit order",
+        Axioms::ReadCommitted => "a transaction must commit after those whose writes it reads or overwrites",
+        Axioms::MonotonicAtomicView => {
+            "after a transaction observes one write of another, it must observe the rest"
         }
+        Axioms::ReadAtomic if level == IsolationLevel::SESSION_READ_ATOMIC => {
+            "a transaction must observe all writes of the client's earlier transactions"
+        }
+        Axioms::ReadAtomic => "a transaction must observe all writes of another or none",
+        Axioms::Causal => "a transaction must observe every write that causally precedes it",
+        Axioms::Prefix => "each snapshot must be a prefix of one commit order",
+        Axioms::ParallelSnapshot => "every cycle must have at least two rw edges",
+        Axioms::Snapshot => "every cycle must have two consecutive rw edges",
+        Axioms::Serializable => "no serial order contains a cycle",
+    }
+}
+
+/// How a sentence refers to transactions.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Names {
+    /// By their numbers in the explanation.
+    Marks,
+    /// By their clients, for a headline that stands alone.
+    Clients,
+}
+
+impl Voice<'_> {
+    pub(crate) fn key(key: &str) -> String {
+        name(key, "register")
     }
 
-    /// True if the transaction read a list with this element.
-    fn saw(&self, reader: OperationId, register: &str, element: &Value) -> bool {
-        let record = self.subject.record(reader);
-        let (Operation::Transaction(steps), Outcome::Ok(Reply::Value(Value::List(answers)))) =
-            (&record.operation, &record.outcome)
-        else {
-            return false;
-        };
-        steps.iter().zip(&**answers).any(|(step, answer)| match (step, answer) {
-            (Step::Read(name), Value::List(elements)) => **name == *register && elements.contains(element),
-            _ => false,
-        })
+    fn actor(&self, id: OperationId, names: Names) -> String {
+        if names == Names::Marks { self.mark(id) } else { self.client(id) }
     }
 
     fn is_same_client(&self, one: OperationId, other: OperationId) -> bool {
         self.subject.record(one).client == self.subject.record(other).client
     }
 
-    /// Whose transaction it is, after another client's was named: `c1's`, `its own`.
-    fn whose(&self, id: OperationId, after: OperationId) -> String {
-        if self.is_same_client(id, after) { "its own".to_owned() } else { format!("{}'s", self.client(id)) }
+    fn appends(&self, writer: OperationId, key: &str) -> bool {
+        steps(self.subject.record(writer))
+            .any(|(step, _)| matches!(step, Step::Append(name, _) if **name == *key))
     }
 
-    /// Two transactions that each missed what the other wrote: `c1 wrote x=1 and c2 wrote y=1, and neither saw what the other
-    /// wrote`.
-    pub(crate) fn neither_saw(&self, one: &Dependency, other: &Dependency) -> Option<String> {
-        let (
-            Shown::Missed { register: of_later, value: later },
-            Shown::Missed { register: of_earlier, value: earlier },
-        ) = (&one.shown, &other.shown)
-        else {
-            return None;
-        };
-        let did = |id: OperationId, register: &str, value: &Value| {
-            let step = if self.appends(id, register) { Step::Append } else { Step::Write };
-            done(&step(register.into(), value.clone()), None)
-        };
-        let whose = if self.is_same_client(one.earlier, one.later) {
-            "in another transaction".to_owned()
-        } else {
-            self.client(one.later)
-        };
-        let first = format!("{} {}", self.client(one.earlier), did(one.earlier, of_earlier, earlier));
-        let second = format!("{whose} {}", did(one.later, of_later, later));
-        // Where both replaced one value, only one of the new ones is left.
-        let is_lost = of_earlier == of_later && !self.appends(one.later, of_later);
-        let so = if is_lost { "one update was lost" } else { "both went by old values" };
-        Some(format!("{first} and {second}, and neither saw what the other wrote, so {so}"))
-    }
-
-    /// One client was done before another began.
-    pub(crate) fn ended_before(&self, timed: &Dependency) -> Option<String> {
-        (!self.is_same_client(timed.earlier, timed.later)).then(|| self.claim(timed))
-    }
-
-    /// A client did not see what it had written before.
-    pub(crate) fn missed_own(&self, missed: &Dependency) -> Option<String> {
-        let Shown::Missed { register, value } = &missed.shown else { return None };
-        let change = self.change(missed.later, register, value);
-        Some(format!("{} did not see its own earlier {change}", self.client(missed.earlier)))
-    }
-
-    /// A transaction saw one thing and missed another: `c3 saw c2's write of y=1 but not c1's write of x=1`.
-    pub(crate) fn saw_but_not(&self, seen: &Dependency, missed: &Dependency) -> String {
-        let said = self.claim(seen);
-        let Shown::Missed { register, value } = &missed.shown else { return said };
-        if seen.earlier == missed.later {
-            let change = self.change(missed.later, register, value);
-            return format!("{said} but not the {change} in the same transaction");
-        }
-        let whose = self.whose(missed.later, missed.earlier);
-        format!("{said} but not {whose} {}", self.change(missed.later, register, value))
-    }
-
-    /// A dependency without numbers, for headlines.
-    pub(crate) fn claim(&self, dependency: &Dependency) -> String {
-        let Dependency { earlier, later, shown } = dependency;
-        match shown {
-            Shown::Read { register, value } => {
-                let (reader, whose) = (self.client(*later), self.whose(*earlier, *later));
-                format!("{reader} saw {whose} {}", self.change(*earlier, register, value))
+    /// Describes a transaction with its number: `① c1 read x=1 and wrote y=2.`
+    pub(crate) fn say_transaction(&self, id: OperationId) -> String {
+        match self.subject.record(id).outcome {
+            Outcome::Failed => {
+                let written = steps(self.subject.record(id)).filter(|(step, _)| step.value().is_some());
+                let written: Vec<String> = written.map(|(step, _)| action(step, None)).collect();
+                format!(
+                    "{} {} {}, but aborted.",
+                    self.mark(id),
+                    self.client(id),
+                    crate::explain::words::list(&written)
+                )
             }
-            Shown::Missed { register, value } => {
-                let (reader, whose) = (self.client(*earlier), self.whose(*later, *earlier));
-                format!("{reader} did not see {whose} {}", self.change(*later, register, value))
-            }
-            Shown::Appended { register, first, second, .. } => {
-                let (one, other) = (self.client(*earlier), self.client(*later));
-                format!("{one}'s {first} stands before {other}'s {second} in {}", name(register, "register"))
-            }
-            Shown::WasReplaced { register, value, reader } => {
-                let is_own = self.is_same_client(*reader, *earlier);
-                let who = if is_own { "it".to_owned() } else { self.client(*earlier) };
-                let (reader, register) = (self.client(*reader), name(register, "register"));
-                format!("{reader} read {register}={value}, which {who} had replaced")
-            }
-            Shown::WasThere { register, value, .. } => {
-                let is_own = self.is_same_client(*later, *earlier);
-                let who = if is_own { "it".to_owned() } else { self.client(*later) };
-                let (reader, register) = (self.client(*earlier), name(register, "register"));
-                format!("{reader} read {register}={value} after {who} had replaced that")
-            }
-            Shown::Session | Shown::Time => {
-                format!("{} was done before {} began", self.client(*earlier), self.client(*later))
-            }
+            Outcome::Ok(_) | Outcome::Unknown => self.say_did(id),
         }
     }
 
-    /// [`Fact::Depends`](crate::explain::Fact::Depends) in words.
-    pub(super) fn say_dependency(&self, dependency: &Dependency) -> String {
-        let Dependency { earlier, later, shown } = dependency;
-        let (a, b) = (self.mark(*earlier), self.mark(*later));
-        let because = match shown {
-            Shown::Read { register, value } => {
-                format!("{b} saw {a}'s {}", self.change(*earlier, register, value))
-            }
-            Shown::Missed { register, value } => {
-                format!("{a} did not see {b}'s {}", self.change(*later, register, value))
-            }
-            Shown::Appended { register, first, second, reader } => {
-                let order = if self.saw(*reader, register, second) { "before" } else { "and without" };
-                let (reader, register) = (self.mark(*reader), name(register, "register"));
-                format!("{reader} read {register} with {a}'s {first} {order} {b}'s {second}")
-            }
-            Shown::WasReplaced { register, value, reader } => {
-                let (reader, register) = (self.mark(*reader), name(register, "register"));
-                format!(
-                    "{reader} comes after {a}, which wrote {register}, and read {register}={value} of {b}"
-                )
-            }
-            Shown::WasThere { register, value, writer } => {
-                let (writer, register) = (self.mark(*writer), name(register, "register"));
-                format!("{a} read {register}={value} of {writer}, and {b} wrote {register} after {writer}")
-            }
-            Shown::Session | Shown::Time => {
-                format!("{} had finished {a} before it began {b}", self.client(*earlier))
-            }
+    /// Describes what `writer` wrote to a link's key, as seen by `observer`: `c1's append of 1 to x`.
+    fn change(&self, link: &Link, writer: OperationId, observer: OperationId, names: Names) -> String {
+        let owner = if names == Names::Clients && self.is_same_client(writer, observer) {
+            let is_later = self.subject.record(writer).call > self.subject.record(observer).call;
+            if is_later { "its own later" } else { "its own earlier" }.to_owned()
+        } else {
+            format!("{}'s", self.actor(writer, names))
         };
-        format!("{because}, so {a} comes before {b}.")
+        let (key, value) = (Self::key(&link.key), link.written_by(self.subject.history(), writer));
+        if self.appends(writer, &link.key) {
+            format!("{owner} append of {value} to {key}")
+        } else {
+            format!("{owner} write of {key}={value}")
+        }
     }
 
-    /// [`Fact::Misread`](crate::explain::Fact::Misread) in words, without a full stop.
-    pub(crate) fn say_misread(&self, misread: &Misread) -> String {
-        let Misread { wrong, reader, other, register, value } = misread;
-        let record = self.subject.record(*reader);
-        let writer = other.map(|other| self.subject.record(other));
-        let shown = if answered(record, register).any(|read| read == value) {
-            format!("{}={}", name(register, "register"), brief(value))
-        } else {
-            format!("{} in {}", brief(value), name(register, "register"))
-        };
-        let (reader, place) = (self.client(*reader), name(register, "register"));
-        let other = other.map_or_else(|| "another".to_owned(), |other| self.client(other));
-        match wrong {
-            Wrong::Unwritten => format!("{reader} read {shown}, which no transaction wrote"),
-            Wrong::Aborted => {
-                format!("{reader} read {shown}, which {other} wrote in a transaction that failed")
-            }
-            Wrong::Intermediate if writer.is_some_and(|writer| appends(writer, register)) => {
+    /// States the evidence for an edge, without a full stop.
+    pub(crate) fn say_link(&self, link: &Link, names: Names) -> String {
+        let (from, to, key) =
+            (self.actor(link.from, names), self.actor(link.to, names), Self::key(&link.key));
+        let written = |writer| link.written_by(self.subject.history(), writer);
+        match link.relation {
+            Relation::WriteRead => format!("{to} saw {}", self.change(link, link.from, link.to, names)),
+            Relation::WriteWrite { reader: Some(reader) } => {
+                let (first, second) = (written(link.from), written(link.to));
+                let saw_both = answered(self.subject.record(reader), &link.key)
+                    .any(|read| elements(read).contains(&second));
+                let order = if saw_both { "before" } else { "but without" };
                 format!(
-                    "{reader} read {shown}, and not what the same transaction of {other} appended after it"
+                    "{} read {key} with {from}'s {first} {order} {to}'s {second}",
+                    self.actor(reader, names)
                 )
             }
-            Wrong::Intermediate => {
-                format!("{reader} read {shown}, which {other} wrote and replaced in one transaction")
+            Relation::WriteWrite { reader: None } => format!("{to} wrote {key} after {from}"),
+            Relation::ReadWrite { .. } if names == Names::Clients => {
+                format!("{from} did not see {}", self.change(link, link.to, link.from, names))
             }
-            Wrong::Future => format!("{reader} read {shown} before the same transaction wrote it"),
-            Wrong::Repeated => format!("{reader} read {value} twice in {place}, where it was appended once"),
-            Wrong::Disordered => {
-                let written = writer.into_iter().flat_map(|writer| writes(writer, register));
-                let before = written.take_while(|written| *written != value).last();
-                let before = before.map_or_else(|| "something".to_owned(), Value::to_string);
-                format!(
-                    "{reader} read {shown} without {before} before it, though {other} appended {before} first"
-                )
-            }
-            Wrong::Incompatible => {
-                let mut reads = writer.into_iter().flat_map(|other| answered(other, register));
-                let differs = |read: &Value| {
-                    elements(value).iter().zip(elements(read)).position(|(one, other)| one != other)
-                };
-                let place_of = |read| differs(read).map(|at| (at, &elements(value)[at], &elements(read)[at]));
-                match reads.find_map(place_of) {
-                    Some((at, one, there)) => {
-                        format!(
-                            "{reader} read {one} as element {} of {place}, and {other} read {there} there",
-                            at + 1
-                        )
+            Relation::ReadWrite { step, source, .. } => {
+                let read = self.result(link.from, step);
+                match source {
+                    Some(source) => {
+                        let (source, value) = (self.mark(source), written(link.to));
+                        format!("{from} read {key}={read} from {source}, which {to} overwrote with {value}")
                     }
-                    None => format!("{reader} read {shown}, which contradicts what {other} read"),
+                    None => format!(
+                        "{from} read {key}={read}, without {}",
+                        self.change(link, link.to, link.from, names)
+                    ),
                 }
             }
-            Wrong::Internal => match contradiction(record, register) {
-                Some((step, answer, answered)) => {
-                    let (did, read) = (done(step, answer), brief(answered));
-                    // Between its append and its read, something else was appended.
-                    let has_more = matches!(step, Step::Append(_, own) if elements(answered).contains(own));
-                    let more = if has_more { ", with more behind its own" } else { "" };
-                    format!("{reader} {did} and then read {place}={read} in the same transaction{more}")
+            Relation::Session => format!("{} ran {from} before {to}", self.client(link.from)),
+            Relation::RealTime => format!("{from} returned before {to} began"),
+        }
+    }
+
+    fn result(&self, id: OperationId, step: usize) -> String {
+        steps(self.subject.record(id)).nth(step).and_then(|(_, result)| result).map(brief).unwrap_or_default()
+    }
+
+    /// Summarizes a cycle in one sentence that needs no numbers.
+    pub(crate) fn summarize_cycle(&self, cycle: &[Link]) -> String {
+        let history = self.subject.history();
+        let did = |id: OperationId, link: &Link| {
+            let step = if self.appends(id, &link.key) { Step::Append } else { Step::Write };
+            format!(
+                "{} {}",
+                self.client(id),
+                action(&step(link.key.as_str().into(), link.written_by(history, id)), None)
+            )
+        };
+        if let [one, other] = cycle {
+            if one.relation.is_antidependency() && other.relation.is_antidependency() {
+                return format!(
+                    "{} and {}, and neither saw what the other wrote",
+                    did(one.from, other),
+                    did(one.to, one)
+                );
+            }
+            for (update, conflict) in [(one, other), (other, one)] {
+                if let (Relation::ReadWrite { step, is_update: true, .. }, Relation::WriteWrite { .. }) =
+                    (update.relation, conflict.relation)
+                {
+                    let (read, key) = (self.result(update.from, step), Self::key(&update.key));
+                    let missed = self.change(update, update.to, update.from, Names::Clients);
+                    return format!(
+                        "{} after reading {key}={read}, but did not see {missed}",
+                        did(update.from, update)
+                    );
                 }
-                None => format!("{reader} read {shown}, which contradicts its own transaction"),
+            }
+        }
+        let has_antidependency = cycle.iter().any(|link| link.relation.is_antidependency());
+        let is_mentioned = |link: &&Link| match link.relation {
+            Relation::Session => false,
+            Relation::ReadWrite { .. } => true,
+            _ => cycle.len() <= MAX_SUMMARIZED || !has_antidependency,
+        };
+        let (times, dependencies): (Vec<&Link>, Vec<&Link>) =
+            cycle.iter().filter(is_mentioned).partition(|link| link.relation == Relation::RealTime);
+        let clauses = |links: Vec<&Link>| {
+            let mut text = String::new();
+            for (position, link) in links.iter().enumerate().take(MAX_SUMMARIZED) {
+                let saw_before = links[..position]
+                    .last()
+                    .is_some_and(|seen| (seen.relation, seen.to) == (Relation::WriteRead, link.from));
+                let (separator, clause) = if saw_before && link.relation.is_antidependency() {
+                    (" but not ", self.change(link, link.to, link.from, Names::Clients))
+                } else {
+                    (if position == 0 { "" } else { ", and " }, self.say_link(link, Names::Clients))
+                };
+                text.extend([separator, &clause]);
+            }
+            text
+        };
+        if times.is_empty() {
+            clauses(dependencies)
+        } else {
+            format!("{}, although {}", clauses(dependencies), clauses(times))
+        }
+    }
+
+    /// States what is wrong with a read, without a full stop.
+    pub(crate) fn say_invalid_read(&self, read: &InvalidRead, names: Names) -> String {
+        let InvalidRead { anomaly, reader, step, key, value, other, interrupted } = read;
+        let (record, place, result) =
+            (self.subject.record(*reader), Self::key(key), self.result(*reader, *step));
+        let is_entire = answered(record, key)
+            .any(|read| read == value || (*value == Value::Null && elements(read).is_empty()));
+        let shown =
+            if is_entire { format!("{place}={result}") } else { format!("{} in {place}", brief(value)) };
+        let actor = |id: &Option<OperationId>| {
+            id.map_or_else(|| "another transaction".to_owned(), |id| self.actor(id, names))
+        };
+        let (reader, writer) = (self.actor(*reader, names), actor(other));
+        match anomaly {
+            ReadAnomaly::Absent => {
+                format!("{reader} read {shown}, although another read shows that it started with a value")
+            }
+            ReadAnomaly::Garbage if *value == Value::Null => {
+                format!(
+                    "{reader} read {shown}, which no transaction wrote and which is not the initial value"
+                )
+            }
+            ReadAnomaly::Garbage => format!("{reader} read {shown}, which no transaction wrote"),
+            ReadAnomaly::Aborted => {
+                format!("{reader} read {shown}, which {writer} wrote in a transaction that aborted")
+            }
+            ReadAnomaly::Intermediate if other.is_some_and(|other| self.appends(other, key)) => {
+                format!(
+                    "{reader} read {shown}, without what {writer} appended after it in the same transaction"
+                )
+            }
+            ReadAnomaly::Intermediate => {
+                format!("{reader} read {shown}, which {writer} overwrote before it committed")
+            }
+            ReadAnomaly::Future => format!("{reader} read {shown} before the same transaction wrote it"),
+            ReadAnomaly::Duplicate => format!("{reader} read {shown} more often than it was appended"),
+            ReadAnomaly::Reordered => {
+                let written = other.iter().flat_map(|&other| writes(self.subject.record(other), key));
+                let before =
+                    written.take_while(|written| *written != value).last().map(brief).unwrap_or_default();
+                format!(
+                    "{reader} read {shown} without {before} before it, although {writer} appended {before} first"
+                )
+            }
+            ReadAnomaly::Interleaved => format!(
+                "{reader} read {place}={result}, so {writer} appended {value} between two appends of one transaction of {}",
+                interrupted.map(|id| self.client(id)).unwrap_or_default()
+            ),
+            ReadAnomaly::Incompatible => {
+                let differs = |read: &'_ Value| {
+                    let pairs = elements(value).iter().zip(elements(read)).zip(1..);
+                    pairs
+                        .filter(|((one, other), _)| one != other)
+                        .map(|((one, other), at)| (at, one.clone(), other.clone()))
+                        .next()
+                };
+                match other
+                    .iter()
+                    .flat_map(|&other| answered(self.subject.record(other), key))
+                    .find_map(differs)
+                {
+                    Some((at, one, there)) => {
+                        format!("{reader} read {one} as element {at} of {place}, but {writer} read {there}")
+                    }
+                    None => format!("{reader} read {shown}, which contradicts what {writer} read"),
+                }
+            }
+            ReadAnomaly::MissedOwnWrite | ReadAnomaly::NonRepeatable => match contradiction(record, key) {
+                Some((step, earlier, later)) => {
+                    format!(
+                        "{reader} {} and then read {place}={} in the same transaction",
+                        action(step, earlier),
+                        brief(later)
+                    )
+                }
+                None => format!("{reader} read {shown}, which contradicts its own earlier steps"),
             },
         }
     }
 }
 
-/// A step in words: `wrote x=1`.
-fn done(step: &Step, answer: Option<&Value>) -> String {
-    let register = name(step.register(), "register");
+/// Describes a step: `wrote x=1`.
+fn action(step: &Step, result: Option<&Value>) -> String {
+    let key = Voice::key(step.register());
     match step {
-        Step::Read(_) => format!("read {register}={}", answer.map(brief).unwrap_or_default()),
-        Step::Write(_, value) => format!("wrote {register}={value}"),
-        Step::Append(_, value) => format!("appended {value} to {register}"),
+        Step::Read(_) => format!("read {key}={}", result.map(brief).unwrap_or_default()),
+        Step::Write(_, value) => format!("wrote {key}={value}"),
+        Step::Append(_, value) => format!("appended {value} to {key}"),
     }
-}
-
-fn appends(record: &Record, register: &str) -> bool {
-    let Operation::Transaction(steps) = &record.operation else { return false };
-    steps.iter().any(|step| matches!(step, Step::Append(name, _) if **name == *register))
 }

@@ -1,0 +1,271 @@
+//! Numbers the transactions, keys and writes of a history, and finds writes by value.
+
+use std::fmt;
+
+use anachron_history::{History, Record};
+use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
+
+use crate::CheckOptions;
+use crate::table::{Interner, count};
+
+/// The absence of a transaction, key, write or node.
+pub(super) const NONE: u32 = u32::MAX;
+
+/// What the client knows about a transaction.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Status {
+    Committed,
+    Unknown,
+    Aborted,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Transaction {
+    pub(super) id: OperationId,
+    /// Its position in the [`Index`], which subhistories preserve.
+    pub(super) number: u32,
+    /// Within a session, a committed transaction precedes every transaction with a higher number.
+    pub(super) session: u32,
+    pub(super) status: Status,
+    pub(super) call: i64,
+    /// The time of the return. For an unknown outcome, an estimate that only guides the search.
+    pub(super) returned: i64,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Key<'h> {
+    pub(super) name: &'h str,
+    /// Whether transactions append to the key instead of overwriting it.
+    pub(super) is_list: bool,
+    /// The initial value, or `None` if it may be anything that no transaction wrote.
+    pub(super) initial: Option<&'h Value>,
+}
+
+/// All writes of one transaction to one key.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Update {
+    pub(super) transaction: u32,
+    pub(super) key: u32,
+    pub(super) writes: u32,
+}
+
+/// One write or append.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Write {
+    pub(super) update: u32,
+    /// The number of earlier writes in the same update.
+    pub(super) ordinal: u32,
+    /// The previous write of the same value to the same key.
+    duplicate: u32,
+}
+
+/// The reason that the isolation levels of a history cannot be checked.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Unfit {
+    /// A key is appended to, but is also overwritten or does not start as a list.
+    Mixed(String),
+    /// Not returned: the checker tries every attribution of a repeated value to its writers.
+    WrittenTwice {
+        /// The key.
+        register: String,
+        /// The value.
+        value: Value,
+    },
+}
+
+impl fmt::Display for Unfit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Mixed(key) => {
+                write!(f, "key {key:?} is appended to, but is also overwritten or does not start as a list")
+            }
+            Self::WrittenTwice { register, value } => {
+                write!(f, "two transactions wrote {value} to key {register:?}")
+            }
+        }
+    }
+}
+
+impl std::error::Error for Unfit {}
+
+/// The transactions of a history, including aborted ones, in the order of their calls.
+pub(super) struct Index<'h> {
+    pub(super) history: &'h History,
+    pub(super) transactions: Vec<Transaction>,
+    pub(super) keys: Vec<Key<'h>>,
+    /// The key of every step of every transaction.
+    pub(super) step_keys: Vec<u32>,
+    /// Sorted by transaction.
+    pub(super) updates: Vec<Update>,
+    pub(super) writes: Vec<Write>,
+    values: Interner<(u32, &'h Value)>,
+    /// The last write of each interned value.
+    last_writes: Vec<u32>,
+}
+
+impl<'h> Index<'h> {
+    pub(super) fn new(
+        history: &'h History,
+        ids: Vec<OperationId>,
+        options: &'h CheckOptions,
+    ) -> Result<Self, Unfit> {
+        let mut index = Self {
+            history,
+            transactions: transactions(history, ids),
+            keys: Vec::new(),
+            step_keys: Vec::new(),
+            updates: Vec::new(),
+            writes: Vec::new(),
+            values: Interner::default(),
+            last_writes: Vec::new(),
+        };
+        let mut names = Interner::default();
+        // For each key: its latest update, and whether anything but a list is stored in it.
+        let mut latest: Vec<(u32, bool)> = Vec::new();
+        for transaction in 0..count(index.transactions.len()) {
+            let record = index.record(transaction);
+            let first_update = count(index.updates.len());
+            for step in steps(record) {
+                let name = &**step.register();
+                let key = names.number((record.key, name));
+                if key as usize == index.keys.len() {
+                    let initial = (!options.any_initial).then(|| options.initial_of(record.key));
+                    index.keys.push(Key { name, is_list: false, initial });
+                    latest.push((NONE, initial.is_some_and(|value| elements(value).is_none())));
+                }
+                index.step_keys.push(key);
+                let (update, is_register) = &mut latest[key as usize];
+                let value = match step {
+                    Step::Read(_) => continue,
+                    Step::Write(_, value) => {
+                        *is_register = true;
+                        normalized(value)
+                    }
+                    Step::Append(_, value) => {
+                        index.keys[key as usize].is_list = true;
+                        value
+                    }
+                };
+                if *is_register && index.keys[key as usize].is_list {
+                    return Err(Unfit::Mixed(name.to_owned()));
+                }
+                if !(first_update..NONE).contains(update) {
+                    *update = count(index.updates.len());
+                    index.updates.push(Update { transaction, key, writes: 0 });
+                }
+                index.add_write(*update, value);
+            }
+        }
+        Ok(index)
+    }
+
+    fn add_write(&mut self, update: u32, value: &'h Value) {
+        let Update { key, writes: ordinal, .. } = self.updates[update as usize];
+        self.updates[update as usize].writes += 1;
+        let value = self.values.number((key, value)) as usize;
+        if value == self.last_writes.len() {
+            self.last_writes.push(NONE);
+        }
+        let duplicate = std::mem::replace(&mut self.last_writes[value], count(self.writes.len()));
+        self.writes.push(Write { update, ordinal, duplicate });
+    }
+
+    pub(super) fn record(&self, transaction: u32) -> &'h Record {
+        self.history.record(self.transactions[transaction as usize].id)
+    }
+
+    /// Returns every write of `value` to `key`, latest first.
+    #[inline]
+    pub(super) fn writes_of(&self, key: u32, value: &Value) -> impl Iterator<Item = u32> + Clone + use<'_> {
+        let writes = &self.writes;
+        let last = self.values.find(&(key, value)).map(|value| self.last_writes[value as usize]);
+        std::iter::successors(last, move |&write| {
+            Some(writes[write as usize].duplicate).filter(|&previous| previous != NONE)
+        })
+    }
+
+    /// Returns the transaction that made a write.
+    #[inline]
+    pub(super) fn writer(&self, write: u32) -> &Transaction {
+        &self.transactions[self.updates[self.writes[write as usize].update as usize].transaction as usize]
+    }
+
+    /// Returns whether a write is its transaction's last to the key.
+    #[inline]
+    pub(super) fn is_final(&self, write: u32) -> bool {
+        let Write { update, ordinal, .. } = self.writes[write as usize];
+        ordinal + 1 == self.updates[update as usize].writes
+    }
+}
+
+/// Returns the key by which the transactions of one client are ordered.
+///
+/// Of two transactions that are called at the same time, the first must take no time. If neither takes any, as in
+/// a history without a clock, their positions in the history decide.
+pub(super) fn session_key(history: &History, id: OperationId) -> (i64, bool, OperationId) {
+    let record = history.record(id);
+    (record.call.0, record.end.is_some_and(|end| end > record.call), id)
+}
+
+fn transactions(history: &History, mut ids: Vec<OperationId>) -> Vec<Transaction> {
+    if !ids.is_sorted_by_key(|&id| session_key(history, id)) {
+        ids.sort_by_cached_key(|&id| session_key(history, id));
+    }
+    let mut clients = Interner::default();
+    // For each client: its session, and the time at which its last committed transaction returned.
+    let mut latest: Vec<(u32, i64)> = Vec::new();
+    let (mut sessions, mut latency) = (0, 0_i64);
+    let mut transactions = Vec::with_capacity(ids.len());
+    for (id, number) in ids.into_iter().zip(0..) {
+        let record = history.record(id);
+        let status = match record.outcome {
+            Outcome::Ok(_) => Status::Committed,
+            Outcome::Unknown => Status::Unknown,
+            Outcome::Failed => Status::Aborted,
+        };
+        let call = record.call.0;
+        let client = clients.number(record.client) as usize;
+        if client == latest.len() {
+            latest.push((NONE, i64::MAX));
+        }
+        let (session, free_from) = &mut latest[client];
+        // Nothing is known about the order of overlapping transactions, so an overlap starts a new session.
+        if *session == NONE || *free_from > call {
+            (*session, *free_from) = (sessions, call);
+            sessions += 1;
+        }
+        let returned = record.returned().map_or(call.saturating_add(latency), |time| time.0);
+        if status == Status::Committed {
+            *free_from = returned;
+            latency = latency - latency / 8 + returned.saturating_sub(call).max(0) / 8;
+        }
+        transactions.push(Transaction { id, number, session: *session, status, call, returned });
+    }
+    transactions
+}
+
+pub(super) fn steps(record: &Record) -> &[Step] {
+    if let Operation::Transaction(steps) = &record.operation { steps } else { &[] }
+}
+
+/// Returns the result of each step, or nothing unless the transaction committed.
+pub(super) fn results(record: &Record) -> &[Value] {
+    if let Outcome::Ok(Reply::Value(Value::List(results))) = &record.outcome { results } else { &[] }
+}
+
+/// Returns the elements of a list, or `None` if the value is not one.
+pub(super) fn elements(value: &Value) -> Option<&[Value]> {
+    match value {
+        Value::Null => Some(&[]),
+        Value::List(elements) => Some(elements),
+        _ => None,
+    }
+}
+
+/// Maps the empty list to null: a key that is only read could be a register or a list.
+pub(super) fn normalized(value: &Value) -> &Value {
+    match value {
+        Value::List(elements) if elements.is_empty() => &Value::Null,
+        value => value,
+    }
+}

@@ -1,0 +1,80 @@
+//! Reduces a violation to a subhistory from which no transaction can be removed.
+
+use super::effort::Effort;
+use super::index::NONE;
+use super::level::Definition;
+use super::observed::{Observed, sorted};
+use super::{Outcome, check_observed};
+use crate::Limit;
+
+/// The search effort for each candidate subhistory. One that takes more counts as not violating.
+const EFFORT: u64 = 2_000_000;
+
+/// Returns a small subhistory that violates `level`, which `observed` must violate.
+///
+/// `suspects` are the transactions that the check blamed. If time runs out, the result is larger, but still a
+/// violation.
+pub(super) fn minimize<'h>(
+    observed: &Observed<'h>,
+    suspects: Vec<u32>,
+    level: Definition,
+    effort: &mut Effort<'_, '_>,
+) -> Observed<'h> {
+    let candidate = observed.restrict(&with_witnesses(observed, sorted(suspects)));
+    let mut smallest =
+        if violates(&candidate, level, effort) == Ok(true) { candidate } else { observed.clone() };
+    let mut chunk = smallest.len().div_ceil(2);
+    while chunk > 0 {
+        let mut end = smallest.len();
+        while end > 0 {
+            let start = end.saturating_sub(chunk);
+            let rest: Vec<u32> = (0..start).chain(end..smallest.len()).collect();
+            let candidate = smallest.restrict(&rest);
+            match violates(&candidate, level, effort) {
+                Ok(true) => smallest = candidate,
+                Ok(false) => {}
+                Err(_) => return smallest,
+            }
+            end = start;
+        }
+        chunk /= 2;
+    }
+    smallest
+}
+
+/// Returns whether a subhistory violates a level, or an error if the caller asked to stop.
+pub(super) fn violates(
+    observed: &Observed<'_>,
+    level: Definition,
+    effort: &mut Effort<'_, '_>,
+) -> Result<bool, Limit> {
+    effort.poll(1_000 + 20 * observed.size())?;
+    match effort.separately(EFFORT, |effort| check_observed(observed, level, effort)) {
+        Err(Limit::Stopped) => Err(Limit::Stopped),
+        result => Ok(matches!(result, Ok(Outcome::Violated(_)))),
+    }
+}
+
+/// Adds the writers of the registers that the suspects read, and the readers that reveal their writes.
+fn with_witnesses(observed: &Observed<'_>, suspects: Vec<u32>) -> Vec<u32> {
+    let mut readers = vec![NONE; observed.versions.len()];
+    for read in observed.reads.iter().rev() {
+        if let Some(reader) = readers.get_mut(read.version as usize) {
+            *reader = read.transaction;
+        }
+    }
+    let mut witnesses = Vec::new();
+    for &suspect in &suspects {
+        let registers = observed.reads_of(suspect).iter().filter(|read| !observed.is_list(read.key));
+        witnesses.extend(registers.filter_map(|read| observed.writer(read.version)));
+        for version in observed.versions_of(suspect) {
+            let revealing = match observed.list_orders[observed.version(version).key as usize].last() {
+                Some(&last) => readers[last as usize],
+                None if observed.is_acknowledged(suspect) => NONE,
+                None => readers[version as usize],
+            };
+            witnesses.extend(Some(revealing).filter(|&reader| reader != NONE));
+        }
+    }
+    sorted(suspects.into_iter().chain(witnesses))
+}

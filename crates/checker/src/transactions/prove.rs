@@ -1,0 +1,334 @@
+//! Derives a readable proof that a small history violates a level.
+//!
+//! A level is violated exactly if every version order closes a cycle that the level forbids (Adya 1999; Cerone,
+//! Gotsman and Yang 2017). A lemma fixes the order of two writers by refuting the opposite order, until a forbidden
+//! cycle remains. The search shares no code with the checks, so it also confirms their verdict.
+
+use std::collections::VecDeque;
+
+use super::counterexample::{Lemma, Link, Refutation, Relation};
+use super::effort::Effort;
+use super::index::NONE;
+use super::level::{Axioms, Definition, Respects};
+use super::observed::{Observed, Read};
+use crate::Limit;
+
+/// Longer proofs would not be read.
+const MAX_TRANSACTIONS: u32 = 200;
+
+/// Two transactions, of which the first commits first.
+type Pair = (u32, u32);
+
+#[derive(Clone, Copy)]
+struct Edge {
+    from: u32,
+    to: u32,
+    relation: Relation,
+    key: u32,
+    /// The step of the read, for a write-read edge.
+    step: usize,
+    /// The commit order under which the edge exists.
+    condition: Option<Pair>,
+}
+
+/// A refutation in terms of edge numbers.
+struct Proof {
+    lemmas: Vec<(Pair, Proof)>,
+    cycle: Vec<usize>,
+}
+
+/// What the edges of a path allow next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Path {
+    Empty,
+    /// One edge that makes its source visible to its target.
+    Direct,
+    /// Several such edges. Under prefix consistency, any path that ends with one.
+    Visible,
+    Other,
+    AfterAntidependency,
+}
+
+/// Returns a proof, or `None` if the history is too large or the effort runs out.
+pub(super) fn prove(
+    observed: &Observed<'_>,
+    level: Definition,
+    effort: &mut Effort<'_, '_>,
+) -> Option<Refutation> {
+    if observed.len() > MAX_TRANSACTIONS {
+        return None;
+    }
+    let mut prover = Prover::new(observed, level);
+    let proof = prover.refute(effort).ok()??;
+    Some(prover.refutation(&proof))
+}
+
+struct Prover<'a, 'h> {
+    observed: &'a Observed<'h>,
+    axioms: Axioms,
+    /// Sorted by source, with the most direct evidence first.
+    edges: Vec<Edge>,
+    /// The pairs that write a common key, in both orders. Those that agree with the timestamps come first.
+    pairs: Vec<(Pair, u32)>,
+    /// The commit orders that are currently proved or assumed.
+    known: Vec<Pair>,
+}
+
+impl<'a, 'h> Prover<'a, 'h> {
+    fn new(observed: &'a Observed<'h>, level: Definition) -> Self {
+        let mut prover =
+            Self { observed, axioms: level.axioms, edges: Vec::new(), pairs: Vec::new(), known: Vec::new() };
+        if level.axioms > Axioms::ReadUncommitted {
+            observed.reads.iter().for_each(|read| prover.add_read(read));
+        }
+        let active = || (0..observed.len()).filter(|&one| observed.took_effect(one));
+        for (from, to) in
+            active().flat_map(|from| active().map(move |to| (from, to))).filter(|(from, to)| from != to)
+        {
+            prover.add_conflict(from, to);
+            let (first, second) = (observed.transactions[from as usize], observed.transactions[to as usize]);
+            let relation = match level.respects {
+                _ if !observed.is_acknowledged(from) => continue,
+                Respects::Sessions | Respects::RealTime if first.session == second.session && from < to => {
+                    Relation::Session
+                }
+                Respects::RealTime if first.returned < second.call => Relation::RealTime,
+                _ => continue,
+            };
+            prover.edges.push(Edge { from, to, relation, key: NONE, step: 0, condition: None });
+        }
+        // Of parallel edges, keep the earliest write-read edge, and the read-write edge that says the most.
+        let class = |edge: &Edge| match edge.relation {
+            Relation::WriteRead => 0,
+            Relation::Session => 1,
+            Relation::WriteWrite { .. } => 2,
+            Relation::RealTime => 3,
+            Relation::ReadWrite { .. } => 4,
+        };
+        let identity =
+            |edge: &Edge| (edge.from, edge.condition.is_some(), class(edge), edge.to, edge.condition);
+        prover.edges.sort_by_key(|edge| match edge.relation {
+            Relation::ReadWrite { step, .. } if level.axioms == Axioms::MonotonicAtomicView => {
+                (identity(edge), usize::MAX - step)
+            }
+            Relation::ReadWrite { is_update, .. } => (identity(edge), usize::from(!is_update)),
+            _ => (identity(edge), edge.step),
+        });
+        prover.edges.dedup_by_key(|edge| identity(edge));
+        let returned = |one: u32| (observed.transactions[one as usize].returned, one);
+        prover.pairs.sort_by_key(|&((first, second), _)| returned(first) > returned(second));
+        prover
+    }
+
+    fn add_read(&mut self, read: &Read) {
+        let (observed, reader, key, step) = (self.observed, read.transaction, read.key, read.step as usize);
+        let visible = observed.visible(read);
+        for from in visible
+            .iter()
+            .map(|&version| observed.version(version).transaction)
+            .filter(|&from| from != reader)
+        {
+            self.edges.push(Edge {
+                from,
+                to: reader,
+                relation: Relation::WriteRead,
+                key,
+                step,
+                condition: None,
+            });
+        }
+        let source = observed.writer(read.version).filter(|_| !observed.is_list(key));
+        let is_update = observed.version_of(reader, key).is_some();
+        for to in (0..observed.len()).filter(|&to| to != reader) {
+            if observed.version_of(to, key).is_some_and(|version| !visible.contains(&version)) {
+                let id = |source: u32| observed.transactions[source as usize].id;
+                let relation = Relation::ReadWrite { step, source: source.map(id), is_update };
+                let condition = source.map(|source| (source, to));
+                self.edges.push(Edge { from: reader, to, relation, key, step, condition });
+            }
+        }
+    }
+
+    /// Adds the write-write edges from one transaction to another.
+    fn add_conflict(&mut self, from: u32, to: u32) {
+        let observed = self.observed;
+        let mut shared = None;
+        for first in observed.versions_of(from).map(|version| observed.version(version)) {
+            let Some(second) = observed.version_of(to, first.key).map(|version| observed.version(version))
+            else {
+                continue;
+            };
+            let is_read = |one| observed.reads_of(one).iter().any(|read| read.key == first.key);
+            if shared.is_none_or(|(_, was_read): (u32, bool)| !was_read) {
+                shared = Some((first.key, is_read(from) || is_read(to)));
+            }
+            if first.position < second.position {
+                let needed = if second.position == NONE { first.position } else { second.position };
+                let shows =
+                    |read: &&Read| read.key == first.key && observed.visible(read).len() > needed as usize;
+                let reader = observed
+                    .reads
+                    .iter()
+                    .find(shows)
+                    .map(|read| observed.transactions[read.transaction as usize].id);
+                let relation = Relation::WriteWrite { reader };
+                self.edges.push(Edge { from, to, relation, key: first.key, step: 0, condition: None });
+                break;
+            }
+        }
+        if let Some((key, _)) = shared {
+            let relation = Relation::WriteWrite { reader: None };
+            self.edges.push(Edge { from, to, relation, key, step: 0, condition: Some((from, to)) });
+            self.pairs.push(((from, to), key));
+        }
+    }
+
+    /// Refutes the known commit orders, or returns `None` if they can be completed without a forbidden cycle.
+    fn refute(&mut self, effort: &mut Effort<'_, '_>) -> Result<Option<Proof>, Limit> {
+        let assumptions = self.known.len();
+        let mut lemmas = Vec::new();
+        let cycle = loop {
+            if let Some(cycle) = self.forbidden_cycle(effort)? {
+                break Some(cycle);
+            }
+            let Some((pair, proof)) = self.next_lemma(effort)? else { break None };
+            self.known.push(pair);
+            lemmas.push((pair, proof));
+        };
+        self.known.truncate(assumptions);
+        let Some(cycle) = cycle else { return Ok(None) };
+        let mut needed: Vec<Pair> = cycle.iter().filter_map(|&edge| self.edges[edge].condition).collect();
+        let mut used = Vec::new();
+        for (pair, proof) in lemmas.into_iter().rev() {
+            if needed.contains(&pair) {
+                self.conditions(&proof, &mut needed);
+                used.insert(0, (pair, proof));
+            }
+        }
+        Ok(Some(Proof { lemmas: used, cycle }))
+    }
+
+    /// Orders one more pair. Prefers a reason that needs no lemmas of its own, and resorts to a case split.
+    fn next_lemma(&mut self, effort: &mut Effort<'_, '_>) -> Result<Option<(Pair, Proof)>, Limit> {
+        let is_open = |&(first, second): &Pair| {
+            !self.known.contains(&(first, second)) && !self.known.contains(&(second, first))
+        };
+        let open: Vec<Pair> = self.pairs.iter().map(|&(pair, _)| pair).filter(is_open).collect();
+        let mut indirect = None;
+        for &(first, second) in &open {
+            self.known.push((second, first));
+            let cycle = self.forbidden_cycle(effort);
+            self.known.pop();
+            let Some(cycle) = cycle? else { continue };
+            let is_direct = !cycle.iter().any(|&edge| self.edges[edge].relation.is_antidependency());
+            let lemma = ((first, second), Proof { lemmas: Vec::new(), cycle });
+            if is_direct {
+                return Ok(Some(lemma));
+            }
+            indirect.get_or_insert(lemma);
+        }
+        let (None, Some(&(first, second))) = (&indirect, open.first()) else { return Ok(indirect) };
+        self.known.push((second, first));
+        let proof = self.refute(effort);
+        self.known.pop();
+        Ok(proof?.map(|proof| ((first, second), proof)))
+    }
+
+    fn conditions(&self, proof: &Proof, conditions: &mut Vec<Pair>) {
+        conditions.extend(proof.cycle.iter().filter_map(|&edge| self.edges[edge].condition));
+        proof.lemmas.iter().for_each(|(_, proof)| self.conditions(proof, conditions));
+    }
+
+    /// Returns a shortest cycle that the level forbids, preferring one with few anti-dependencies.
+    fn forbidden_cycle(&self, effort: &mut Effort<'_, '_>) -> Result<Option<Vec<usize>>, Limit> {
+        let transactions = self.observed.len() as usize;
+        let mut is_known = vec![false; transactions * transactions];
+        let slot = |(first, second): Pair| first as usize * transactions + second as usize;
+        self.known.iter().for_each(|&pair| is_known[slot(pair)] = true);
+        let mut outgoing = vec![Vec::new(); transactions];
+        for (number, edge) in self.edges.iter().enumerate() {
+            if edge.condition.is_none_or(|pair| is_known[slot(pair)]) {
+                outgoing[edge.from as usize].push(number);
+            }
+        }
+        let cost = |cycle: &Vec<usize>| {
+            let edges = || cycle.iter().map(|&edge| &self.edges[edge]);
+            let antidependencies = edges().filter(|edge| edge.relation.is_antidependency()).count();
+            (cycle.len(), antidependencies, edges().filter(|edge| edge.condition.is_some()).count())
+        };
+        let mut best: Option<Vec<usize>> = None;
+        for origin in 0..self.observed.len() {
+            effort.spend(10 + self.edges.len())?;
+            let cycle = self.cycle_from(origin, &outgoing);
+            best = best.into_iter().chain(cycle).min_by_key(cost);
+        }
+        Ok(best)
+    }
+
+    fn cycle_from(&self, origin: u32, outgoing: &[Vec<usize>]) -> Option<Vec<usize>> {
+        let mut is_seen = vec![[false; 5]; outgoing.len()];
+        let mut queue = VecDeque::from([(origin, Path::Empty, Vec::<usize>::new())]);
+        while let Some((transaction, path, edges)) = queue.pop_front() {
+            for &number in &outgoing[transaction as usize] {
+                let edge = &self.edges[number];
+                let previous = edges.last().map(|&last| &self.edges[last]);
+                let Some(next) = self.extend(path, previous, edge) else { continue };
+                let extended = || edges.iter().copied().chain([number]).collect();
+                if edge.to == origin {
+                    return Some(extended());
+                }
+                if !std::mem::replace(&mut is_seen[edge.to as usize][next as usize], true) {
+                    queue.push_back((edge.to, next, extended()));
+                }
+            }
+        }
+        None
+    }
+
+    /// Steps the automaton that accepts the level's forbidden cycles.
+    fn extend(&self, path: Path, previous: Option<&Edge>, edge: &Edge) -> Option<Path> {
+        let axioms = self.axioms;
+        let allows_several = matches!(axioms, Axioms::Prefix | Axioms::Snapshot | Axioms::Serializable);
+        if path == Path::AfterAntidependency && !allows_several {
+            return None;
+        }
+        match edge.relation {
+            Relation::ReadWrite { step, .. } => match axioms {
+                Axioms::ReadUncommitted | Axioms::ReadCommitted => false,
+                Axioms::MonotonicAtomicView => {
+                    path == Path::Direct && previous.is_some_and(|read| read.step < step)
+                }
+                Axioms::ReadAtomic => path == Path::Direct,
+                Axioms::Causal | Axioms::Prefix => matches!(path, Path::Direct | Path::Visible),
+                Axioms::ParallelSnapshot | Axioms::Snapshot => {
+                    !matches!(path, Path::Empty | Path::AfterAntidependency)
+                }
+                Axioms::Serializable => true,
+            }
+            .then_some(Path::AfterAntidependency),
+            Relation::WriteWrite { .. } => Some(Path::Other),
+            Relation::WriteRead | Relation::Session | Relation::RealTime => Some(match path {
+                Path::Empty => Path::Direct,
+                Path::Other if axioms != Axioms::Prefix => Path::Other,
+                _ => Path::Visible,
+            }),
+        }
+    }
+
+    fn refutation(&self, proof: &Proof) -> Refutation {
+        let id = |transaction: u32| self.observed.transactions[transaction as usize].id;
+        let name = |key: u32| self.observed.keys.get(key as usize).map_or("", |key| key.name).to_owned();
+        let lemma = |(pair, proof): &(Pair, Proof)| {
+            let &(_, key) = self.pairs.iter().find(|(other, _)| other == pair).expect("a pair of writers");
+            Lemma { first: id(pair.0), second: id(pair.1), key: name(key), opposite: self.refutation(proof) }
+        };
+        let link = |&edge: &usize| {
+            let Edge { from, to, relation, key, .. } = self.edges[edge];
+            Link { from: id(from), to: id(to), relation, key: name(key) }
+        };
+        Refutation {
+            lemmas: proof.lemmas.iter().map(lemma).collect(),
+            cycle: proof.cycle.iter().map(link).collect(),
+        }
+    }
+}

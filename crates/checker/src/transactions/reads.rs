@@ -1,0 +1,169 @@
+//! Separates what each transaction read from others from what it wrote itself, and checks internal consistency.
+//!
+//! ```text
+//! r x → [1], append x 2, r x → [1, 2]     two external reads of [1]
+//! w x 1, r x → 1                          no external read
+//! ```
+
+use anachron_vocabulary::{Step, Value};
+
+use super::index::{Index, NONE, elements, normalized, results, steps};
+use crate::table::count;
+
+/// The ways in which a single read can be invalid.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ReadAnomaly {
+    /// No transaction wrote the value.
+    Garbage,
+    /// A register is empty, although another read shows that it started with a value.
+    Absent,
+    /// Only aborted transactions wrote the value (G1a).
+    Aborted,
+    /// The writer overwrote or extended the value before it committed (G1b).
+    Intermediate,
+    /// The reader itself writes the value later.
+    Future,
+    /// A list contains an element more often than it was appended.
+    Duplicate,
+    /// A list contains an element without the one that its transaction appended before it.
+    Reordered,
+    /// A list has another transaction's element between two appends of one transaction (G0).
+    Interleaved,
+    /// Neither of two reads of a list is a prefix of the other.
+    Incompatible,
+    /// The read does not reflect the transaction's own latest write.
+    MissedOwnWrite,
+    /// The read differs from an earlier read in the same transaction.
+    NonRepeatable,
+}
+
+impl ReadAnomaly {
+    /// Returns whether the levels below read atomic allow the read.
+    pub(super) fn is_allowed_by_read_committed(self) -> bool {
+        matches!(self, Self::Absent | Self::MissedOwnWrite | Self::NonRepeatable)
+    }
+}
+
+/// An invalid read. Transactions are identified by their numbers in the [`Index`].
+#[derive(Clone, Copy, Debug)]
+pub(super) struct BadRead<'h> {
+    pub(super) anomaly: ReadAnomaly,
+    pub(super) reader: u32,
+    pub(super) step: u32,
+    pub(super) key: u32,
+    /// The offending value or list element.
+    pub(super) value: &'h Value,
+    /// The writer of that value, or the other reader of an incompatible list.
+    pub(super) other: Option<u32>,
+    /// For an interleaved element, the transaction whose appends it separates.
+    pub(super) interrupted: Option<u32>,
+}
+
+/// A read that the transaction's own earlier writes do not fully explain.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ExternalRead<'h> {
+    pub(super) transaction: u32,
+    pub(super) key: u32,
+    pub(super) step: u32,
+    /// The number of the transaction's own appends at the end of the list.
+    pub(super) own_appends: u32,
+    pub(super) value: &'h Value,
+}
+
+impl<'h> ExternalRead<'h> {
+    /// Returns the elements that other transactions appended, or `None` if the value is not a list.
+    pub(super) fn external_elements(&self) -> Option<&'h [Value]> {
+        elements(self.value).map(|all| &all[..all.len() - self.own_appends as usize])
+    }
+
+    pub(super) fn bad(&self, anomaly: ReadAnomaly, value: &'h Value, other: Option<u32>) -> BadRead<'h> {
+        let Self { transaction: reader, step, key, .. } = *self;
+        BadRead { anomaly, reader, step, key, value, other, interrupted: None }
+    }
+}
+
+/// The reads of all committed transactions.
+pub(super) struct Reads<'h> {
+    /// In the order of transactions and steps.
+    pub(super) external: Vec<ExternalRead<'h>>,
+    /// The first violation of the INT axiom, which read atomic and all stronger levels include.
+    pub(super) internal_anomaly: Option<BadRead<'h>>,
+}
+
+/// What the current transaction has done to a key.
+#[derive(Clone)]
+struct Access<'h> {
+    transaction: u32,
+    writes: Vec<&'h Value>,
+    last_read: Option<ExternalRead<'h>>,
+}
+
+impl<'h> Reads<'h> {
+    pub(super) fn new(index: &Index<'h>) -> Self {
+        let external = Vec::with_capacity(index.step_keys.len() - index.writes.len());
+        let mut reads = Self { external, internal_anomaly: None };
+        let untouched = Access { transaction: NONE, writes: Vec::new(), last_read: None };
+        let mut accesses = vec![untouched; index.keys.len()];
+        let mut remaining_keys = &index.step_keys[..];
+        for transaction in 0..count(index.transactions.len()) {
+            let record = index.record(transaction);
+            let keys;
+            (keys, remaining_keys) = remaining_keys.split_at(steps(record).len());
+            for (position, (step, value)) in steps(record).iter().zip(results(record)).enumerate() {
+                let key = keys[position];
+                let access = &mut accesses[key as usize];
+                if access.transaction != transaction {
+                    access.transaction = transaction;
+                    access.writes.clear();
+                    access.last_read = None;
+                }
+                let read = ExternalRead {
+                    transaction,
+                    key,
+                    step: count(position),
+                    own_appends: 0,
+                    value: normalized(value),
+                };
+                match step {
+                    Step::Write(_, value) => access.writes.push(normalized(value)),
+                    Step::Append(_, value) => access.writes.push(value),
+                    Step::Read(_) if index.keys[key as usize].is_list => reads.add_list_read(read, access),
+                    Step::Read(_) => reads.add_register_read(read, access),
+                }
+            }
+        }
+        reads
+    }
+
+    fn add_register_read(&mut self, read: ExternalRead<'h>, access: &mut Access<'h>) {
+        match (access.writes.last(), access.last_read) {
+            (Some(&own), _) if own != read.value => self.flag(&read, ReadAnomaly::MissedOwnWrite),
+            (None, Some(last)) if last.value != read.value => self.flag(&read, ReadAnomaly::NonRepeatable),
+            _ => {}
+        }
+        if !access.writes.iter().rev().any(|&own| own == read.value) {
+            access.last_read = Some(read);
+            self.external.push(read);
+        }
+    }
+
+    fn add_list_read(&mut self, mut read: ExternalRead<'h>, access: &mut Access<'h>) {
+        let list = elements(read.value).unwrap_or_default();
+        let ends_with_first = |&appends: &usize| {
+            list[list.len() - appends..].iter().eq(access.writes[..appends].iter().copied())
+        };
+        let own_appends = (1..=access.writes.len().min(list.len())).rev().find(ends_with_first).unwrap_or(0);
+        read.own_appends = count(own_appends);
+        if own_appends < access.writes.len() {
+            self.flag(&read, ReadAnomaly::MissedOwnWrite);
+        } else if access.last_read.is_some_and(|last| last.external_elements() != read.external_elements()) {
+            self.flag(&read, ReadAnomaly::NonRepeatable);
+        }
+        access.last_read = Some(read);
+        self.external.push(read);
+    }
+
+    fn flag(&mut self, read: &ExternalRead<'h>, anomaly: ReadAnomaly) {
+        self.internal_anomaly.get_or_insert(read.bad(anomaly, read.value, None));
+    }
+}

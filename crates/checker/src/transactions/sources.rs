@@ -1,0 +1,274 @@
+//! Finds the writes that each read could have returned.
+//!
+//! If every value is written once per key, each read has one source. Otherwise a read of a register, or an element
+//! of a list, is a [`Choice`] among the writes of its value.
+
+mod lists;
+mod resolve;
+
+use anachron_vocabulary::Value;
+
+use super::groups::Groups;
+use super::index::{Index, NONE, Status, normalized};
+use super::observed::INITIAL;
+use super::reads::{BadRead, ExternalRead, ReadAnomaly, Reads};
+use crate::table::{Interner, count};
+use lists::List;
+
+/// Whether reads may return uncommitted data.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum DirtyReads {
+    Forbidden,
+    /// Reads then constrain only the order of committed appends.
+    Allowed,
+}
+
+/// The origin of a register value or list element.
+#[derive(Clone, Copy, Debug)]
+enum Source {
+    /// An index into [`Index::writes`], or [`INITIAL`].
+    Write(u32),
+    /// An index into [`Sources::choices`].
+    Choice(u32),
+}
+
+/// What a read returned.
+#[derive(Clone, Copy, Debug)]
+enum Returned {
+    Register(Source),
+    /// A prefix of the key's longest read, with this many appended elements.
+    List(u32),
+}
+
+/// A register read or list element whose value was written more than once.
+#[derive(Clone, Copy, Debug)]
+struct Choice {
+    /// The transaction that read the register, or `NONE` for a list element.
+    reader: u32,
+    /// An index into [`Sources::candidates`].
+    candidates: u32,
+    /// The position of the most plausible candidate.
+    guess: u32,
+}
+
+/// The possible sources of all external reads.
+pub(super) struct Sources<'h> {
+    dirty_reads: DirtyReads,
+    reads: Vec<(ExternalRead<'h>, Returned)>,
+    /// By key. Empty for registers.
+    lists: Vec<List<'h>>,
+    choices: Vec<Choice>,
+    /// For each repeated value, its writes in the order in which their transactions returned.
+    candidates: Vec<Vec<u32>>,
+    /// The first read with [`ReadAnomaly::Absent`]. Such reads have no source.
+    pub(super) absent: Option<BadRead<'h>>,
+}
+
+impl<'h> Sources<'h> {
+    /// Matches reads to writes, or returns a read that has no valid source.
+    pub(super) fn new(
+        index: &Index<'h>,
+        reads: &Reads<'h>,
+        dirty_reads: DirtyReads,
+    ) -> Result<Self, BadRead<'h>> {
+        let mut sources = Self {
+            dirty_reads,
+            reads: Vec::with_capacity(reads.external.len()),
+            lists: Vec::new(),
+            choices: Vec::new(),
+            candidates: Vec::new(),
+            absent: None,
+        };
+        sources.match_lists(index, &reads.external)?;
+        let mut registers = Registers::new(index, &reads.external);
+        for read in &reads.external {
+            let returned = if index.keys[read.key as usize].is_list {
+                sources.list_prefix(read).map(Returned::List)
+            } else {
+                registers.match_read(&mut sources, read)?.map(Returned::Register)
+            };
+            sources.reads.extend(returned.map(|returned| (*read, returned)));
+        }
+        Ok(sources)
+    }
+
+    /// Returns the number of choices.
+    pub(super) fn choices(&self) -> usize {
+        self.choices.len()
+    }
+
+    /// Returns the number of candidates of a choice.
+    pub(super) fn alternatives(&self, choice: u32) -> u32 {
+        count(self.candidates[self.choices[choice as usize].candidates as usize].len())
+    }
+
+    /// Returns a candidate of a choice. Rank 0 is the guess, and higher ranks alternate around it.
+    fn candidate(&self, choice: u32, rank: u32) -> u32 {
+        let Choice { candidates, guess, .. } = self.choices[choice as usize];
+        let candidates = &self.candidates[candidates as usize];
+        let later = count(candidates.len()) - 1 - guess;
+        let position = match rank {
+            _ if rank > 2 * guess && guess <= later => rank,
+            _ if rank > 2 * later => count(candidates.len()) - 1 - rank,
+            _ if rank % 2 == 1 => guess - rank.div_ceil(2),
+            _ => guess + rank / 2,
+        };
+        candidates[position as usize]
+    }
+
+    /// Returns the choices that shape the subhistory of `members`, which are sorted transaction numbers.
+    pub(super) fn choices_among(&self, index: &Index<'h>, members: &[u32], ranks: &[u32]) -> Vec<u32> {
+        let is_member = |transaction: u32| members.binary_search(&transaction).is_ok();
+        let by_member = |write: u32| write == INITIAL || is_member(index.writer(write).number);
+        let mut has_member = vec![None; self.candidates.len()];
+        let is_involved = |&number: &u32| match self.choices[number as usize] {
+            // Any element with a member's value could be that member's append.
+            Choice { reader: NONE, candidates, .. } => *has_member[candidates as usize]
+                .get_or_insert_with(|| self.candidates[candidates as usize].iter().copied().any(by_member)),
+            Choice { reader, .. } => {
+                is_member(reader) && by_member(self.candidate(number, ranks[number as usize]))
+            }
+        };
+        (0..count(self.choices.len())).filter(is_involved).collect()
+    }
+
+    /// Estimates how implausible the next candidate of a choice is, by its distance in time from the current one.
+    pub(super) fn regret(&self, index: &Index<'h>, choice: u32, rank: u32) -> u64 {
+        if rank + 1 == self.alternatives(choice) {
+            return u64::MAX;
+        }
+        let number = |rank| match self.candidate(choice, rank) {
+            INITIAL => 0,
+            write => index.writer(write).number,
+        };
+        number(rank).abs_diff(number(rank + 1)).into()
+    }
+
+    fn add_candidates(&mut self, index: &Index<'h>, writes: impl Iterator<Item = u32>) -> u32 {
+        let mut writes: Vec<u32> = writes.collect();
+        writes.sort_unstable_by_key(|&write| (commit_time(index, write), write));
+        self.candidates.push(writes);
+        count(self.candidates.len() - 1)
+    }
+
+    fn add_choice(&mut self, reader: u32, candidates: u32, guess: usize) -> Source {
+        self.choices.push(Choice { reader, candidates, guess: count(guess) });
+        Source::Choice(count(self.choices.len() - 1))
+    }
+}
+
+/// A timestamp, with the transaction number to order histories that have no clock.
+type Time = (i64, u32);
+
+fn commit_time(index: &Index<'_>, write: u32) -> Time {
+    match write {
+        INITIAL => (i64::MIN, 0),
+        write => (index.writer(write).returned, index.writer(write).number),
+    }
+}
+
+/// Matches reads of registers to writes.
+struct Registers<'a, 'h> {
+    index: &'a Index<'h>,
+    initials: Vec<&'h Value>,
+    /// The values that have several sources, and their entries in [`Sources::candidates`].
+    repeated: Interner<(u32, &'h Value)>,
+    candidates: Vec<u32>,
+    /// The sorted return times of each key's committed writers, computed for the first choice.
+    commits: Option<Vec<Vec<Time>>>,
+}
+
+impl<'a, 'h> Registers<'a, 'h> {
+    fn new(index: &'a Index<'h>, reads: &[ExternalRead<'h>]) -> Self {
+        let mut initials: Vec<&Value> =
+            index.keys.iter().map(|key| key.initial.map_or(&Value::Null, normalized)).collect();
+        for read in reads.iter().filter(|read| index.keys[read.key as usize].initial.is_none()) {
+            let initial = &mut initials[read.key as usize];
+            if **initial == Value::Null && index.writes_of(read.key, read.value).next().is_none() {
+                *initial = read.value;
+            }
+        }
+        Self { index, initials, repeated: Interner::default(), candidates: Vec::new(), commits: None }
+    }
+
+    /// Returns the source of a read, or `None` if it constrains nothing.
+    fn match_read(
+        &mut self,
+        sources: &mut Sources<'h>,
+        read: &ExternalRead<'h>,
+    ) -> Result<Option<Source>, BadRead<'h>> {
+        let index = self.index;
+        let initial = (read.value == self.initials[read.key as usize]).then_some(INITIAL);
+        let writes = index.writes_of(read.key, read.value);
+        if initial.is_none() && writes.clone().next().is_none() {
+            // If the initial state is unknown, the key may have been empty before it received its initial value.
+            if *read.value == Value::Null && index.keys[read.key as usize].initial.is_none() {
+                sources.absent.get_or_insert(read.bad(ReadAnomaly::Absent, read.value, None));
+                return Ok(None);
+            }
+            return Err(read.bad(ReadAnomaly::Garbage, read.value, None));
+        }
+        if sources.dirty_reads == DirtyReads::Allowed {
+            return Ok(None);
+        }
+        let is_committed = |&write: &u32| index.writer(write).status != Status::Aborted;
+        let versions = writes.clone().filter(is_committed).filter(|&write| index.is_final(write));
+        let is_own = |write: u32| write != INITIAL && index.writer(write).number == read.transaction;
+        let mut eligible = versions.clone().filter(|&write| !is_own(write)).chain(initial);
+        match (eligible.next(), eligible.next()) {
+            (Some(write), None) => Ok(Some(Source::Write(write))),
+            (Some(_), Some(_)) => {
+                let value = self.repeated.number((read.key, read.value)) as usize;
+                if value == self.candidates.len() {
+                    self.candidates.push(sources.add_candidates(index, versions.chain(initial)));
+                }
+                let candidates = self.candidates[value];
+                let guess = self.guess(read, &sources.candidates[candidates as usize], is_own);
+                Ok(Some(sources.add_choice(read.transaction, candidates, guess)))
+            }
+            (None, _) => {
+                let write = writes.clone().find(is_committed).or(writes.clone().next()).expect("a write");
+                let anomaly = match index.writer(write).status {
+                    Status::Aborted => ReadAnomaly::Aborted,
+                    _ if is_own(write) => ReadAnomaly::Future,
+                    _ => ReadAnomaly::Intermediate,
+                };
+                Err(read.bad(anomaly, read.value, Some(index.writer(write).number)))
+            }
+        }
+    }
+
+    /// Picks the last candidate that returned before the read, or a concurrent one if that was overwritten.
+    fn guess(&mut self, read: &ExternalRead<'h>, candidates: &[u32], is_own: impl Fn(u32) -> bool) -> usize {
+        let index = self.index;
+        let reader = &index.transactions[read.transaction as usize];
+        let start = (reader.call, reader.number);
+        let split = candidates.partition_point(|&write| commit_time(index, write) < start);
+        let next = (split..candidates.len()).find(|&position| !is_own(candidates[position]));
+        let Some(previous) = split.checked_sub(1) else { return next.expect("an eligible write") };
+        let commits = &self.commits.get_or_insert_with(|| commit_times(index))[read.key as usize];
+        let written = commit_time(index, candidates[previous]);
+        let overwritten = commits.get(commits.partition_point(|&time| time <= written));
+        let is_concurrent = |&position: &usize| {
+            let writer = index.writer(candidates[position]);
+            (writer.call, writer.number) < (reader.returned, reader.number)
+        };
+        next.filter(|_| overwritten.is_some_and(|&time| time < start))
+            .filter(is_concurrent)
+            .unwrap_or(previous)
+    }
+}
+
+fn commit_times(index: &Index<'_>) -> Vec<Vec<Time>> {
+    let writers =
+        index.updates.iter().map(|update| (update.key, &index.transactions[update.transaction as usize]));
+    let committed = writers.filter(|(_, writer)| writer.status == Status::Committed);
+    let times =
+        Groups::new(index.keys.len(), committed.map(|(key, writer)| (key, (writer.returned, writer.number))));
+    let sorted = |key| {
+        let mut times = times.get(key).to_vec();
+        times.sort_unstable();
+        times
+    };
+    (0..count(times.len())).map(sorted).collect()
+}

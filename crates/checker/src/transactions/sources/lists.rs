@@ -1,0 +1,193 @@
+//! Matches the elements of lists to appends.
+//!
+//! A list has one version order, so every read is a prefix of the longest read, and only that read needs matching.
+
+use anachron_vocabulary::Value;
+
+use super::{DirtyReads, Source, Sources};
+use crate::table::{Interner, count};
+use crate::transactions::index::{Index, NONE, Status, elements};
+use crate::transactions::reads::{BadRead, ExternalRead, ReadAnomaly};
+
+/// The longest read of a list.
+#[derive(Clone, Default)]
+pub(super) struct List<'h> {
+    /// The elements that the list starts with.
+    initial: &'h [Value],
+    longest: Option<ExternalRead<'h>>,
+    /// Whether every transaction that appends to the list is known to have committed.
+    pub(super) is_certain: bool,
+    /// The appended elements. If dirty reads are allowed, only those that certainly committed.
+    pub(super) elements: Vec<(&'h Value, Source)>,
+}
+
+impl<'h> Sources<'h> {
+    /// Finds the longest read of each list, and the sources of its elements.
+    pub(super) fn match_lists(
+        &mut self,
+        index: &Index<'h>,
+        reads: &[ExternalRead<'h>],
+    ) -> Result<(), BadRead<'h>> {
+        if !index.keys.iter().any(|key| key.is_list) {
+            return Ok(());
+        }
+        let reads = || reads.iter().filter(|read| index.keys[read.key as usize].is_list);
+        let mut lists = vec![List { is_certain: true, ..List::default() }; index.keys.len()];
+        for update in &index.updates {
+            let status = index.transactions[update.transaction as usize].status;
+            lists[update.key as usize].is_certain &= status == Status::Committed;
+        }
+        for read in reads() {
+            let list = &mut lists[read.key as usize];
+            let values = read.external_elements().ok_or(read.bad(ReadAnomaly::Garbage, read.value, None))?;
+            if list.longest.is_none_or(|longest| external(&longest).len() < values.len()) {
+                list.longest = Some(*read);
+            }
+        }
+        for (list, key) in lists.iter_mut().zip(&index.keys) {
+            let Some(longest) = list.longest else { continue };
+            let is_unwritten = |value: &&'h Value| index.writes_of(longest.key, value).next().is_none();
+            list.initial = match key.initial {
+                Some(initial) => elements(initial).unwrap_or_default(),
+                None => &external(&longest)[..external(&longest).iter().take_while(is_unwritten).count()],
+            };
+        }
+        let mut appended: Vec<Vec<&'h Value>> = vec![Vec::new(); lists.len()];
+        let mut witnesses: Vec<Option<ExternalRead<'h>>> = vec![None; lists.len()];
+        for read in reads() {
+            let key = read.key as usize;
+            let List { initial, longest: Some(longest), .. } = lists[key] else { continue };
+            let is_longest = (read.transaction, read.step) == (longest.transaction, longest.step);
+            let is_prefix = starts_with(external(&longest), external(read));
+            if !starts_with(external(read), initial) {
+                return Err(read.bad(ReadAnomaly::Garbage, read.value, None));
+            }
+            if self.dirty_reads == DirtyReads::Forbidden && !is_prefix {
+                return Err(read.bad(ReadAnomaly::Incompatible, read.value, Some(longest.transaction)));
+            }
+            let may_duplicate_own = self.dirty_reads == DirtyReads::Allowed && read.own_appends > 0;
+            if is_prefix && !is_longest && !may_duplicate_own {
+                continue;
+            }
+            let values = self.checked_elements(index, read, initial.len())?;
+            if values.iter().zip(&appended[key]).any(|(one, other)| one != other) {
+                let other = witnesses[key].map(|witness| witness.transaction);
+                return Err(read.bad(ReadAnomaly::Incompatible, read.value, other));
+            }
+            if values.len() > appended[key].len() {
+                (appended[key], witnesses[key]) = (values, Some(*read));
+            }
+        }
+        for ((list, values), witness) in lists.iter_mut().zip(appended).zip(witnesses) {
+            list.longest = witness;
+            if let Some(witness) = witness {
+                list.elements = self.element_sources(index, witness.key, &values);
+            }
+        }
+        self.lists = lists;
+        Ok(())
+    }
+
+    /// Returns the length of the prefix that a read observed, or `None` if the read constrains nothing.
+    pub(super) fn list_prefix(&self, read: &ExternalRead<'h>) -> Option<u32> {
+        let list = &self.lists[read.key as usize];
+        let length = match self.dirty_reads {
+            DirtyReads::Forbidden => external(read).len() - list.initial.len(),
+            DirtyReads::Allowed => {
+                list.longest.filter(|one| (one.transaction, one.step) == (read.transaction, read.step))?;
+                list.elements.len()
+            }
+        };
+        Some(count(length))
+    }
+
+    /// Checks that enough appends exist for the elements of a read, and returns those that fix a version order.
+    fn checked_elements(
+        &self,
+        index: &Index<'h>,
+        read: &ExternalRead<'h>,
+        initial: usize,
+    ) -> Result<Vec<&'h Value>, BadRead<'h>> {
+        let is_dirty = self.dirty_reads == DirtyReads::Allowed;
+        let values = if is_dirty { elements(read.value).unwrap_or_default() } else { external(read) };
+        let mut distinct = Interner::default();
+        // For each distinct value: its unmatched appends, those of them that did not abort, and whether all committed.
+        let mut supplies: Vec<(usize, usize, bool)> = Vec::new();
+        let mut ordered = Vec::with_capacity(values.len() - initial);
+        for (position, value) in values.iter().enumerate().skip(initial) {
+            let writers = || index.writes_of(read.key, value).map(|write| index.writer(write));
+            let number = distinct.number(value) as usize;
+            if number == supplies.len() {
+                supplies.push(writers().fold((0, 0, true), |(all, live, committed), writer| {
+                    let is_live = usize::from(writer.status != Status::Aborted);
+                    (all + 1, live + is_live, committed && writer.status == Status::Committed)
+                }));
+            }
+            let (all, live, is_committed) = &mut supplies[number];
+            if *all == 0 {
+                let writer = writers().next().map(|writer| writer.number);
+                let anomaly = if writer.is_some() { ReadAnomaly::Duplicate } else { ReadAnomaly::Garbage };
+                return Err(read.bad(anomaly, value, writer));
+            }
+            if *live == 0 && !is_dirty {
+                let writer = writers().find(|writer| writer.status == Status::Aborted);
+                return Err(read.bad(ReadAnomaly::Aborted, value, writer.map(|writer| writer.number)));
+            }
+            (*all, *live) = (*all - 1, live.saturating_sub(1));
+            if position < external(read).len() && (*is_committed || !is_dirty) {
+                ordered.push(value);
+            }
+        }
+        Ok(ordered)
+    }
+
+    /// Finds the append of each element. For a repeated value, the guess matches occurrences to appends in order.
+    fn element_sources(
+        &mut self,
+        index: &Index<'h>,
+        key: u32,
+        values: &[&'h Value],
+    ) -> Vec<(&'h Value, Source)> {
+        let mut repeated = Interner::default();
+        // For each repeated value: its candidates, and the positions at which it occurs.
+        let mut occurrences: Vec<(u32, Vec<usize>)> = Vec::new();
+        let mut sources = Vec::with_capacity(values.len());
+        for (position, &value) in values.iter().enumerate() {
+            let writes =
+                index.writes_of(key, value).filter(|&write| index.writer(write).status != Status::Aborted);
+            sources.push((value, Source::Write(writes.clone().next().unwrap_or(NONE))));
+            if writes.clone().nth(1).is_some() {
+                let number = repeated.number(value) as usize;
+                if number == occurrences.len() {
+                    occurrences.push((self.add_candidates(index, writes), Vec::new()));
+                }
+                occurrences[number].1.push(position);
+            }
+        }
+        for (candidates, positions) in occurrences {
+            let writes = &self.candidates[candidates as usize];
+            let is_committed = |guess: &usize| index.writer(writes[*guess]).status == Status::Committed;
+            let mut guesses: Vec<usize> = (0..writes.len()).filter(is_committed).collect();
+            let missing = positions.len().saturating_sub(guesses.len());
+            guesses.extend((0..writes.len()).filter(|guess| !is_committed(guess)).take(missing));
+            guesses.sort_unstable();
+            for (position, guess) in positions.into_iter().zip(guesses) {
+                sources[position].1 = self.add_choice(NONE, candidates, guess);
+            }
+        }
+        sources
+    }
+}
+
+fn external<'h>(read: &ExternalRead<'h>) -> &'h [Value] {
+    read.external_elements().unwrap_or_default()
+}
+
+/// Equivalent to `list.starts_with(prefix)`, but several times faster for integers.
+fn starts_with(list: &[Value], prefix: &[Value]) -> bool {
+    let is_equal = |(one, other): (&Value, &Value)| match (one, other) {
+        (Value::Integer(one), Value::Integer(other)) => one == other,
+        (one, other) => one == other,
+    };
+    prefix.len() <= list.len() && prefix.iter().zip(list).all(is_equal)
+}

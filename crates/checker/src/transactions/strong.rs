@@ -1,0 +1,255 @@
+//! Decides prefix consistency, (parallel) snapshot isolation and serializability, which are NP-complete.
+//!
+//! Each of these levels asks for a total order of events. Under serializability an event is a transaction. Under
+//! snapshot isolation and prefix consistency, a transaction has two: its start, at which it reads, and its commit,
+//! at which it writes (Biswas and Enea, OOPSLA 2019).
+//!
+//! Cobra, Viper and PolySI encode all constraints on that order up front, which is quadratic in the writes of a key.
+//! This module starts from the order that the timestamps suggest and replays it. Only a read that fails the replay
+//! becomes a clause for the [`solver`], which reorders the nearby events. If timestamps are missing or misleading,
+//! [`prune`] first derives the edges that every order contains.
+
+mod order;
+mod prune;
+mod replay;
+mod solver;
+
+use super::Outcome;
+use super::effort::Effort;
+use super::graph::{Graph, Neighbour, Sorted};
+use super::groups::Groups;
+use super::index::NONE;
+use super::level::{Axioms, Definition};
+use super::observed::{INITIAL, Observed, sorted};
+use crate::Limit;
+use crate::table::count;
+use replay::{Replay, Replayed};
+
+/// The work per transaction, read and version that a replay may take before the constraints are pruned.
+const REPLAY_EFFORT: u64 = 30;
+
+/// The number of transactions on each side of a stalled replay that are checked on their own.
+const WINDOW: u32 = 500;
+
+pub(super) fn check(
+    observed: &Observed<'_>,
+    level: Definition,
+    effort: &mut Effort<'_, '_>,
+) -> Result<Outcome, Limit> {
+    let mut events = Events::new(observed, level);
+    let by_return = |transaction: u32| observed.transactions[transaction as usize].returned;
+    let allowance = REPLAY_EFFORT * observed.size() as u64 + 10_000;
+    let stalled = match effort.within(allowance, |effort| events.solve(by_return, effort)) {
+        Err((Limit::Configurations, transaction)) => transaction,
+        result => return result.map_err(|(limit, _)| limit),
+    };
+    if observed.len() > 8 * WINDOW {
+        // Anomalies are usually local, and a small subhistory can be pruned even if it has no sessions.
+        let window: Vec<u32> =
+            (stalled.saturating_sub(WINDOW)..observed.len().min(stalled + WINDOW)).collect();
+        let local = effort.within(allowance, |effort| check(&observed.restrict(&window), level, effort));
+        if let Ok(Outcome::Violated(suspects)) = local {
+            return Ok(Outcome::Violated(suspects.iter().map(|&one| window[one as usize]).collect()));
+        }
+    }
+    let result = match events.prune(effort)? {
+        Some(ranks) => events.solve(|transaction| ranks[transaction as usize], effort),
+        None => events.solve(by_return, effort),
+    };
+    result.map_err(|(limit, _)| limit)
+}
+
+/// The events of a history, and the edges that every valid order of them contains.
+struct Events<'a, 'h> {
+    observed: &'a Observed<'h>,
+    axioms: Axioms,
+    /// The number of events per transaction.
+    stride: u32,
+    graph: Graph,
+    /// The first edge that pruning derived.
+    derived_from: u32,
+    /// For each derived edge, the ends of the path of earlier edges that implies it.
+    premises: Vec<(u32, u32)>,
+}
+
+impl<'a, 'h> Events<'a, 'h> {
+    fn new(observed: &'a Observed<'h>, level: Definition) -> Self {
+        let stride = if matches!(level.axioms, Axioms::Prefix | Axioms::Snapshot) { 2 } else { 1 };
+        let mut graph = Graph::new(observed.len() * stride);
+        graph.add_external_order(observed, level.respects, |one| one * stride, |one| (one + 1) * stride - 1);
+        let mut events =
+            Self { observed, axioms: level.axioms, stride, graph, derived_from: 0, premises: Vec::new() };
+        if stride == 2 {
+            (0..observed.len()).for_each(|one| events.graph.add(events.start(one), events.commit(one)));
+        }
+        for read in &observed.reads {
+            if let Some(source) = observed.writer(read.version) {
+                events.graph.add(events.commit(source), events.start(read.transaction));
+            }
+        }
+        events.add_known_version_orders();
+        events.derived_from = events.graph.len();
+        events
+    }
+
+    #[inline]
+    fn start(&self, transaction: u32) -> u32 {
+        transaction * self.stride
+    }
+
+    #[inline]
+    fn commit(&self, transaction: u32) -> u32 {
+        (transaction + 1) * self.stride - 1
+    }
+
+    /// Returns the transaction of an event, or `None` for an auxiliary node.
+    #[inline]
+    fn transaction(&self, node: u32) -> Option<u32> {
+        Some(node >> (self.stride - 1)).filter(|&transaction| transaction < self.observed.len())
+    }
+
+    /// Returns the event of `writer` that must follow the commit of the previous writer of the same key.
+    fn overwrite(&self, writer: u32) -> u32 {
+        if self.axioms == Axioms::Snapshot { self.start(writer) } else { self.commit(writer) }
+    }
+
+    /// Groups the readers of each version. The group of a key's initial version follows those of all versions.
+    fn readers(&self) -> Groups<u32> {
+        let (observed, versions) = (self.observed, count(self.observed.versions.len()));
+        let readers = observed.reads.iter().map(|read| {
+            (if read.version == INITIAL { versions + read.key } else { read.version }, read.transaction)
+        });
+        Groups::new(observed.versions.len() + observed.keys.len(), readers)
+    }
+
+    /// Adds the write-write and read-write dependencies of the versions whose successors are known.
+    fn add_known_version_orders(&mut self) {
+        let observed = self.observed;
+        let (readers, unordered) = (self.readers(), observed.unordered_versions());
+        let writer = |version: &u32| observed.version(*version).transaction;
+        let mut writers = Vec::new();
+        for (order, key) in observed.list_orders.iter().zip(0..) {
+            let mut previous = count(observed.versions.len()) + key;
+            for next in order.chunks(1).chain([unordered.get(key)]) {
+                writers.clear();
+                writers.extend(next.iter().map(writer));
+                if let Some(earlier) = observed.versions.get(previous as usize) {
+                    for &later in &writers {
+                        self.graph.add(self.commit(earlier.transaction), self.overwrite(later));
+                    }
+                }
+                self.add_antidependencies(readers.get(previous), &writers);
+                previous = next.first().copied().unwrap_or(NONE);
+            }
+        }
+        // A transaction that reads a register and then writes it overwrites the version that it read.
+        for (version, number) in observed.versions.iter().zip(0..) {
+            if readers.get(number).len() > 1 && !observed.is_list(version.key) {
+                writers.clear();
+                writers.extend(
+                    readers
+                        .get(number)
+                        .iter()
+                        .filter(|&&one| observed.version_of(one, version.key).is_some()),
+                );
+                writers.dedup();
+                self.add_antidependencies(readers.get(number), &writers);
+            }
+        }
+    }
+
+    /// Makes every reader start before every other transaction among `writers` commits. Both are sorted.
+    fn add_antidependencies(&mut self, readers: &[u32], writers: &[u32]) {
+        if self.axioms == Axioms::ParallelSnapshot || readers.is_empty() || writers.is_empty() {
+            return;
+        }
+        // With one event per transaction, a reader that is also a writer would precede itself through a new node.
+        let both = readers.iter().copied().find(|one| self.stride == 1 && writers.binary_search(one).is_ok());
+        let hub = match (both, writers) {
+            (Some(transaction), _) | (None, &[transaction]) => self.commit(transaction),
+            _ => self.graph.add_node(),
+        };
+        for &reader in readers {
+            if self.start(reader) != hub {
+                self.graph.add(self.start(reader), hub);
+            }
+        }
+        for &writer in writers {
+            if self.commit(writer) != hub {
+                self.graph.add(hub, self.commit(writer));
+            }
+        }
+    }
+
+    /// Searches for a valid order, starting from the one that sorts commits by `estimate`.
+    ///
+    /// If a limit is reached, also returns the transaction at which the replay stalled.
+    fn solve(
+        &self,
+        estimate: impl Fn(u32) -> i64,
+        effort: &mut Effort<'_, '_>,
+    ) -> Result<Outcome, (Limit, u32)> {
+        let mut commits: Vec<(i64, u32)> =
+            (0..self.observed.len()).map(|one| (estimate(one), self.commit(one))).collect();
+        commits.sort_unstable();
+        let predecessors = self.graph.predecessors();
+        let sorted = self.graph.sort(&predecessors, commits.iter().map(|&(_, node)| node), effort);
+        let (nodes, edges) = match sorted.map_err(|limit| (limit, 0))? {
+            Sorted::Cycle(edges) => (Vec::new(), edges),
+            Sorted::Order(order) => {
+                let order = self.advance_reads(&predecessors, order);
+                let mut replay = Replay::new(self, &predecessors, order);
+                match replay.run(effort).map_err(|limit| (limit, replay.frontier()))? {
+                    Replayed::Valid(order) => return Ok(Outcome::Holds(order)),
+                    Replayed::Impossible { nodes, edges } => (nodes, edges),
+                }
+            }
+        };
+        Ok(Outcome::Violated(self.suspects(&predecessors, nodes, edges, effort)))
+    }
+
+    /// Moves each event that writes nothing as early as its dependencies allow, where it misses the fewest writes.
+    fn advance_reads(&self, predecessors: &Groups<Neighbour>, mut order: Vec<u32>) -> Vec<u32> {
+        let observed = self.observed;
+        let mut anchors = vec![0_u32; order.len()];
+        let mut last_commits = vec![0; observed.keys.len()];
+        for (&node, position) in order.iter().zip(1..) {
+            let transaction = self.transaction(node);
+            let versions = transaction.map_or(0..0, |one| observed.versions_of(one));
+            let keys = versions.clone().map(|version| observed.version(version).key as usize);
+            anchors[node as usize] =
+                if !versions.is_empty() && transaction.map(|one| self.commit(one)) == Some(node) {
+                    keys.for_each(|key| last_commits[key] = position);
+                    position
+                } else {
+                    let overwritten =
+                        keys.filter(|_| self.axioms == Axioms::Snapshot).map(|key| last_commits[key]);
+                    let earlier = predecessors.get(node).iter().map(|earlier| anchors[earlier.node as usize]);
+                    earlier.chain(overwritten).max().unwrap_or(0)
+                };
+        }
+        order.sort_by_key(|&node| anchors[node as usize]);
+        order
+    }
+
+    /// Returns the transactions behind some nodes and edges, including the premises of derived edges.
+    fn suspects(
+        &self,
+        predecessors: &Groups<Neighbour>,
+        mut nodes: Vec<u32>,
+        mut edges: Vec<u32>,
+        effort: &mut Effort<'_, '_>,
+    ) -> Vec<u32> {
+        let mut is_explained = vec![false; self.premises.len()];
+        while let Some(edge) = edges.pop() {
+            nodes.extend(self.graph.endpoints(&[edge]));
+            if let Some(derived) = edge.checked_sub(self.derived_from)
+                && !std::mem::replace(&mut is_explained[derived as usize], true)
+            {
+                let (from, to) = self.premises[derived as usize];
+                edges.extend(self.graph.path(predecessors, from, to, edge, effort).unwrap_or_default());
+            }
+        }
+        sorted(nodes.into_iter().filter_map(|node| self.transaction(node)))
+    }
+}

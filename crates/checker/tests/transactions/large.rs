@@ -1,0 +1,110 @@
+//! Histories of a correct multi-version store, too large for the oracle. The store's design gives their levels.
+
+use anachron_checker::levels::State;
+use anachron_checker::testing::Mvcc;
+use anachron_checker::transactions::{IsolationChecker, IsolationLevel as Level};
+use anachron_checker::{Budget, CheckOptions, Limit, Model};
+use anachron_history::History;
+
+/// Returns the number of transactions, which `ANACHRON_LARGE` overrides.
+fn size() -> usize {
+    std::env::var("ANACHRON_LARGE").map_or(3_000, |size| size.parse().expect("a number"))
+}
+
+/// Decides a level. A poll follows a fixed amount of work, so the bound on polls bounds the work without a clock.
+fn decide(history: &History, level: Level) -> State {
+    let options = CheckOptions::new(Model::Transactions);
+    let mut polls = 0;
+    let mut stop = || {
+        polls += 1;
+        polls > 20_000
+    };
+    let start = std::time::Instant::now();
+    let mut checker = IsolationChecker::new(history, &options).unwrap();
+    let state = checker.decide(level, &mut Budget::with_stop(&mut stop));
+    let size = checker.grades().counterexample(level).map(|one| (one.name(), one.transactions().len()));
+    println!("{level}: {state:?} {size:?} after {polls} polls and {:?}", start.elapsed());
+    state
+}
+
+fn store(configure: impl FnOnce(&mut Mvcc)) -> History {
+    let mut store = Mvcc::new(size());
+    configure(&mut store);
+    store.history(1)
+}
+
+#[test]
+fn snapshots_with_blind_writes_satisfy_every_level_below_serializability() {
+    for (unknown_permille, clients, keys) in [(0, 10, 100), (50, 10, 100), (50, 50, 20)] {
+        let history = store(|store| {
+            (store.unknown_permille, store.clients, store.keys) = (unknown_permille, clients, keys);
+        });
+        for &level in Level::STANDARD.iter().filter(|&&level| Level::STRONG_SNAPSHOT_ISOLATION.implies(level))
+        {
+            assert_eq!(decide(&history, level), State::Holds, "{level}");
+        }
+    }
+}
+
+#[test]
+fn stale_snapshots_violate_only_the_levels_with_sessions() {
+    let history = store(|store| (store.lag, store.unknown_permille) = (30, 20));
+    for level in [Level::SNAPSHOT_ISOLATION, Level::PARALLEL_SNAPSHOT_ISOLATION, Level::READ_ATOMIC] {
+        assert_eq!(decide(&history, level), State::Holds, "{level}");
+    }
+    for level in [Level::SESSION_SNAPSHOT_ISOLATION, Level::PREFIX, Level::CAUSAL, Level::SESSION_READ_ATOMIC]
+    {
+        assert_eq!(decide(&history, level), State::Violated, "{level}");
+    }
+}
+
+#[test]
+fn serializable_histories_are_decided_with_and_without_a_clock() {
+    for (has_clock, clients, keys) in
+        [(true, 10, 100), (false, 10, 100), (false, 25, 1_000), (false, 50, 100)]
+    {
+        let history = store(|store| {
+            (store.validates_reads, store.has_clock, store.clients, store.keys) =
+                (true, has_clock, clients, keys);
+        });
+        for level in
+            [Level::SERIALIZABLE, Level::STRICT_SERIALIZABLE, Level::SNAPSHOT_ISOLATION, Level::CAUSAL]
+        {
+            assert_eq!(decide(&history, level), State::Holds, "{level}");
+        }
+    }
+}
+
+#[test]
+fn snapshot_isolation_is_distinguished_from_serializability_without_a_clock() {
+    let history = store(|store| store.has_clock = false);
+    assert_eq!(decide(&history, Level::SESSION_SERIALIZABLE), State::Violated);
+    assert_eq!(decide(&history, Level::SNAPSHOT_ISOLATION), State::Holds);
+}
+
+#[test]
+fn repeated_values_are_attributed() {
+    for values in [100, 5] {
+        let history = store(|store| store.values = values);
+        for level in [Level::READ_COMMITTED, Level::READ_ATOMIC, Level::CAUSAL, Level::SNAPSHOT_ISOLATION] {
+            assert_eq!(decide(&history, level), State::Holds, "{level}");
+        }
+    }
+}
+
+#[test]
+fn a_stopped_check_is_undecided_with_its_reason() {
+    let history = store(|store| (store.validates_reads, store.has_clock) = (true, false));
+    let options = CheckOptions::new(Model::Transactions);
+    for allowed in [0, 1, 5] {
+        let mut polls = 0;
+        let mut stop = || {
+            polls += 1;
+            polls > allowed
+        };
+        let mut checker = IsolationChecker::new(&history, &options).unwrap();
+        assert_eq!(checker.decide(Level::SERIALIZABLE, &mut Budget::with_stop(&mut stop)), State::Undecided);
+        assert_eq!(checker.grades().limit(Level::SERIALIZABLE), Some(Limit::Stopped));
+        assert_eq!(polls, allowed + 1);
+    }
+}
