@@ -99,7 +99,7 @@ pub(crate) fn view(view: &View<'_>, origin: Option<i64>) -> Json {
     let end = history.records.iter().filter_map(|record| record.end).map(|end| clock.at(end.0)).max();
     let end =
         end.unwrap_or(0).max(history.records.iter().map(|record| clock.at(record.call.0)).max().unwrap_or(0));
-    let end = end + end / 50 + 1;
+    let end = end.saturating_add(end / 50 + 1);
     let (labels, operations) = operations(history, clock);
     let unanswered: Vec<String> = view.unanswered.iter().map(|name| safe(name)).collect();
     json!({

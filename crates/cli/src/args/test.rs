@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use anachron_checker::transactions::Level;
+use anachron_checker::transactions::IsolationLevel;
 use anachron_program::{Nemesis, Topology, Workload};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
@@ -98,9 +98,9 @@ pub(crate) struct TestArgs {
     /// How often a log or an object of transactions is written, until another one takes its place
     #[arg(long, value_name = "N", default_value = "16", value_parser = parse_few, help_heading = "Workload")]
     pub max_writes_per_key: u16,
-    /// The isolation that transactions have to keep
-    #[arg(long, value_name = "LEVEL", default_value = "strict-serializable", value_parser = named(Level::ALL.map(|level| (level.name(), level))), help_heading = "Workload")]
-    pub consistency_models: Level,
+    /// Isolation level that transactions must satisfy, by its name in Maelstrom or in `anachron check`
+    #[arg(long, value_name = "LEVEL", default_value = "strict-serializable", value_parser = super::values::parse_level, help_heading = "Workload")]
+    pub consistency_models: IsolationLevel,
     /// Which part of the operations has to be answered: `total`, or a number from 0 to 1
     #[arg(long, value_name = "PART", value_parser = parse_availability, help_heading = "Workload")]
     pub availability: Option<f64>,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anachron_checker::Decision;
 use anachron_checker::explain::AnomalyKind;
-use anachron_checker::transactions::Level;
+use anachron_checker::transactions::IsolationLevel;
 use anachron_history::Keys;
 use anachron_report::plot::Axis;
 use anachron_scenario::Change;
@@ -20,7 +20,7 @@ pub(crate) struct Expected {
     /// The kind of anomaly, if that matters.
     pub kind: Option<AnomalyKind>,
     /// Of transactions: the isolation level that has to hold, instead of the verdict.
-    pub level: Option<Level>,
+    pub level: Option<IsolationLevel>,
 }
 
 impl Expected {
@@ -81,15 +81,19 @@ pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
 /// The same, or an isolation level that has to hold.
 pub(super) fn parse_expected_or_level(text: &str) -> Result<Expected, String> {
     let holds = |level| Expected { decision: Decision::Linearizable, kind: None, level: Some(level) };
-    Level::from_name(text).map(holds).map_or_else(
-        || {
-            parse_expected(text).map_err(|why| {
-                let levels = Level::ALL.map(Level::name).join(", ");
-                if text.contains(':') { why } else { format!("{why}; of transactions the levels {levels}") }
-            })
-        },
-        Ok,
-    )
+    parse_expected(text).or_else(|error| match parse_level(text) {
+        Ok(level) => Ok(holds(level)),
+        Err(_) if text.contains(':') => Err(error),
+        Err(levels) => Err(format!("{error}; for transactions, {levels}")),
+    })
+}
+
+/// Parses an isolation level, by our name or by that of SQL, Elle or Maelstrom.
+pub(super) fn parse_level(text: &str) -> Result<IsolationLevel, String> {
+    IsolationLevel::from_name(text).ok_or_else(|| {
+        let names: Vec<&str> = IsolationLevel::STANDARD.iter().map(|level| level.name()).collect();
+        format!("the isolation levels are {}", names.join(", "))
+    })
 }
 
 /// Reads `PATH=VALUE`.

@@ -9,8 +9,9 @@ use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anachron_checker::explain::{Explanation, explain_first_within};
+use anachron_checker::explain::{AnomalyKind, Explanation, explain_first_within};
 use anachron_checker::levels::Grades;
+use anachron_checker::transactions::IsolationLevel;
 use anachron_checker::{CheckOptions, Decision, Judgement, Model, fit};
 use anachron_experiment::judge::{Limits, judge};
 use anachron_experiment::memory::is_enough_to_read;
@@ -23,7 +24,7 @@ use serde_json::json;
 use super::deadline::Deadline;
 use super::guess::guess;
 use super::hints::{Assumed, Refuted};
-use super::isolation::Isolation;
+use super::isolation::{Isolation, Request};
 use super::levels::grade;
 use super::proof::recheck;
 use super::stream::{Followed, Wanted, follow};
@@ -34,7 +35,7 @@ use crate::interrupt::{INTERRUPTED, at_the_mercy_of, interrupted};
 use crate::output::{Output, note};
 use crate::progress::Progress;
 use crate::source::quoted_file;
-use crate::target::Outputs;
+use crate::target::{Outputs, Target};
 use anachron_report::certificate::Certificate;
 
 /// How the files came out.
@@ -139,7 +140,7 @@ struct Judged<'a> {
     /// What the servers were doing, as far as the file tells it.
     account: Account,
     grades: Option<Grades>,
-    /// How far transactions were isolated, if that is asked for or not all that could be.
+    /// The isolation levels, for transactions.
     isolation: Option<Isolation>,
     /// What may be wrong with the question, if the answer is no.
     hints: Vec<String>,
@@ -287,8 +288,20 @@ fn told(
     let limits = excerpt.unwrap_or_else(|| args.budget.limits());
     let deadline = Deadline::start(limits);
     let verdict_limits = deadline.verdict_limits(args.levels);
-    let (judged, known) = match Isolation::judged(&parsed.history, options, limits) {
-        Some((judgement, isolation)) => (Ok(judgement), Some(isolation)),
+    let expected = args.expect.and_then(|expected| expected.level);
+    let is_jsonl = matches!(output.format, crate::args::Format::Jsonl);
+    let needs_verdict =
+        is_jsonl || args.verify || args.files.len() > 1 || certificate.is_some() || report.is_some();
+    let request = Request { expected, all_levels: args.levels, needs_verdict };
+    let (judged, isolation) = match Isolation::check(&parsed.history, options, request, &deadline) {
+        Some((Some(judgement), isolation)) => (Ok(judgement), Some(isolation)),
+        Some((None, isolation)) => {
+            drop(progress);
+            tally
+                .verdicts
+                .count(Decision::Undecided, expected.map_or(Met::NotDecided, |level| isolation.met(level)));
+            return said::level_only(&name, parsed, &isolation, deadline.elapsed(), output);
+        }
         None => (judge(&parsed.history, options, verdict_limits, &INTERRUPTED), None),
     };
     drop(progress);
@@ -307,34 +320,23 @@ fn told(
         tell(file, &name, &message, output)?;
     }
     // The text output for transactions does not show the extent.
-    let shows_extent =
-        known.is_none() || matches!(output.format, crate::args::Format::Jsonl) || args.report.is_some();
-    let with_extent = shows_extent && excerpt.is_none();
+    let with_extent = (isolation.is_none() || is_jsonl || args.report.is_some()) && excerpt.is_none();
     let (explanation, is_unnamed) =
-        explain(parsed, options, &judgement, known.as_ref(), with_extent, &deadline);
+        explain(parsed, options, &judgement, isolation.as_ref(), with_extent, &deadline);
     let kind = explanation.as_ref().map(|explanation| explanation.kind);
-    let expected = args.expect.and_then(|expected| expected.level);
     let is_broken = judgement.decision() == Decision::NotLinearizable;
-    let is_graded = args.levels || is_broken || expected.is_some();
-    let classify = || known.or_else(|| Isolation::of(&parsed.history, options, limits));
-    let isolation = is_graded.then(classify).flatten();
-    match (expected, &isolation) {
-        (None, _) if is_unnamed && args.expect.is_some_and(|expected| expected.kind.is_some()) => {
+    match expected {
+        None if is_unnamed && args.expect.is_some_and(|expected| expected.kind.is_some()) => {
             tally.verdicts.count(judgement.decision(), Met::NotDecided)
         }
-        (None, _) => tally.verdicts.add(judgement.decision(), kind, args.expect),
-        (Some(level), Some(isolation)) => tally.verdicts.count(judgement.decision(), isolation.met(level)),
-        (Some(_), None) if options.model == Model::Transactions => {
-            tally.verdicts.count(judgement.decision(), Met::NotDecided)
-        }
-        (Some(level), None) => {
-            return Err(Failure::usage(format!(
-                "{name}: `--expect {level}` is for transactions, and this was judged as {}",
-                options.model
-            )));
+        None => tally.verdicts.add(judgement.decision(), kind, args.expect),
+        Some(level) => {
+            let met = level_met(level, isolation.as_ref(), judgement.decision(), options.model, &name)?;
+            tally.verdicts.count(judgement.decision(), met)
         }
     };
-    let hints = if is_broken && excerpt.is_none() {
+    let hints = if is_broken && excerpt.is_none() && isolation.as_ref().is_none_or(Isolation::deserves_hints)
+    {
         hints(parsed, options, &judgement, args, &deadline)
     } else {
         Vec::new()
@@ -373,15 +375,23 @@ fn told(
     judged.objects(output)?;
     // The verdict is told first: it is not lost if a file can't be written.
     output.finish()?;
-    let proof = certificate.map(|target| {
-        let certificate = at_the_mercy_of(|| Certificate::new(&parsed.history, options, &judgement));
-        target.write(|file| certificate.write(file))
-    });
-    let page = report.map(|target| {
-        let command = format!("anachron check {name} --model {}", options.model);
-        super::page::history(file, command, telling, options, args.small, target)
-    });
-    proof.unwrap_or(Ok(())).and(page.unwrap_or(Ok(())))
+    judged.save(&name, certificate, report)
+}
+
+impl Judged<'_> {
+    /// Writes the certificate and the HTML report. A failure of one does not prevent the other.
+    fn save(&self, name: &str, certificate: Option<Target>, report: Option<Target>) -> Result<(), Failure> {
+        let Telling { history, options, judgement, .. } = self.telling;
+        let proof = certificate.map(|target| {
+            let certificate = at_the_mercy_of(|| Certificate::new(history, options, judgement));
+            target.write(|file| certificate.write(file))
+        });
+        let page = report.map(|target| {
+            let command = format!("anachron check {name} --model {}", options.model);
+            super::page::history(self.file, command, self.telling, options, self.args.small, target)
+        });
+        proof.unwrap_or(Ok(())).and(page.unwrap_or(Ok(())))
+    }
 }
 
 /// Returns notes on how the verdict depends on the interpretation of the input.
@@ -406,14 +416,35 @@ fn explain(
     deadline: &Deadline,
 ) -> (Option<Explanation>, bool) {
     let history = &parsed.history;
-    let (mut explanation, is_unnamed) = deadline.explain(|budget| match isolation {
-        Some(isolation) => isolation.explain(history, options, judgement),
-        None => explain_first_within(history, options, judgement, budget),
+    let (mut explanation, is_unnamed) = deadline.explain(|budget| {
+        let known = isolation.and_then(Isolation::explanation).filter(|one| one.kind != AnomalyKind::NoOrder);
+        known.or_else(|| explain_first_within(&parsed.history, options, judgement, budget))
     });
     if with_extent {
         explanation = explanation.map(|found| deadline.add_extent(found, history, options, judgement));
     }
     (explanation, is_unnamed)
+}
+
+/// Returns whether the expected isolation level holds. Without `isolation`, only the verdict can settle it.
+fn level_met(
+    level: IsolationLevel,
+    isolation: Option<&Isolation>,
+    verdict: Decision,
+    model: Model,
+    name: &str,
+) -> Result<Met, Failure> {
+    if model != Model::Transactions {
+        return Err(Failure::usage(format!(
+            "{name}: `--expect {level}` is for transactions, but the model is {model}"
+        )));
+    }
+    Ok(match (isolation, verdict) {
+        (Some(isolation), _) => isolation.met(level),
+        (None, Decision::Linearizable) => Met::Yes,
+        (None, Decision::NotLinearizable) if level == IsolationLevel::STRICT_SERIALIZABLE => Met::No,
+        (None, Decision::NotLinearizable | Decision::Undecided) => Met::NotDecided,
+    })
 }
 
 /// What may be wrong with the question, rather than with the history.

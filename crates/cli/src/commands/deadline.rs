@@ -86,6 +86,11 @@ impl Deadline {
         }
     }
 
+    /// Runs `work` with all the time that is left. `work` reports for itself what it left undecided.
+    pub(super) fn with_remaining<T>(&self, work: impl FnOnce(&mut Budget<'_>) -> T) -> T {
+        work(&mut Budget::with_stop(&mut || self.has_passed()).memory(self.limits.memory))
+    }
+
     /// Runs `work` with a budget that ends after `time`. Also returns whether it was stopped.
     fn run<T>(
         &self,

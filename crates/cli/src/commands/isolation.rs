@@ -1,232 +1,333 @@
-//! How far a store isolated its transactions from one another: the first lines of `anachron check`, and its `--levels`.
+//! Checks transactions against isolation levels, and prints the result.
 //!
 //! ```text
-//! ✗ c1 wrote y=1 and c2 wrote x=1, and neither saw what the other wrote, so both went by old values.
-//!   This breaks serializability: write skew (G2-item).
+//! ✗ serializability is violated: write skew (G2-item)
+//!   c1 wrote y=1 and c2 wrote x=1, and neither saw what the other wrote.
 //! ✓ snapshot isolation holds
 //! ```
 //!
-//! First comes what happened, for readers who know no names of anomalies. Many databases promise less than strict serializability, so
-//! it is told of the lowest level that was broken, and then which one was kept.
+//! Many databases guarantee less than strict serializability, so the summary names the weakest levels that are
+//! violated and the strongest that hold.
 
-use std::time::Instant;
-
-use anachron_checker::explain::{AnomalyKind, Explanation, explain_graded};
+use anachron_checker::explain::{AnomalyKind, Explanation, explain_counterexample};
 use anachron_checker::levels::State;
-use anachron_checker::transactions::{Grades, Level, Unfit, grade};
-use anachron_checker::{Budget, CheckOptions, Decision, Judgement, Model};
-use anachron_experiment::judge::{Limits, judge_transactions};
+use anachron_checker::transactions::{Counterexample, Grades, IsolationChecker, IsolationLevel};
+use anachron_checker::{CheckOptions, Judgement, Limit, Model, combine, partition};
+use anachron_experiment::judge::Limits;
 use anachron_history::History;
 use anachron_report::ladder::{Rung, Standing, ladder};
 use anachron_report::number::{count, thousands};
-use anachron_report::{Style, Telling, jsonl, text};
-use anachron_vocabulary::OperationId;
+use anachron_report::{Style, jsonl};
 
+use super::deadline::Deadline;
 use super::{Met, paragraph};
 use crate::exit::Failure;
-use crate::interrupt::{INTERRUPTED, interrupted};
+use crate::interrupt::interrupted;
 use crate::output::Output;
 
-/// What is known of a history's transactions.
+/// Up to this many transactions, classifying all levels takes no noticeable time, so it is always done.
+const SMALL_HISTORY: usize = 2_000;
+
+/// What the user wants to know about a history.
+#[derive(Clone, Copy)]
+pub(super) struct Request {
+    /// The level that must hold.
+    pub(super) expected: Option<IsolationLevel>,
+    /// Whether to spend the budget on every standard level.
+    pub(super) all_levels: bool,
+    /// Whether the output includes the verdict on strict serializability, even if another level is expected.
+    pub(super) needs_verdict: bool,
+}
+
+/// The isolation levels of a history.
 pub(super) struct Isolation {
     grades: Grades,
+    expected: Option<IsolationLevel>,
+    /// The counterexample for the expected level comes first.
+    explained: Vec<(Counterexample, Explanation)>,
+    transactions: usize,
+    has_clock: bool,
 }
 
 impl Isolation {
-    /// Judges transactions and grades them in one go. `None` if there are none, or if it takes a search to judge them.
-    pub(super) fn judged(
+    /// Checks a history. Returns `None` if it does not consist of transactions whose levels are defined.
+    ///
+    /// The verdict is absent if the request does not need it and no violation implies it.
+    pub(super) fn check(
         history: &History,
         options: &CheckOptions,
+        request: Request,
+        deadline: &Deadline,
+    ) -> Option<(Option<Judgement>, Self)> {
+        let mut checker = checker(history, options)?;
+        let Request { expected, all_levels, needs_verdict } = request;
+        let is_complete =
+            expected.is_none() || all_levels || needs_verdict || history.records.len() <= SMALL_HISTORY;
+        let verdict = deadline.with_remaining(|budget| {
+            let is_violated = expected.is_some_and(|level| checker.decide(level, budget) == State::Violated);
+            checker.survey(
+                expected.filter(|_| !is_complete).unwrap_or(IsolationLevel::STRICT_SERIALIZABLE),
+                budget,
+            );
+            if all_levels {
+                checker.decide_all(IsolationLevel::STANDARD, budget);
+            }
+            if !is_complete && !is_violated {
+                return Some(None);
+            }
+            let [part] = &partition(history, options).ok()?[..] else { return None };
+            Some(Some(combine(vec![checker.part_verdict(part, budget)])))
+        })?;
+        let grades = checker.grades().clone();
+        let explain = |one: &Counterexample| (one.clone(), explain_counterexample(history, options, one));
+        let mut explained: Vec<_> = grades.counterexamples().map(explain).collect();
+        explained.sort_by_key(|(one, _)| expected.is_some_and(|level| !level.implies(one.level())));
+        let first = history.records[0].call;
+        let has_clock =
+            history.records.iter().any(|one| one.call != first || one.end.is_some_and(|end| end != first));
+        Some((verdict, Self { grades, expected, explained, transactions: history.records.len(), has_clock }))
+    }
+
+    /// Decides one level, and explains its violation. Returns `None` if the levels are not defined.
+    pub(super) fn decide(
+        history: &History,
+        options: &CheckOptions,
+        level: IsolationLevel,
         limits: Limits,
-    ) -> Option<(Judgement, Self)> {
-        if options.model != Model::Transactions {
-            return None;
-        }
-        let judged = judge_transactions(history, options, limits, &INTERRUPTED).ok()??;
-        Some((judged.0, Self { grades: judged.1 }))
+    ) -> Option<(State, Option<Explanation>)> {
+        let mut checker = checker(history, options)?;
+        let state = Deadline::start(limits).with_remaining(|budget| {
+            let state = checker.decide(level, budget);
+            checker.survey(level, budget);
+            state
+        });
+        let counterexample = checker.grades().counterexample(level);
+        Some((state, counterexample.map(|one| explain_counterexample(history, options, one))))
     }
 
-    /// Grades a history of transactions that took a search to judge; `None` if it has none, or if it can't be told who wrote what was
-    /// read.
-    pub(super) fn of(history: &History, options: &CheckOptions, limits: Limits) -> Option<Self> {
-        if options.model != Model::Transactions {
-            return None;
-        }
-        let end = limits.time.map(|time| Instant::now() + time);
-        let mut stop = || interrupted() || end.is_some_and(|end| Instant::now() >= end);
-        let grades = grade(history, options, &mut Budget::with_stop(&mut stop)).ok()?;
-        Some(Self { grades })
+    /// Returns why the levels of a history of transactions are not defined.
+    pub(super) fn why_undefined(history: &History, options: &CheckOptions) -> Option<String> {
+        let reason = IsolationChecker::new(history, options).err()?;
+        Some(format!("The levels below strict serializability are undecided: {reason}."))
     }
 
-    /// Why a history of transactions was not graded.
-    pub(super) fn why_not(history: &History, options: &CheckOptions) -> Option<String> {
-        let unfit = grade(history, options, &mut Budget::default()).err()?;
-        let advice = if matches!(unfit, Unfit::WrittenTwice { .. }) {
-            " If a test writes each value once to a register, every level is told."
-        } else {
-            ""
-        };
-        Some(format!("The levels below strict serializability are not told: {unfit}.{advice}"))
+    /// Returns the explanation of the first counterexample.
+    pub(super) fn explanation(&self) -> Option<Explanation> {
+        self.explained.first().map(|(_, explanation)| explanation.clone())
     }
 
-    /// The explanation of what was broken.
-    pub(super) fn explain(
-        &self,
-        history: &History,
-        options: &CheckOptions,
-        judgement: &Judgement,
-    ) -> Option<Explanation> {
-        explain_graded(history, options, judgement, &self.grades)
+    /// Returns whether a different initial value or model could plausibly explain the violation.
+    pub(super) fn deserves_hints(&self) -> bool {
+        self.transactions <= SMALL_HISTORY
+            || self.explained.iter().any(|(one, _)| one.kind() == AnomalyKind::Phantom)
     }
 
-    /// Whether a level holds.
-    pub(super) fn state(&self, level: Level) -> State {
-        self.grades.state(level)
-    }
-
-    /// What a level that has to hold came out as.
-    pub(super) fn met(&self, level: Level) -> Met {
-        match self.state(level) {
+    /// Returns whether a level holds.
+    pub(super) fn met(&self, level: IsolationLevel) -> Met {
+        match self.grades.state_of(level) {
             State::Holds => Met::Yes,
             State::Violated => Met::No,
             State::Undecided | State::NotDefined => Met::NotDecided,
         }
     }
 
-    /// What happened, which level that breaks, and which one was kept.
-    pub(super) fn lead(&self, telling: &Telling<'_>, style: Style) -> Option<String> {
-        let (level, anomaly) = self.grades.broken()?;
-        let (right, wrong) = if style.ascii { ("OK", "X") } else { ("✓", "✗") };
-        let headline = telling.headline();
-        let said = headline.split_once(": ").map_or(headline, |(_, said)| said);
-        let name = named(anomaly.kind);
-        let breaks = match level {
-            Level::ReadUncommitted => format!("This breaks every level, even read uncommitted: {name}."),
-            Level::ParallelSnapshotIsolation => {
-                format!("This breaks snapshot isolation, even its parallel form: {name}.")
+    /// Returns the result for the expected level, if there is one.
+    pub(super) fn expectation(&self, style: Style) -> Option<String> {
+        let level = self.expected?;
+        let mut text = match self.explained(level) {
+            Some((counterexample, _)) if counterexample.level() == level => {
+                self.violation(counterexample, style)
             }
-            level => format!("This breaks {}: {name}.", promise(level)),
+            Some((counterexample, _)) => {
+                let weaker = counterexample.level().title();
+                line(
+                    State::Violated,
+                    &format!("{} is violated, because it implies {weaker}", level.title()),
+                    style,
+                )
+            }
+            None => self.status(level, style),
         };
-        let kept = match self.grades.highest() {
-            Some(level) => text::sentence(&format!("{right} {} holds", promise(level)), style) + "\n",
-            None if level == Level::ReadUncommitted => String::new(),
-            None => paragraph("  ", "Whether a lower level holds was not found out.", style),
+        if level == IsolationLevel::REPEATABLE_READ
+            && self.met(level) == Met::No
+            && self.met(IsolationLevel::SNAPSHOT_ISOLATION) == Met::Yes
+        {
+            let hint = "PostgreSQL's REPEATABLE READ is snapshot isolation; use `--expect snapshot-isolation` for it.";
+            text += &paragraph("  hint: ", hint, style);
+        }
+        Some(text)
+    }
+
+    /// Returns the expected level, the weakest violated levels, the strongest that hold, and the undecided ones.
+    pub(super) fn summary(&self, style: Style) -> String {
+        let mut text = self.expectation(style).unwrap_or_default();
+        let is_other = |level: &IsolationLevel| Some(*level) != self.expected;
+        for (counterexample, _) in self.explained.iter().filter(|(one, _)| is_other(&one.level())) {
+            text += &self.violation(counterexample, style);
+        }
+        let without_clock = |level| match level {
+            IsolationLevel::STRICT_SERIALIZABLE if !self.has_clock => IsolationLevel::SESSION_SERIALIZABLE,
+            IsolationLevel::STRONG_SNAPSHOT_ISOLATION if !self.has_clock => {
+                IsolationLevel::SESSION_SNAPSHOT_ISOLATION
+            }
+            level => level,
         };
-        let said = paragraph(&format!("{wrong} "), &format!("{said}."), style);
-        Some(format!("{said}{}{kept}", paragraph("  ", &breaks, style)))
-    }
-
-    /// The proof, step by step.
-    pub(super) fn proof(telling: &Telling<'_>, style: Style) -> String {
-        let sentences = telling.sentences();
-        let mut out = String::new();
-        for (number, said) in sentences.iter().enumerate() {
-            out.push_str(&paragraph(&format!("  {}. ", number + 1), said, style));
+        let strongest = self.grades.strongest().into_iter().map(without_clock);
+        let strongest = strongest.filter(|&level| {
+            self.expected.is_none_or(|one| self.met(one) != Met::Yes || !one.implies(level))
+        });
+        let undecided =
+            IsolationLevel::STANDARD.iter().copied().filter(|&level| self.grades.limit(level).is_some());
+        strongest.chain(undecided).filter(is_other).for_each(|level| text += &self.status(level, style));
+        let is_unchecked = |&level: &IsolationLevel| {
+            self.met(level) == Met::NotDecided && self.grades.limit(level).is_none()
+        };
+        if IsolationLevel::STANDARD.iter().any(is_unchecked) {
+            text += &paragraph("  ", "Other levels were not checked; `--levels` checks all of them.", style);
         }
-        if let Some((part, core)) = telling.judgement.violation() {
-            let (core, all) = (core.operations.len() as u64, part.operations as u64);
-            let verb = if core == 1 { "is" } else { "are" };
-            let said = format!(
-                "{} of {} {verb} enough to show it (checked).",
-                thousands(core),
-                count(all, "transaction")
-            );
-            out.push_str(&paragraph("  ", &said, style));
-        }
-        out
+        text
     }
 
-    /// The ladder, level by level.
-    pub(super) fn ladder(&self, telling: &Telling<'_>, style: Style) -> String {
-        let broken = self.grades.broken();
-        let rungs: Vec<Rung<'_>> = Level::ALL
-            .into_iter()
-            .map(|level| {
-                let standing = match self.state(level) {
-                    State::Holds => Standing::Holds,
-                    State::Violated => Standing::Broken,
-                    State::Undecided => Standing::Undecided,
-                    State::NotDefined => Standing::NotDefined,
-                };
-                let said = match broken {
-                    Some((lowest, anomaly)) if lowest == level => {
-                        let headline = telling.headline();
-                        let said = headline.split_once(": ").map_or(headline, |(_, said)| said);
-                        format!("{}: {said}", named(anomaly.kind))
-                    }
-                    Some((lowest, _)) if standing == Standing::Broken => {
-                        format!("for the same reason as {}", lowest.title())
-                    }
-                    _ => String::new(),
-                };
-                Rung { title: level.title(), standing, said, evidence: Vec::new() }
-            })
-            .collect();
-        format!("How far transactions were isolated:\n{}", ladder(&rungs, style))
+    /// Returns the numbered steps of each counterexample.
+    pub(super) fn proofs(&self, style: Style) -> Option<String> {
+        let proof = |(counterexample, explanation): &(Counterexample, Explanation)| {
+            let size = thousands(counterexample.transactions().len() as u64);
+            let (level, all) =
+                (counterexample.level().title(), count(self.transactions as u64, "transaction"));
+            let steps = explanation.sentences.iter().zip(1..);
+            let steps =
+                steps.map(|(sentence, number)| paragraph(&format!("  {number}. "), &sentence.text, style));
+            paragraph("", &format!("Counterexample to {level} ({size} of {all}):"), style)
+                + &steps.collect::<String>()
+        };
+        let distinct = self.explained.iter().filter(|(one, _)| !self.is_repeated(one));
+        (!self.explained.is_empty()).then(|| distinct.map(proof).collect::<Vec<_>>().join("\n"))
     }
 
-    /// One object a level for programs.
-    pub(super) fn objects(
-        &self,
-        file: &str,
-        telling: &Telling<'_>,
-        output: &mut Output,
-    ) -> Result<(), Failure> {
-        let broken = self.grades.broken();
-        let core: Vec<OperationId> = telling
-            .judgement
-            .violation()
-            .map(|(_, core)| core.operations.iter().map(|kept| kept.id).collect())
-            .unwrap_or_default();
-        for level in Level::ALL {
-            let state = self.state(level);
-            let anomaly = broken.filter(|_| state == State::Violated).map(|(_, anomaly)| anomaly);
+    /// Returns one row per level.
+    pub(super) fn table(&self, style: Style) -> String {
+        let titles: Vec<_> = self.levels().map(|level| (level, level.name().replace('-', " "))).collect();
+        let rows = titles.iter().map(|(level, title)| {
+            let said = match self.explained(*level) {
+                Some((counterexample, _)) => counterexample.name(),
+                None => self.reason(*level).unwrap_or_default(),
+            };
+            Rung { title, standing: standing(self.grades.state_of(*level)), said, evidence: Vec::new() }
+        });
+        format!("Isolation levels:\n{}", ladder(&rows.collect::<Vec<_>>(), style))
+    }
+
+    /// Writes one JSON object per level.
+    pub(super) fn objects(&self, file: &str, output: &mut Output) -> Result<(), Failure> {
+        for level in self.levels() {
+            let explained = self.explained(level);
             output.object(|| {
                 jsonl::level(&jsonl::LevelGrade {
                     file,
                     level: level.name(),
-                    state: state.name(),
+                    state: self.grades.state_of(level).name(),
                     least: None,
-                    evidence: anomaly.map(|anomaly| anomaly.kind.name()),
-                    text: anomaly.map(|_| telling.headline().to_owned()),
-                    operations: if anomaly.is_some() { &core } else { &[] },
+                    evidence: explained.map(|(counterexample, _)| counterexample.kind().name()),
+                    text: explained.map(|(_, one)| one.headline.clone()).or_else(|| self.reason(level)),
+                    operations: explained.map_or(&[], |(counterexample, _)| counterexample.transactions()),
                     orders: Vec::new(),
                 })
             })?;
         }
         Ok(())
     }
-}
 
-/// True if a history of transactions is to be told of by the level that it breaks.
-pub(super) fn is_broken(telling: &Telling<'_>, model: Model) -> bool {
-    model == Model::Transactions && telling.judgement.decision() == Decision::NotLinearizable
-}
+    fn levels(&self) -> impl Iterator<Item = IsolationLevel> {
+        let extra = self.expected.filter(|level| !IsolationLevel::STANDARD.contains(level));
+        IsolationLevel::STANDARD.iter().copied().chain(extra)
+    }
 
-/// What a level promises, in a word: `serializability`.
-fn promise(level: Level) -> &'static str {
-    match level {
-        Level::StrictSerializable => "strict serializability",
-        Level::SessionSerializable => "session serializability",
-        Level::Serializable => "serializability",
-        Level::Causal => "causal consistency",
-        Level::ReadAtomic => "read atomic isolation",
-        Level::SnapshotIsolation
-        | Level::ParallelSnapshotIsolation
-        | Level::ReadCommitted
-        | Level::ReadUncommitted => level.title(),
+    fn explained(&self, level: IsolationLevel) -> Option<&(Counterexample, Explanation)> {
+        self.explained.iter().find(|(counterexample, _)| level.implies(counterexample.level()))
+    }
+
+    fn violation(&self, counterexample: &Counterexample, style: Style) -> String {
+        let level = counterexample.level();
+        let headline = self.explained(level).map_or("", |(_, explanation)| &explanation.headline);
+        let summary = headline.split_once(": ").map_or(headline, |(_, summary)| summary);
+        let (verdict, name) = (format!("{} is violated:", level.title()), counterexample.name());
+        let mut title = line(State::Violated, &format!("{verdict} {name}"), style);
+        // A line break inside the name would hide it from a search.
+        if title.lines().count() > 1 {
+            title = line(State::Violated, &verdict, style) + &paragraph("  ", &name, style);
+        }
+        if self.is_repeated(counterexample) {
+            title
+        } else {
+            title + &paragraph("  ", &format!("{summary}."), style)
+        }
+    }
+
+    /// Returns whether an earlier counterexample, for another level, has the same transactions.
+    fn is_repeated(&self, counterexample: &Counterexample) -> bool {
+        let mut earlier = self.explained.iter().map(|(one, _)| one).take_while(|&one| one != counterexample);
+        earlier.any(|one| {
+            (one.transactions(), one.kind()) == (counterexample.transactions(), counterexample.kind())
+        })
+    }
+
+    /// Formats a level that is not violated.
+    fn status(&self, level: IsolationLevel, style: Style) -> String {
+        match self.reason(level) {
+            None => line(State::Holds, &format!("{} holds", level.title()), style),
+            Some(reason) => {
+                line(State::Undecided, &format!("{} is undecided: {reason}", level.title()), style)
+            }
+        }
+    }
+
+    /// Returns why a level is undecided, or `None` if it is decided.
+    fn reason(&self, level: IsolationLevel) -> Option<String> {
+        if self.met(level) != Met::NotDecided {
+            return None;
+        }
+        Some(match (self.grades.limit(level), level.bounds()) {
+            (Some(Limit::Stopped), _) if interrupted() => "the check was interrupted".to_owned(),
+            (Some(Limit::Stopped), _) => "time ran out; try a larger `--budget`".to_owned(),
+            (Some(Limit::Memory), _) => "memory ran out; try a larger `--memory`".to_owned(),
+            (Some(Limit::Configurations), _) if self.expected == Some(level) => {
+                "too many reads have several possible writers; write each value once per key".to_owned()
+            }
+            (Some(Limit::Configurations), _) => {
+                format!("a short search did not settle it; try `--expect {level}`")
+            }
+            (None, Some((weaker, stronger))) => format!(
+                "it lies between {}, which holds, and {}, which is violated, and has no check of its own",
+                weaker.title(),
+                stronger.title()
+            ),
+            (None, None) => "it was not checked".to_owned(),
+        })
     }
 }
 
-/// An anomaly's name in plain words, with that of the literature: `write skew (G2-item)`.
-fn named(kind: AnomalyKind) -> String {
-    let name = match kind {
-        // Among transactions a phantom is something else: what a query by a condition did not see.
-        AnomalyKind::Phantom => return "garbage read".to_owned(),
-        AnomalyKind::OwnWriteMissed => return "internal inconsistency".to_owned(),
-        AnomalyKind::FromTheFuture => return "future read".to_owned(),
-        AnomalyKind::AppendFork => return "incompatible order".to_owned(),
-        kind => kind.title().to_lowercase(),
+fn checker<'h>(history: &'h History, options: &'h CheckOptions) -> Option<IsolationChecker<'h>> {
+    let checker =
+        (options.model == Model::Transactions).then(|| IsolationChecker::new(history, options))?.ok()?;
+    (checker.grades().state_of(IsolationLevel::READ_UNCOMMITTED) != State::NotDefined).then_some(checker)
+}
+
+fn standing(state: State) -> Standing {
+    match state {
+        State::Holds => Standing::Holds,
+        State::Violated => Standing::Broken,
+        State::Undecided => Standing::Undecided,
+        State::NotDefined => Standing::NotDefined,
+    }
+}
+
+fn line(state: State, text: &str, style: Style) -> String {
+    let sign = match (state, style.ascii) {
+        (State::Holds, false) => "✓ ",
+        (State::Holds, true) => "OK ",
+        (State::Violated, false) => "✗ ",
+        (State::Violated, true) => "X ",
+        (State::Undecided | State::NotDefined, _) => "? ",
     };
-    kind.literature().map_or_else(|| name.clone(), |literature| format!("{name} ({literature})"))
+    paragraph(sign, text, style)
 }

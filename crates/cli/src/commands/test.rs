@@ -230,6 +230,12 @@ impl Lab<'_> {
         let nodes = node_names(&again.scenario.cluster);
         let told = again.told();
         let telling = told.telling(&nodes);
+        // The run's own explanation may show an anomaly that the required isolation level allows.
+        let (level, limits) = (self.args.consistency_models, self.args.budget.limits());
+        let for_level = super::isolation::Isolation::decide(telling.history, telling.options, level, limits);
+        let explanation = for_level.as_ref().and_then(|(_, explanation)| explanation.as_ref());
+        let telling =
+            anachron_report::Telling { explanation: explanation.or(telling.explanation), ..telling };
         output.text(&timeline(&telling.picture(Window::Auto, style)))?;
         output.line("")?;
         output.text(&Proof { telling, account: &telling.account(style) }.text(style))?;

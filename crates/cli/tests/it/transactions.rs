@@ -141,7 +141,7 @@ fn all_levels_are_shown_and_told_to_programs() {
     ran.says("✗ serializable").says("✓ snapshot isolation").says("✓ read uncommitted");
     let objects = check("skew", WRITE_SKEW, "--levels --output jsonl").ends_with(1).objects();
     let levels: Vec<_> = objects.iter().filter(|object| object["kind"] == "level").collect();
-    assert_eq!(levels.len(), 9);
+    assert_eq!(levels.len(), 14);
     let state = |name: &str| &levels.iter().find(|level| level["level"] == name).expect(name)["state"];
     assert_eq!((state("serializable"), state("snapshot-isolation")), (&"violated".into(), &"holds".into()));
 }
@@ -204,14 +204,54 @@ fn a_bank_loses_no_money() {
     folder.anachron("check below.edn --negative-balances --verify").run().ends_with(0);
 }
 
-/// Who wrote what was read has to be certain, or only the verdict is told.
 #[test]
-fn values_that_were_written_twice_are_said_to_be_so() {
+fn repeated_values_are_attributed_to_their_writers() {
     let twice = "1 0 9 :ok [[:w x 1]]
                  2 0 9 :ok [[:w x 1]]
                  3 10 12 :ok [[:r x 1]]
                  3 13 14 :ok [[:r x nil]]";
-    check("twice", twice, "").ends_with(1).says("two transactions wrote 1");
-    let fine = twice.replace("nil", "1");
-    check("twice", &fine, "--levels").ends_with(0).says("two transactions wrote 1");
+    check("twice", twice, "--verify").ends_with(1).says("causal consistency is violated");
+    check("twice", &twice.replace("nil", "1"), "--levels").ends_with(0).says("✓ read atomic");
+    let appends = "1 0 1 :ok [[:append q 4]]
+                   2 2 3 :ok [[:append q 4]]
+                   1 4 5 :ok [[:r q [4 4]]]";
+    check("appends", appends, "--expect read-committed --verify").ends_with(0);
+    let increments = "1 0 9 :ok [[:r n nil] [:w n 1]]
+                      2 0 9 :ok [[:r n nil] [:w n 1]]
+                      3 10 11 :ok [[:r n 1]]";
+    check("increments", increments, "--verify").ends_with(1).says("lost update");
+}
+
+#[test]
+fn a_clients_transactions_are_ordered_despite_equal_timestamps() {
+    let folder = Folder::new();
+    folder.file(
+        "ties.jsonl",
+        r#"{"client":"a","f":"txn","arg":[["append","q",2]],"ret":[null],"call":7,"return":7}
+           {"client":"a","f":"txn","arg":[["r","q",null]],"ret":[[]],"call":7,"return":8}"#,
+    );
+    for (level, code) in [("strict-serializable", 1), ("causal", 1), ("prefix", 1), ("serializable", 0)] {
+        let ran = folder.anachron(&format!("check ties.jsonl --verify --expect {level}")).run();
+        ran.ends_with(code).says("read-your-writes violation");
+    }
+}
+
+#[test]
+fn levels_are_accepted_by_the_names_of_other_tools() {
+    for (level, code) in [("repeatable-read", 1), ("strong-session-snapshot-isolation", 0), ("PL-2", 0)] {
+        check("skew", WRITE_SKEW, &format!("--expect {level}")).ends_with(code);
+    }
+    check("skew", WRITE_SKEW, "--expect update-serializable").ends_with(3).says("undecided");
+}
+
+/// The counterexample must violate the expected level, even if the history has a more serious anomaly elsewhere.
+#[test]
+fn the_counterexample_proves_the_expected_level() {
+    let both = format!("{WRITE_SKEW}\n3 10 11 :ok [[:w z 1]]\n3 12 13 :ok [[:r z nil]]");
+    let ran = check("both", &both, "--expect serializable").ends_with(1);
+    assert!(ran.stdout.starts_with("✗ serializability is violated: write skew"), "{}", ran.stdout);
+    let conflict = "1 0 9 :ok [[:r a [1]] [:r b nil] [:append b 1]]
+                    2 0 9 :ok [[:append b 2] [:r a nil]]
+                    3 0 9 :ok [[:append a 1]]";
+    check("conflict", conflict, "--expect snapshot-isolation").ends_with(1).says("both write b");
 }

@@ -1,12 +1,16 @@
 //! What `check` says of a history that was judged: a line among many, a page alone, or JSON Lines.
 
+use std::time::Duration;
+
+use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{Decision, Model, PartVerdict};
+use anachron_history::Parsed;
 use anachron_report::number::{count, thousands, took};
 use anachron_report::{Picture, Window, jsonl, text, timeline, verdict};
 use anachron_vocabulary::Outcome;
 use serde_json::json;
 
-use super::super::isolation::{self, Isolation};
+use super::super::isolation::Isolation;
 use super::super::levels::Graded;
 use super::super::paragraph;
 use super::super::proof::{Proof, limit};
@@ -17,6 +21,26 @@ use crate::source::quoted_file;
 
 /// So many initial values are named.
 const MOST_STARTS: usize = 5;
+
+/// Prints the result for a large history of which only the expected isolation level was checked.
+pub(super) fn level_only(
+    name: &str,
+    parsed: &Parsed,
+    isolation: &Isolation,
+    elapsed: Duration,
+    output: &mut Output,
+) -> Result<(), Failure> {
+    output.text(&isolation.summary(output.style))?;
+    output.line("")?;
+    let footer = [
+        name.to_owned(),
+        count(parsed.history.records.len() as u64, "transaction"),
+        count(parsed.history.clients.len() as u64, "client"),
+        format!("read as {}", parsed.format_name()),
+        format!("checking took {}", took(elapsed)),
+    ];
+    Ok(output.text(&verdict::footer(&footer, output.style))?)
+}
 
 impl Judged<'_> {
     pub(super) fn proof(&self) -> Proof<'_> {
@@ -64,6 +88,11 @@ impl Judged<'_> {
         if let Some(graded) = self.graded() {
             output.text(&graded.text(style))?;
         }
+        match &self.isolation {
+            Some(isolation) if self.args.levels => output.text(&isolation.table(style))?,
+            Some(isolation) => output.text(&isolation.expectation(style).unwrap_or_default())?,
+            None => {}
+        }
         Ok(())
     }
 
@@ -71,8 +100,8 @@ impl Judged<'_> {
     pub(super) fn page(&self, name: &str, output: &mut Output) -> Result<(), Failure> {
         let history = &self.parsed.history;
         let isolation = self.isolation.as_ref();
-        if let Some(lead) = isolation.and_then(|isolation| isolation.lead(&self.telling, output.style)) {
-            output.text(&lead)?;
+        if let Some(isolation) = isolation {
+            output.text(&isolation.summary(output.style))?;
             output.line("")?;
         }
         let unknown = history.records.iter().filter(|record| record.outcome == Outcome::Unknown).count();
@@ -102,7 +131,7 @@ impl Judged<'_> {
         output.text(&verdict::footer(&foot, output.style))?;
         if let Some(isolation) = isolation.filter(|_| self.args.levels) {
             output.line("")?;
-            output.text(&isolation.ladder(&self.telling, output.style))?;
+            output.text(&isolation.table(output.style))?;
         } else if let Some(graded) = self.graded() {
             output.line("")?;
             output.text(&graded.text(output.style))?;
@@ -149,9 +178,9 @@ impl Judged<'_> {
 
     /// Why the levels of transactions are not told, if they would have been.
     fn why_not_graded(&self) -> Option<String> {
-        let is_wanted = self.args.levels || self.telling.judgement.decision() == Decision::NotLinearizable;
+        let is_wanted = self.args.levels || self.telling.judgement.decision() != Decision::Linearizable;
         (is_wanted && self.options.model == Model::Transactions && self.isolation.is_none())
-            .then(|| Isolation::why_not(&self.parsed.history, self.options))
+            .then(|| Isolation::why_undefined(&self.parsed.history, self.options))
             .flatten()
     }
 
@@ -165,12 +194,10 @@ impl Judged<'_> {
             output.text(&timeline(&picture))?;
             output.line("")?;
         }
-        let is_isolation = isolation::is_broken(&self.telling, self.options.model);
-        output.text(&if is_isolation {
-            Isolation::proof(&self.telling, style)
-        } else {
-            self.proof().text(style)
-        })?;
+        let is_named = self.telling.explanation.is_some_and(|one| one.kind != AnomalyKind::NoOrder);
+        let proofs =
+            self.isolation.as_ref().filter(|_| is_named).and_then(|isolation| isolation.proofs(style));
+        output.text(&proofs.unwrap_or_else(|| self.proof().text(style)))?;
         for hint in &self.hints {
             output.text(&paragraph("  hint  ", &format!("{hint}."), style))?;
         }
@@ -207,8 +234,10 @@ impl Judged<'_> {
         }
         let file = self.file.display().to_string();
         if self.options.model == Model::Transactions {
-            if let Some(isolation) = &self.isolation {
-                isolation.objects(&file, &self.telling, output)?;
+            let expects_level = self.args.expect.is_some_and(|expected| expected.level.is_some());
+            let is_wanted = self.args.levels || expects_level || self.telling.explanation.is_some();
+            if let Some(isolation) = self.isolation.as_ref().filter(|_| is_wanted) {
+                isolation.objects(&file, output)?;
             }
         } else if let Some(graded) = self.graded() {
             graded.objects(&file, output)?;

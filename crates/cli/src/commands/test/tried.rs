@@ -142,8 +142,11 @@ impl Lab<'_> {
             None => {}
         }
         let is_transactional = self.args.workload != Workload::LinKv;
-        if is_transactional && let Some(isolation) = Isolation::of(history, &experiment.options, limits) {
-            return match isolation.state(self.args.consistency_models) {
+        if is_transactional
+            && let Some((state, _)) =
+                Isolation::decide(history, &experiment.options, self.args.consistency_models, limits)
+        {
+            return match state {
                 State::Holds => Verdict::Fine,
                 State::Violated => Verdict::NotLinearizable,
                 State::Undecided | State::NotDefined => Verdict::Undecided,
