@@ -29,7 +29,8 @@ pub(crate) struct CheckArgs {
     pub model: Option<String>,
     /// Initial value as JSON, or `any` if unknown [default: null, unless the format sets one]
     ///
-    /// With `any`, each object may start with whichever value explains its operations. For a semaphore, this is the number of
+    /// With `any`, each object may start with whichever value explains its operations; a key of a transaction, with any value
+    /// that no transaction writes. For a semaphore, this is the number of
     /// permits; for a bank, the total of all balances. The default is "" for Porcupine's key-value data and 0 for
     /// `r(key,value,session,transaction)` files.
     #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
@@ -105,7 +106,8 @@ Streams:
 is reported at the return.
   - A line with an entire operation may come at most `--lag` lines after the first operation that was called later, and a \
 violation is reported that many lines later. If lines are written when operations return, set the lag to the number of lines \
-that can be written during the slowest operation. An operation with an unknown outcome may come at any time.
+that can be written during the slowest operation. An operation with an unknown outcome may come at any time, so a \
+violation is provisional until the input ends. `--lag 0` requires all lines in call order, and makes violations final.
 
 If a line arrives too late, a stream of less than 8 MiB is read to its end and checked as a file, which may be in any order. A \
 longer stream exits with code 2 and names the line.
