@@ -82,7 +82,9 @@ impl Small {
         while records.len() < most && !bytes.is_empty() {
             let client = bytes.below(CLIENTS);
             let operation = operation(model, &mut bytes);
-            let call = free[client] + i64::from(bytes.byte() % 8);
+            // Equal timestamps order a client's transactions, which the brute-force search does not model.
+            let gap = i64::from(model == Model::Transactions);
+            let call = free[client] + gap + i64::from(bytes.byte() % 8);
             let end = call + i64::from(bytes.byte() % 12);
             let honest = take_effect(&object, &state, &operation);
             let outcome = match (bytes.below(16), &honest) {

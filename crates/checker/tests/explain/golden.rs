@@ -648,6 +648,12 @@ const STORIES: &[Story] = &[
         "A: txn . v:x v:y w:x:1 @0-20; B: txn . v:x v:y w:y:1 @0-20",
         AnomalyKind::WriteSkew,
     ),
+    of(
+        Model::Transactions,
+        "read-twice",
+        "A: txn . a:x:1 @0-10; B: txn . r:x r:x:1 @0-20",
+        AnomalyKind::NonRepeatableRead,
+    ),
     of(Model::Transactions, "its-own-append", "A: txn . a:x:1 r:x @0-10", AnomalyKind::OwnWriteMissed),
     of(
         Model::Transactions,

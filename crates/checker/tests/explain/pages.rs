@@ -68,6 +68,7 @@ fn every_example_is_what_its_page_says() {
             | AnomalyKind::LostUpdate
             | AnomalyKind::LongFork
             | AnomalyKind::WriteSkew
+            | AnomalyKind::NonRepeatableRead
             | AnomalyKind::OwnWriteMissed => (Model::Transactions, "null"),
             AnomalyKind::ImpossibleValue => (Model::Counter, "0"),
             AnomalyKind::TokenRegression => (Model::FencingLock, "null"),

@@ -170,7 +170,9 @@ fn sequential_agrees_with_the_definition_for_every_object() {
         let options = CheckOptions::new(model).initial(initial.clone());
         let (mut held, mut violated, mut undefined) = (0, 0, 0);
         for _ in 0..ROUNDS / 4 {
-            let history = objects(model, &mut dice);
+            // Equal timestamps order a client's transactions, which the oracle in `tests/transactions` covers.
+            let is_comparable = |history: &History| model != Model::Transactions || !clients_touch(history);
+            let history = std::iter::repeat_with(|| objects(model, &mut dice)).find(is_comparable).unwrap();
             assert_eq!(history.validate(), Ok(()));
             let world = World::new(&history, &initial);
             let grades = grade(&history, &options, &mut Budget::default()).expect("the model knows them");

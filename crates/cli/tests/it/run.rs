@@ -122,12 +122,12 @@ fn the_history_of_every_run_is_judged_as_the_run_was() {
                     .expect("a verdict")
             };
             let (ran, read) = (verdict(&run.stdout), verdict(&checked.stdout));
-            // Of transactions, `check` says what happened, then the level that this breaks, and then names the same anomaly.
-            let named = ran.split_once("linearizable  ").and_then(|(_, said)| said.split(':').next());
-            let breaks = checked.stdout.lines().find(|line| line.starts_with("  This breaks "));
-            let is_level = breaks
-                .zip(named)
-                .is_some_and(|(breaks, anomaly)| breaks.contains(&format!(": {}", anomaly.to_lowercase())));
+            // For transactions, `check` starts with an isolation level and names the same anomaly.
+            let is_level =
+                match ran.split_once("NOT linearizable  ").and_then(|(_, text)| text.split(':').next()) {
+                    Some(anomaly) => read.contains(&format!("is violated: {}", anomaly.to_lowercase())),
+                    None => read == "✓ strict serializability holds" && checked.stdout.contains(&ran),
+                };
             // That a client got no answer concerns the story; what was answered has an order.
             let is_silent = ran.starts_with('○') && read.starts_with('✓');
             assert!(ran == read || is_level || is_silent, "{story} {variant}: {ran}\n{read}");

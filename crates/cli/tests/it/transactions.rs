@@ -155,7 +155,7 @@ fn registers_may_have_held_anything_at_first() {
     check("filled", filled, "").ends_with(1).says("--initial any");
     check("filled", filled, "--initial any --verify").ends_with(0);
     let back = filled.replace("[:r x 8]", "[:r x 7]");
-    check("back", &back, "--initial any --verify").ends_with(1).says("did not see");
+    check("back", &back, "--initial any --verify").ends_with(1).says("read x=7, without");
 }
 
 /// `check -` judges transactions while they come, and says what is wrong with them in the same words.

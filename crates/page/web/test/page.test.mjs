@@ -69,7 +69,7 @@ test("the cycle of transactions is drawn, and an arrow shows the read that prove
   assert.deepEqual(labels.sort(), ["alice: on, not off", "bob: on, not off"]);
   assert.equal(await page.locator(".op.got, .held.got").count(), 0, "no transaction is more wrong than the other");
   const said = await page.locator(".link").first().getAttribute("aria-label");
-  assert.match(said, /did not see/);
+  assert.match(said, /\(rw\).*without/);
   await page.locator(".link text").first().click();
   assert.ok(said.endsWith(await page.textContent(".card")), said);
   await page.keyboard.press("+");
