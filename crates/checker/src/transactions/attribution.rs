@@ -131,7 +131,12 @@ impl<'h> Search<'_, 'h> {
             return Err(Limit::Configurations);
         }
         let members = violation.members();
-        let mut conflict = self.sources.choices_among(self.index, &members, &self.ranks);
+        let mut conflict = match violation {
+            Violation::Read(BadRead { key, element: Some(last), .. }) => {
+                self.sources.choices_in_prefix(*key, *last)
+            }
+            _ => self.sources.choices_among(self.index, &members, &self.ranks),
+        };
         self.blamed = sorted(self.blamed.iter().copied().chain(members));
         let mut free: Vec<u32> =
             conflict.iter().copied().filter(|&one| !self.is_fixed[one as usize]).collect();

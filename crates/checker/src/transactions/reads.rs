@@ -57,6 +57,8 @@ pub(super) struct BadRead<'h> {
     pub(super) other: Option<u32>,
     /// For an interleaved element, the transaction whose appends it separates.
     pub(super) interrupted: Option<u32>,
+    /// If the anomaly lies in the attribution of a list's elements, the index of the last element that matters.
+    pub(super) element: Option<usize>,
 }
 
 /// A read that the transaction's own earlier writes do not fully explain.
@@ -78,7 +80,7 @@ impl<'h> ExternalRead<'h> {
 
     pub(super) fn bad(&self, anomaly: ReadAnomaly, value: &'h Value, other: Option<u32>) -> BadRead<'h> {
         let Self { transaction: reader, step, key, .. } = *self;
-        BadRead { anomaly, reader, step, key, value, other, interrupted: None }
+        BadRead { anomaly, reader, step, key, value, other, interrupted: None, element: None }
     }
 }
 

@@ -132,8 +132,21 @@ impl<'h> Sources<'h> {
         (0..count(self.choices.len())).filter(is_involved).collect()
     }
 
+    /// Returns the choices among the elements of a list up to and including index `last`.
+    pub(super) fn choices_in_prefix(&self, key: u32, last: usize) -> Vec<u32> {
+        let choice = |&(_, source): &(&Value, Source)| {
+            if let Source::Choice(choice) = source { Some(choice) } else { None }
+        };
+        self.lists[key as usize].elements[..=last].iter().filter_map(choice).collect()
+    }
+
     /// Estimates how implausible the next candidate of a choice is, by its distance in time from the current one.
+    ///
+    /// List elements all rate 0, so that they are varied front to back and each invalid prefix is visited once.
     pub(super) fn regret(&self, index: &Index<'h>, choice: u32, rank: u32) -> u64 {
+        if self.choices[choice as usize].reader == NONE {
+            return 0;
+        }
         if rank + 1 == self.alternatives(choice) {
             return u64::MAX;
         }

@@ -164,6 +164,7 @@ impl<'h> Sources<'h> {
                 occurrences[number].1.push(position);
             }
         }
+        let mut choices = Vec::new();
         for (candidates, positions) in occurrences {
             let writes = &self.candidates[candidates as usize];
             let is_committed = |guess: &usize| index.writer(writes[*guess]).status == Status::Committed;
@@ -171,9 +172,13 @@ impl<'h> Sources<'h> {
             let missing = positions.len().saturating_sub(guesses.len());
             guesses.extend((0..writes.len()).filter(|guess| !is_committed(guess)).take(missing));
             guesses.sort_unstable();
-            for (position, guess) in positions.into_iter().zip(guesses) {
-                sources[position].1 = self.add_choice(NONE, candidates, guess);
-            }
+            choices.extend(
+                positions.into_iter().zip(guesses).map(|(position, guess)| (position, candidates, guess)),
+            );
+        }
+        choices.sort_unstable();
+        for (position, candidates, guess) in choices {
+            sources[position].1 = self.add_choice(NONE, candidates, guess);
         }
         sources
     }

@@ -77,11 +77,16 @@ impl<'h> Sources<'h> {
                     Returned::List(length) => self.lists[read.key as usize].elements[length as usize - 1].0,
                     Returned::Register(_) => read.value,
                 };
+                let element =
+                    if let Returned::List(length) = *returned { Some(length as usize - 1) } else { None };
                 if writer == read.transaction {
-                    return Err(read.bad(ReadAnomaly::Future, value(), Some(writer)));
+                    return Err(BadRead { element, ..read.bad(ReadAnomaly::Future, value(), Some(writer)) });
                 }
                 if !index.is_final(write) {
-                    return Err(read.bad(ReadAnomaly::Intermediate, value(), Some(writer)));
+                    return Err(BadRead {
+                        element,
+                        ..read.bad(ReadAnomaly::Intermediate, value(), Some(writer))
+                    });
                 }
                 took_effect[writer as usize] = true;
             }
@@ -159,6 +164,7 @@ impl<'h> Sources<'h> {
                 let interrupted = interrupted.map(|update| index.updates[update as usize].transaction);
                 return Err(BadRead {
                     interrupted,
+                    element: Some(position),
                     ..read.bad(anomaly, value, Some(index.writer(write).number))
                 });
             }
