@@ -305,8 +305,8 @@ fn transaction(
         let held = after.get(step.register()).unwrap_or(initial);
         let value = match step {
             Step::Read(_) => {
-                let nothing = *held == Value::Null;
-                let fits = |shown: &Value| shown == held || nothing && *shown == Value::from_iter([]);
+                let is_empty = |value: &Value| *value == Value::Null || *value == Value::from_iter([]);
+                let fits = |shown: &Value| shown == held || is_empty(held) && is_empty(shown);
                 if shown.is_some_and(|shown| !fits(&shown[index])) {
                     return None;
                 }

@@ -402,7 +402,9 @@ fn apply_steps(
         match step {
             Step::Read(_) => match (answer, &*register) {
                 (None, _) => true,
-                (Some(Value::List(nothing)), Value::Null) => nothing.is_empty(),
+                (Some(Value::List(list)), Value::Null) | (Some(Value::Null), Value::List(list)) => {
+                    list.is_empty()
+                }
                 (Some(seen), held) => seen == held,
             },
             Step::Write(_, value) => {

@@ -18,7 +18,9 @@
 //! last write wrote the value that it shows, or there was none and the register held it at the start. That write is in the
 //! core, so it is still the last one in front of the read. So the order is legal for the core.
 
-use std::collections::BTreeSet;
+mod initial;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
 use anachron_sorted::{SortedMap, SortedSet};
@@ -27,6 +29,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 use super::records::Records;
 use super::{CoreOperation, Flaw, Kept};
 use crate::CheckOptions;
+use initial::premature_reads;
 
 /// A core has no more transactions than a word has bits.
 const MOST: usize = 64;
@@ -36,12 +39,16 @@ static NOTHING: Value = Value::Null;
 /// The transactions of a core, ready for the check of it and of every part of it.
 #[derive(Debug)]
 pub(crate) struct Transactions<'h> {
-    /// `None` if each register may have held anything that no transaction wrote.
+    /// `None` if each register may have held anything that no transaction wrote, or its value in `premature`.
     initial: Option<&'h Value>,
+    /// Initial values that transactions also write; see [`premature_reads`].
+    premature: BTreeMap<&'h str, &'h Value>,
     records: SortedMap<OperationId, &'h Record>,
     /// For each value of a register that the core wrote or saw: the transactions that wrote it. `None` stands for one that the
     /// core lacks.
     writers: SortedMap<(&'h str, &'h Value), Vec<Option<OperationId>>>,
+    /// The values in `writers` that an aborted transaction wrote.
+    aborted: BTreeSet<(&'h str, &'h Value)>,
     /// Registers that are appended to.
     lists: SortedSet<&'h str>,
     /// Registers that are both written and appended to. Their reads don't count.
@@ -90,6 +97,7 @@ impl<'h> Transactions<'h> {
         let mut writers: SortedMap<(&'h str, &'h Value), Vec<Option<OperationId>>> =
             values.into_iter().collect();
         let registers: SortedSet<&'h str> = writers.keys().map(|&(register, _)| register).collect();
+        let mut aborted = BTreeSet::new();
         let (mut lists, mut written) = (SortedSet::new(), SortedSet::new());
         for (id, record) in object.iter() {
             for (step, _) in steps(record) {
@@ -99,10 +107,10 @@ impl<'h> Transactions<'h> {
                 }
                 let kind = if matches!(step, Step::Append(..)) { &mut lists } else { &mut written };
                 kind.insert(register);
+                let Some(writers) = writers.get_mut(&(register, plain(value))) else { continue };
                 if record.outcome == Outcome::Failed {
-                    continue;
-                }
-                if let Some(writers) = writers.get_mut(&(register, plain(value))) {
+                    aborted.insert((register, plain(value)));
+                } else {
                     writers.push(records.contains_key(&id).then_some(id));
                 }
             }
@@ -111,7 +119,13 @@ impl<'h> Transactions<'h> {
         let starts_as_list = matches!(initial, None | Some(Value::Null | Value::List(_)));
         let is_mixed = |register: &&&str| written.contains(*register) || !starts_as_list;
         let mixed = lists.iter().filter(is_mixed).copied().collect();
-        Self { initial, records, writers, lists, mixed }
+        let premature = if initial.is_none() { premature_reads(object, &registers) } else { BTreeMap::new() };
+        Self { initial, premature, records, writers, aborted, lists, mixed }
+    }
+
+    /// Returns whether no transaction wrote a value that the core mentions, not even one that aborted.
+    fn is_unwritten(&self, register: &'h str, value: &'h Value) -> bool {
+        self.writers[&(register, value)].is_empty() && !self.aborted.contains(&(register, value))
     }
 
     /// Checks that these operations have no order. They are those that `self` was made for, or fewer.
@@ -123,13 +137,12 @@ impl<'h> Transactions<'h> {
         let counts = |register: &'h str, value: &'h Value| {
             let writers = self.writers.get(&(register, plain(value)));
             writers.is_some_and(|writers| {
-                // What no transaction appended may have been there.
-                let may_be_there =
-                    self.initial.is_none() && self.lists.contains(&register) && writers.is_empty();
-                !may_be_there
-                    && writers.iter().all(|writer| writer.is_some_and(|writer| ids.contains(&writer)))
+                writers.iter().all(|writer| writer.is_some_and(|id| ids.contains(&id)))
             })
         };
+        if self.lists_start_differently(core) {
+            return Ok(());
+        }
         let candidates: Vec<Candidate<'h>> = core
             .iter()
             .map(|kept| {
@@ -156,6 +169,28 @@ impl<'h> Transactions<'h> {
         self.search(&candidates, start, effort)
     }
 
+    /// Splits a list into the elements that an unknown initial state must account for, and the rest.
+    fn split_initial(&self, register: &'h str, list: &'h Value) -> (&'h [Value], &'h [Value]) {
+        let is_initial =
+            |element: &&'h Value| self.initial.is_none() && self.is_unwritten(register, plain(element));
+        elements(list).split_at(elements(list).iter().take_while(is_initial).count())
+    }
+
+    /// Returns whether two reads of a list require different initial states.
+    fn lists_start_differently(&self, core: &[CoreOperation]) -> bool {
+        let required = core.iter().filter(|kept| kept.kept != Kept::AsUnknown);
+        let mut starts = BTreeMap::new();
+        required.flat_map(|kept| steps(self.records[&kept.id])).any(|(step, shown)| match (step, shown) {
+            (Step::Read(register), Some(list))
+                if self.lists.contains(&&**register) && !self.mixed.contains(&&**register) =>
+            {
+                let (start, _) = self.split_initial(register, list);
+                *starts.entry(&**register).or_insert(start) != start
+            }
+            _ => false,
+        })
+    }
+
     fn does(
         &self,
         step: &'h Step,
@@ -170,7 +205,8 @@ impl<'h> Transactions<'h> {
             Step::Write(_, value) => Some(Does::Write(register, value)),
             Step::Append(_, value) => counts(register, value).then_some(Does::Append(register, value)),
             Step::Read(_) if self.lists.contains(&register) => {
-                let elements = elements(shown?).iter().filter(|element| counts(register, element));
+                let (_, appended) = self.split_initial(register, shown?);
+                let elements = appended.iter().filter(|element| counts(register, element));
                 Some(Does::Find(register, elements.collect()))
             }
             Step::Read(_) => {
@@ -252,8 +288,8 @@ impl<'h> Transactions<'h> {
                         (Some(held), _) => held.clone(),
                         (None, Some(initial)) => vec![plain(initial)],
                         // The first read tells what was there, unless a transaction wrote that.
-                        (None, None) if self.writers[&(*register, wanted[0])].is_empty() => wanted.clone(),
-                        (None, None) => vec![&NOTHING],
+                        (None, None) if self.is_unwritten(register, wanted[0]) => wanted.clone(),
+                        (None, None) => vec![self.premature.get(register).copied().unwrap_or(&NOTHING)],
                     };
                     if held != *wanted {
                         return None;

@@ -53,10 +53,20 @@ fn operations(part: &Part<'_>, mut ids: Vec<OperationId>) -> Vec<CoreOperation> 
     ids.into_iter().filter_map(operation).collect()
 }
 
+fn options(part: &Part<'_>) -> CheckOptions {
+    let options = CheckOptions::new(part.model).initial(part.initial.clone());
+    if part.any_initial { options.any_initial() } else { options }
+}
+
+/// Returns whether the verifier finds that a core has no serial order.
+pub(super) fn is_confirmed(part: &Part<'_>, core: &Core) -> bool {
+    let (records, options) = (Records::of(part.history, part.key), options(part));
+    Transactions::new(&records, &options, &core.operations).check(&core.operations, EFFORT).is_ok()
+}
+
 /// Minimizes a core with the verifier.
 fn verified(part: &Part<'_>, mut operations: Vec<CoreOperation>, budget: &mut Budget<'_>) -> Option<Core> {
-    let options = CheckOptions::new(part.model).initial(part.initial.clone());
-    let options = if part.any_initial { options.any_initial() } else { options };
+    let options = options(part);
     let finish = |operations, minimal| {
         Some(Core { operations, longest_order: Vec::new(), minimal, start: Start::Initial })
     };
@@ -127,7 +137,12 @@ fn writers(index: &Index<'_>, counterexample: &Counterexample) -> Vec<OperationI
             ids.extend(index.writes_of(number, value).take(MAX_ELEMENTS).map(|write| index.writer(write).id));
         }
         // If the key may start with any value, another read shows which one it was.
-        if key.initial.is_none() {
+        if key.initial.is_none() && key.is_list {
+            let longest = |&id: &OperationId| {
+                answered(index.history.record(id), key.name).map(|list| shown(list).len()).max()
+            };
+            ids.extend(index.transactions.iter().rev().map(|one| one.id).max_by_key(longest));
+        } else if key.initial.is_none() {
             let is_initial = |value: &Value| {
                 *normalized(value) != Value::Null && index.writes_of(number, value).next().is_none()
             };

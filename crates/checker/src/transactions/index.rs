@@ -37,7 +37,7 @@ pub(super) struct Key<'h> {
     pub(super) name: &'h str,
     /// Whether transactions append to the key instead of overwriting it.
     pub(super) is_list: bool,
-    /// The initial value, or `None` if it may be anything that no transaction wrote.
+    /// The initial value, or `None` if it has to be inferred from the reads.
     pub(super) initial: Option<&'h Value>,
 }
 

@@ -8,7 +8,10 @@
 use anachron_vocabulary::{Step, Value};
 
 use super::index::{Index, NONE, elements, normalized, results, steps};
-use crate::table::count;
+use crate::table::{Interner, count};
+
+/// Up to this many writes of a transaction to one key are searched linearly.
+const FEW_WRITES: usize = 16;
 
 /// The ways in which a single read can be invalid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -93,19 +96,34 @@ pub(super) struct Reads<'h> {
 }
 
 /// What the current transaction has done to a key.
-#[derive(Clone)]
 struct Access<'h> {
     transaction: u32,
     writes: Vec<&'h Value>,
+    /// If there are many writes: the values of the first so many.
+    written: Option<Box<(Interner<&'h Value>, usize)>>,
     last_read: Option<ExternalRead<'h>>,
+}
+
+impl<'h> Access<'h> {
+    /// Returns whether the transaction has written `value`, in amortized constant time.
+    fn has_written(&mut self, value: &'h Value) -> bool {
+        if self.writes.len() <= FEW_WRITES {
+            return self.writes.contains(&value);
+        }
+        let (values, indexed) = &mut **self.written.get_or_insert_default();
+        for &own in &self.writes[std::mem::replace(indexed, self.writes.len())..] {
+            values.number(own);
+        }
+        values.find(&value).is_some()
+    }
 }
 
 impl<'h> Reads<'h> {
     pub(super) fn new(index: &Index<'h>) -> Self {
         let external = Vec::with_capacity(index.step_keys.len() - index.writes.len());
         let mut reads = Self { external, internal_anomaly: None };
-        let untouched = Access { transaction: NONE, writes: Vec::new(), last_read: None };
-        let mut accesses = vec![untouched; index.keys.len()];
+        let untouched = |_| Access { transaction: NONE, writes: Vec::new(), written: None, last_read: None };
+        let mut accesses: Vec<Access<'h>> = index.keys.iter().map(untouched).collect();
         let mut remaining_keys = &index.step_keys[..];
         for transaction in 0..count(index.transactions.len()) {
             let record = index.record(transaction);
@@ -117,7 +135,7 @@ impl<'h> Reads<'h> {
                 if access.transaction != transaction {
                     access.transaction = transaction;
                     access.writes.clear();
-                    access.last_read = None;
+                    (access.written, access.last_read) = (None, None);
                 }
                 let read = ExternalRead {
                     transaction,
@@ -143,7 +161,7 @@ impl<'h> Reads<'h> {
             (None, Some(last)) if last.value != read.value => self.flag(&read, ReadAnomaly::NonRepeatable),
             _ => {}
         }
-        if !access.writes.iter().rev().any(|&own| own == read.value) {
+        if !access.has_written(read.value) {
             access.last_read = Some(read);
             self.external.push(read);
         }

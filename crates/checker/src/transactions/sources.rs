@@ -4,16 +4,17 @@
 //! of a list, is a [`Choice`] among the writes of its value.
 
 mod lists;
+mod registers;
 mod resolve;
 
 use anachron_vocabulary::Value;
 
-use super::groups::Groups;
-use super::index::{Index, NONE, Status, normalized};
+use super::index::{Index, NONE};
 use super::observed::INITIAL;
-use super::reads::{BadRead, ExternalRead, ReadAnomaly, Reads};
-use crate::table::{Interner, count};
+use super::reads::{BadRead, ExternalRead, Reads};
+use crate::table::count;
 use lists::List;
+use registers::Registers;
 
 /// Whether reads may return uncommitted data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,7 +61,7 @@ pub(super) struct Sources<'h> {
     choices: Vec<Choice>,
     /// For each repeated value, its writes in the order in which their transactions returned.
     candidates: Vec<Vec<u32>>,
-    /// The first read with [`ReadAnomaly::Absent`]. Such reads have no source.
+    /// The first read with [`Absent`](super::reads::ReadAnomaly::Absent). Such reads have no source.
     pub(super) absent: Option<BadRead<'h>>,
 }
 
@@ -178,110 +179,4 @@ fn commit_time(index: &Index<'_>, write: u32) -> Time {
         INITIAL => (i64::MIN, 0),
         write => (index.writer(write).returned, index.writer(write).number),
     }
-}
-
-/// Matches reads of registers to writes.
-struct Registers<'a, 'h> {
-    index: &'a Index<'h>,
-    initials: Vec<&'h Value>,
-    /// The values that have several sources, and their entries in [`Sources::candidates`].
-    repeated: Interner<(u32, &'h Value)>,
-    candidates: Vec<u32>,
-    /// The sorted return times of each key's committed writers, computed for the first choice.
-    commits: Option<Vec<Vec<Time>>>,
-}
-
-impl<'a, 'h> Registers<'a, 'h> {
-    fn new(index: &'a Index<'h>, reads: &[ExternalRead<'h>]) -> Self {
-        let mut initials: Vec<&Value> =
-            index.keys.iter().map(|key| key.initial.map_or(&Value::Null, normalized)).collect();
-        for read in reads.iter().filter(|read| index.keys[read.key as usize].initial.is_none()) {
-            let initial = &mut initials[read.key as usize];
-            if **initial == Value::Null && index.writes_of(read.key, read.value).next().is_none() {
-                *initial = read.value;
-            }
-        }
-        Self { index, initials, repeated: Interner::default(), candidates: Vec::new(), commits: None }
-    }
-
-    /// Returns the source of a read, or `None` if it constrains nothing.
-    fn match_read(
-        &mut self,
-        sources: &mut Sources<'h>,
-        read: &ExternalRead<'h>,
-    ) -> Result<Option<Source>, BadRead<'h>> {
-        let index = self.index;
-        let initial = (read.value == self.initials[read.key as usize]).then_some(INITIAL);
-        let writes = index.writes_of(read.key, read.value);
-        if initial.is_none() && writes.clone().next().is_none() {
-            // If the initial state is unknown, the key may have been empty before it received its initial value.
-            if *read.value == Value::Null && index.keys[read.key as usize].initial.is_none() {
-                sources.absent.get_or_insert(read.bad(ReadAnomaly::Absent, read.value, None));
-                return Ok(None);
-            }
-            return Err(read.bad(ReadAnomaly::Garbage, read.value, None));
-        }
-        if sources.dirty_reads == DirtyReads::Allowed {
-            return Ok(None);
-        }
-        let is_committed = |&write: &u32| index.writer(write).status != Status::Aborted;
-        let versions = writes.clone().filter(is_committed).filter(|&write| index.is_final(write));
-        let is_own = |write: u32| write != INITIAL && index.writer(write).number == read.transaction;
-        let mut eligible = versions.clone().filter(|&write| !is_own(write)).chain(initial);
-        match (eligible.next(), eligible.next()) {
-            (Some(write), None) => Ok(Some(Source::Write(write))),
-            (Some(_), Some(_)) => {
-                let value = self.repeated.number((read.key, read.value)) as usize;
-                if value == self.candidates.len() {
-                    self.candidates.push(sources.add_candidates(index, versions.chain(initial)));
-                }
-                let candidates = self.candidates[value];
-                let guess = self.guess(read, &sources.candidates[candidates as usize], is_own);
-                Ok(Some(sources.add_choice(read.transaction, candidates, guess)))
-            }
-            (None, _) => {
-                let write = writes.clone().find(is_committed).or(writes.clone().next()).expect("a write");
-                let anomaly = match index.writer(write).status {
-                    Status::Aborted => ReadAnomaly::Aborted,
-                    _ if is_own(write) => ReadAnomaly::Future,
-                    _ => ReadAnomaly::Intermediate,
-                };
-                Err(read.bad(anomaly, read.value, Some(index.writer(write).number)))
-            }
-        }
-    }
-
-    /// Picks the last candidate that returned before the read, or a concurrent one if that was overwritten.
-    fn guess(&mut self, read: &ExternalRead<'h>, candidates: &[u32], is_own: impl Fn(u32) -> bool) -> usize {
-        let index = self.index;
-        let reader = &index.transactions[read.transaction as usize];
-        let start = (reader.call, reader.number);
-        let split = candidates.partition_point(|&write| commit_time(index, write) < start);
-        let next = (split..candidates.len()).find(|&position| !is_own(candidates[position]));
-        let Some(previous) = split.checked_sub(1) else { return next.expect("an eligible write") };
-        let commits = &self.commits.get_or_insert_with(|| commit_times(index))[read.key as usize];
-        let written = commit_time(index, candidates[previous]);
-        let overwritten = commits.get(commits.partition_point(|&time| time <= written));
-        let is_concurrent = |&position: &usize| {
-            let writer = index.writer(candidates[position]);
-            (writer.call, writer.number) < (reader.returned, reader.number)
-        };
-        next.filter(|_| overwritten.is_some_and(|&time| time < start))
-            .filter(is_concurrent)
-            .unwrap_or(previous)
-    }
-}
-
-fn commit_times(index: &Index<'_>) -> Vec<Vec<Time>> {
-    let writers =
-        index.updates.iter().map(|update| (update.key, &index.transactions[update.transaction as usize]));
-    let committed = writers.filter(|(_, writer)| writer.status == Status::Committed);
-    let times =
-        Groups::new(index.keys.len(), committed.map(|(key, writer)| (key, (writer.returned, writer.number))));
-    let sorted = |key| {
-        let mut times = times.get(key).to_vec();
-        times.sort_unstable();
-        times
-    };
-    (0..count(times.len())).map(sorted).collect()
 }

@@ -85,6 +85,10 @@ fn search(part: &Part<'_>, budget: &mut Budget<'_>) -> PartVerdict {
         Verdict::Linearizable(order) if !respects_sessions(part.history, order) => {
             undecided(part, Limit::Configurations)
         }
+        // The search starts all keys with the same value, but each may have had its own.
+        Verdict::NotLinearizable(core) if part.any_initial && !super::core::is_confirmed(part, core) => {
+            undecided(part, Limit::Configurations)
+        }
         _ => searched,
     }
 }

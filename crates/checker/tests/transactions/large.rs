@@ -19,12 +19,8 @@ fn decide(history: &History, level: Level) -> State {
         polls += 1;
         polls > 20_000
     };
-    let start = std::time::Instant::now();
     let mut checker = IsolationChecker::new(history, &options).unwrap();
-    let state = checker.decide(level, &mut Budget::with_stop(&mut stop));
-    let size = checker.grades().counterexample(level).map(|one| (one.name(), one.transactions().len()));
-    println!("{level}: {state:?} {size:?} after {polls} polls and {:?}", start.elapsed());
-    state
+    checker.decide(level, &mut Budget::with_stop(&mut stop))
 }
 
 fn store(configure: impl FnOnce(&mut Mvcc)) -> History {

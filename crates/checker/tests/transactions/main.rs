@@ -6,6 +6,7 @@
 mod anomalies;
 mod cases;
 mod generator;
+mod initial_values;
 mod large;
 mod oracle;
 mod oracle_examples;

@@ -1,0 +1,157 @@
+//! Matches reads of registers to writes, and infers the initial values that were not given.
+
+use anachron_vocabulary::Value;
+
+use super::{DirtyReads, Source, Sources, Time, commit_time};
+use crate::table::{Interner, count};
+use crate::transactions::groups::Groups;
+use crate::transactions::index::{Index, Status, normalized};
+use crate::transactions::observed::INITIAL;
+use crate::transactions::reads::{BadRead, ExternalRead, ReadAnomaly};
+
+/// The initial values of registers, and the candidates for values with several sources.
+pub(super) struct Registers<'a, 'h> {
+    index: &'a Index<'h>,
+    initials: Vec<&'h Value>,
+    /// The values that have several sources, and their entries in [`Sources::candidates`].
+    repeated: Interner<(u32, &'h Value)>,
+    candidates: Vec<u32>,
+    /// The sorted return times of each key's committed writers, computed for the first choice.
+    commits: Option<Vec<Vec<Time>>>,
+}
+
+impl<'a, 'h> Registers<'a, 'h> {
+    pub(super) fn new(index: &'a Index<'h>, reads: &[ExternalRead<'h>]) -> Self {
+        let initials = initial_values(index, reads);
+        Self { index, initials, repeated: Interner::default(), candidates: Vec::new(), commits: None }
+    }
+
+    /// Returns the source of a read, or `None` if it constrains nothing.
+    pub(super) fn match_read(
+        &mut self,
+        sources: &mut Sources<'h>,
+        read: &ExternalRead<'h>,
+    ) -> Result<Option<Source>, BadRead<'h>> {
+        let index = self.index;
+        let initial = (read.value == self.initials[read.key as usize]).then_some(INITIAL);
+        let writes = index.writes_of(read.key, read.value);
+        if initial.is_none() && writes.clone().next().is_none() {
+            // If the initial state is unknown, the key may have been empty before it received its initial value.
+            if *read.value == Value::Null && index.keys[read.key as usize].initial.is_none() {
+                sources.absent.get_or_insert(read.bad(ReadAnomaly::Absent, read.value, None));
+                return Ok(None);
+            }
+            return Err(read.bad(ReadAnomaly::Garbage, read.value, None));
+        }
+        if sources.dirty_reads == DirtyReads::Allowed {
+            return Ok(None);
+        }
+        let is_committed = |&write: &u32| index.writer(write).status != Status::Aborted;
+        let versions = writes.clone().filter(is_committed).filter(|&write| index.is_final(write));
+        let is_own = |write: u32| write != INITIAL && index.writer(write).number == read.transaction;
+        // The writes of a repeated value are scanned once, however many reads return it.
+        let candidates = writes.clone().chain(initial).nth(1).map(|_| {
+            let value = self.repeated.number((read.key, read.value)) as usize;
+            if value == self.candidates.len() {
+                self.candidates.push(sources.add_candidates(index, versions.clone().chain(initial)));
+            }
+            self.candidates[value]
+        });
+        let (first, second) = if let Some(candidates) = candidates {
+            let mut eligible =
+                sources.candidates[candidates as usize].iter().filter(|&&write| !is_own(write));
+            (eligible.next().copied(), eligible.next().map(|_| candidates))
+        } else {
+            (versions.chain(initial).find(|&write| !is_own(write)), None)
+        };
+        match (first, second) {
+            (Some(write), None) => Ok(Some(Source::Write(write))),
+            (Some(_), Some(candidates)) => {
+                let guess = self.guess(read, &sources.candidates[candidates as usize], is_own);
+                Ok(Some(sources.add_choice(read.transaction, candidates, guess)))
+            }
+            (None, _) => {
+                let write = writes.clone().find(is_committed).or(writes.clone().next()).expect("a write");
+                let anomaly = match index.writer(write).status {
+                    Status::Aborted => ReadAnomaly::Aborted,
+                    _ if is_own(write) => ReadAnomaly::Future,
+                    _ => ReadAnomaly::Intermediate,
+                };
+                Err(read.bad(anomaly, read.value, Some(index.writer(write).number)))
+            }
+        }
+    }
+
+    /// Picks the last candidate that returned before the read, or a concurrent one if that was overwritten.
+    fn guess(&mut self, read: &ExternalRead<'h>, candidates: &[u32], is_own: impl Fn(u32) -> bool) -> usize {
+        let index = self.index;
+        let reader = &index.transactions[read.transaction as usize];
+        let start = (reader.call, reader.number);
+        let split = candidates.partition_point(|&write| commit_time(index, write) < start);
+        let next = (split..candidates.len()).find(|&position| !is_own(candidates[position]));
+        let Some(previous) = split.checked_sub(1) else { return next.expect("an eligible write") };
+        let commits = &self.commits.get_or_insert_with(|| commit_times(index))[read.key as usize];
+        let written = commit_time(index, candidates[previous]);
+        let overwritten = commits.get(commits.partition_point(|&time| time <= written));
+        let is_concurrent = |&position: &usize| {
+            let writer = index.writer(candidates[position]);
+            (writer.call, writer.number) < (reader.returned, reader.number)
+        };
+        next.filter(|_| overwritten.is_some_and(|&time| time < start))
+            .filter(is_concurrent)
+            .unwrap_or(previous)
+    }
+}
+
+/// Returns the initial value of each key.
+///
+/// An unknown one is the first value read that no transaction wrote. Failing that, it is null if null was read, or else
+/// the first value that was read before any other transaction that writes it had been called.
+fn initial_values<'h>(index: &Index<'h>, reads: &[ExternalRead<'h>]) -> Vec<&'h Value> {
+    let mut initials: Vec<Option<&Value>> =
+        index.keys.iter().map(|key| key.initial.map(normalized)).collect();
+    if initials.iter().any(Option::is_none) {
+        let mut values = Interner::default();
+        // For each distinct value: the first two transactions that wrote it.
+        let mut first_writers: Vec<Vec<u32>> = Vec::new();
+        let mut is_premature = |read: &ExternalRead<'h>| {
+            let value = values.number((read.key, read.value)) as usize;
+            if value == first_writers.len() {
+                let writes = index.writes_of(read.key, read.value);
+                let mut writers: Vec<u32> = writes.map(|write| index.writer(write).number).collect();
+                writers.dedup();
+                first_writers.push(writers.into_iter().rev().take(2).collect());
+            }
+            let transaction = |number: u32| &index.transactions[number as usize];
+            let mut others = first_writers[value].iter().filter(|&&writer| writer != read.transaction);
+            others.all(|&writer| transaction(read.transaction).returned < transaction(writer).call)
+        };
+        let mut infer = |is_initial: &mut dyn FnMut(&ExternalRead<'h>) -> bool| {
+            for read in reads {
+                if initials[read.key as usize].is_none() && is_initial(read) {
+                    initials[read.key as usize] = Some(read.value);
+                }
+            }
+        };
+        infer(&mut |read| {
+            *read.value != Value::Null && index.writes_of(read.key, read.value).next().is_none()
+        });
+        infer(&mut |read| *read.value == Value::Null);
+        infer(&mut |read| !index.keys[read.key as usize].is_list && is_premature(read));
+    }
+    initials.into_iter().map(|initial| initial.unwrap_or(&Value::Null)).collect()
+}
+
+fn commit_times(index: &Index<'_>) -> Vec<Vec<Time>> {
+    let writers =
+        index.updates.iter().map(|update| (update.key, &index.transactions[update.transaction as usize]));
+    let committed = writers.filter(|(_, writer)| writer.status == Status::Committed);
+    let times =
+        Groups::new(index.keys.len(), committed.map(|(key, writer)| (key, (writer.returned, writer.number))));
+    let sorted = |key| {
+        let mut times = times.get(key).to_vec();
+        times.sort_unstable();
+        times
+    };
+    (0..count(times.len())).map(sorted).collect()
+}

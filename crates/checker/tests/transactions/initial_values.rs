@@ -1,0 +1,84 @@
+//! Histories whose initial state is unknown, as with `--initial any`.
+
+use anachron_checker::levels::State;
+use anachron_checker::proof::verify;
+use anachron_checker::testing::{Dice, events, table};
+use anachron_checker::transactions::{IsolationLevel, grade};
+use anachron_checker::{Budget, CheckOptions, Decision, Model, partition};
+use anachron_history::{History, parse};
+
+use crate::generator::random_history;
+
+/// Returns the verdict, after verifying its certificate and comparing it with the level.
+fn verdict(history: &History, options: &CheckOptions) -> Decision {
+    let budget = &mut Budget::default();
+    let verdict = partition(history, options).expect("transactions")[0].check(budget);
+    assert_eq!(verify(history, options, &verdict), Ok(()), "{verdict:?}\n{}", table(history));
+    let level = grade(history, options, budget).unwrap().state_of(IsolationLevel::STRICT_SERIALIZABLE);
+    let decision = verdict.verdict.decision();
+    assert_eq!(level == State::Holds, decision == Decision::Linearizable, "{}", table(history));
+    decision
+}
+
+fn history(transactions: &str) -> History {
+    parse(events(transactions).as_bytes(), None).expect("a history").history
+}
+
+fn any_initial() -> CheckOptions {
+    CheckOptions::new(Model::Transactions).any_initial()
+}
+
+#[test]
+fn serial_executions_pass_even_if_they_write_the_initial_values_again() {
+    for seed in 0..500 {
+        let mut dice = Dice::new(seed);
+        let mut store = [dice.below(3), dice.below(3), dice.below(3)];
+        let mut lines = Vec::new();
+        for number in 0..8 {
+            let step = |_| {
+                let key = dice.below(3) as usize;
+                if dice.permille(500) {
+                    return format!("[:r k{key} {}]", store[key]);
+                }
+                store[key] = dice.below(3);
+                format!("[:w k{key} {}]", store[key])
+            };
+            let steps: Vec<String> = (0..3).map(step).collect();
+            lines.push(format!("{} {} {} :ok [{}]", number % 3, 2 * number, 2 * number + 1, steps.join(" ")));
+        }
+        let text = lines.join("\n");
+        assert_eq!(verdict(&history(&text), &any_initial()), Decision::Linearizable, "{text}");
+    }
+}
+
+#[test]
+fn a_key_has_only_one_initial_value() {
+    for transactions in [
+        "1 0 1 :ok [[:r x 1]]\n1 2 3 :ok [[:r x 2]]\n2 4 5 :ok [[:w x 1]]\n2 6 7 :ok [[:w x 2]]",
+        "1 0 1 :ok [[:r x 7]]\n1 2 3 :ok [[:r x 1]]\n2 4 5 :ok [[:w x 1]]",
+        "1 0 1 :ok [[:r x nil]]\n1 2 3 :ok [[:r x 1]]\n2 4 5 :ok [[:w x 1]]",
+        "1 0 1 :ok [[:r x 1] [:w x 2]]\n2 2 3 :ok [[:r x 1]]\n3 4 5 :ok [[:w x 1]]",
+    ] {
+        assert_eq!(
+            verdict(&history(transactions), &any_initial()),
+            Decision::NotLinearizable,
+            "{transactions}"
+        );
+    }
+}
+
+#[test]
+fn random_verdicts_have_valid_certificates() {
+    for seed in 0..5_000 {
+        let (history, _) = random_history(&mut Dice::new(seed));
+        if !history.observes_nothing() {
+            assert_ne!(verdict(&history, &any_initial()), Decision::Undecided, "{}", table(&history));
+        }
+    }
+}
+
+#[test]
+fn an_empty_list_equals_null() {
+    let history = history("1 0 1 :ok [[:w x []]]\n2 2 3 :ok [[:r x nil]]");
+    assert_eq!(verdict(&history, &CheckOptions::new(Model::Transactions)), Decision::Linearizable);
+}
