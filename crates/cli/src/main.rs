@@ -9,6 +9,7 @@
 mod args;
 mod ci;
 mod commands;
+mod diagnostic;
 mod exit;
 mod image;
 mod interrupt;
@@ -29,9 +30,9 @@ use args::{Cli, Command};
 use exit::{Exit, Failure};
 use output::Output;
 
-/// The threads that the program has beside those that work: the first one, and those for signals, progress and input.
+/// The threads that the program has beside those that work: the first one, and those for signals, progress, input and analysis.
 #[cfg(unix)]
-const OWN_THREADS: usize = 4;
+const OWN_THREADS: usize = 5;
 
 fn main() -> ExitCode {
     #[cfg(unix)]

@@ -1,42 +1,40 @@
-//! `anachron check`: judges histories from files.
+//! `anachron check`: checks histories from files or standard input.
 
+mod analysis;
 mod equal_timestamps;
+mod input;
 mod long;
 mod said;
 mod taken;
 
-use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
-use anachron_checker::explain::{AnomalyKind, Explanation, explain_first_within};
 use anachron_checker::levels::Grades;
 use anachron_checker::transactions::IsolationLevel;
-use anachron_checker::{CheckOptions, Decision, Judgement, Model, fit};
-use anachron_experiment::judge::{Limits, judge};
-use anachron_experiment::memory::is_enough_to_read;
-use anachron_history::{Format, Note, ParseError, Parsed, parse_with};
+use anachron_checker::{CheckOptions, Decision, Model};
+use anachron_experiment::judge::Limits;
+use anachron_history::{Format, Parsed, parse_with};
+use anachron_report::certificate::Certificate;
 use anachron_report::number::{count, thousands, took};
-use anachron_report::{Account, Style, Telling, jsonl, text, verdict};
-use anachron_vocabulary::Value;
+use anachron_report::{Account, Telling, jsonl, verdict};
 use serde_json::json;
 
 use super::deadline::Deadline;
-use super::guess::guess;
-use super::hints::{Assumed, Refuted};
+use super::hints::Assumed;
 use super::isolation::{Isolation, Request};
-use super::levels::grade;
-use super::proof::recheck;
 use super::stream::{Followed, Wanted, follow};
 use super::{Count, Met, nemesis, paragraph};
-use crate::args::{CheckArgs, Initial, Reading};
-use crate::exit::{Exit, Failure, why};
-use crate::interrupt::{INTERRUPTED, at_the_mercy_of, interrupted};
+use crate::args::CheckArgs;
+use crate::exit::{Exit, Failure};
+use crate::interrupt::{at_the_mercy_of, interrupted};
 use crate::output::{Output, note};
-use crate::progress::Progress;
 use crate::source::quoted_file;
 use crate::target::{Outputs, Target};
-use anachron_report::certificate::Certificate;
+use analysis::{Analysis, Findings};
+use input::prepare;
+pub(super) use input::read;
 
 /// How the files came out.
 #[derive(Default)]
@@ -48,15 +46,11 @@ struct Tally {
 
 /// Judges every file.
 pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, Failure> {
-    if args.files.len() > 1 {
-        let wrong = match (&args.certificate, &args.report) {
-            (Some(_), _) => "a certificate is for one history: `--certificate` takes one FILE at a time",
-            (_, Some(_)) => "a page is for one history: `--report` takes one FILE at a time",
-            _ => "",
-        };
-        if !wrong.is_empty() {
-            return Err(Failure::usage(wrong));
-        }
+    let single_file_flag =
+        args.certificate.as_ref().map(|_| "--certificate").or(args.report.as_ref().map(|_| "--report"));
+    if let (Some(flag), files @ 2..) = (single_file_flag, args.files.len()) {
+        let message = format!("`{flag}` requires a single history, but {files} files were given");
+        return Err(Failure::usage(message).with_hint("run `anachron check` once per file"));
     }
     let mut tally = Tally::default();
     let mut streamed = None;
@@ -64,7 +58,7 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, Failu
         match follow(&wanted(args), output)? {
             Followed::AsFile(bytes) => streamed = Some(bytes),
             Followed::Shown(parsed, options, limits) => {
-                told(&args.files[0], &parsed, &options, Some(limits), args, &mut tally, output)?;
+                told(&args.files[0], &Arc::from(parsed), &options, Some(limits), args, &mut tally, output)?;
                 return Ok(tally.verdicts.exit(args.expect));
             }
             Followed::Told(decision) => {
@@ -120,10 +114,10 @@ impl Tally {
             count(files, "file"),
             format!("{} linearizable", thousands(linearizable)),
             format!("{} not linearizable", thousands(violations)),
-            some(undecided, "not decided"),
-            some(nothing, "without an observation"),
+            some(undecided, "undecided"),
+            some(nothing, "with no successful operations"),
             some(self.unreadable, "unreadable"),
-            some(files - judged, "not begun"),
+            some(files - judged, "skipped"),
             some(missed + open, "not as expected"),
             format!("checking took {}", took(self.checking)),
         ]
@@ -141,7 +135,7 @@ struct Judged<'a> {
     account: Account,
     grades: Option<Grades>,
     /// The isolation levels, for transactions.
-    isolation: Option<Isolation>,
+    isolation: Option<Arc<Isolation>>,
     /// What may be wrong with the question, if the answer is no.
     hints: Vec<String>,
     took: Duration,
@@ -153,7 +147,7 @@ fn wanted(args: &CheckArgs) -> Wanted<'_> {
     let wanted = read.clone();
     let options = move |bytes: &[u8]| {
         let parsed = at_the_mercy_of(|| parse_with(bytes, &read));
-        let mut parsed = parsed.map_err(|_| "these lines are no history of this model".to_owned())?;
+        let mut parsed = parsed.map_err(|_| "the input is not a valid history for this model".to_owned())?;
         let told = parsed.history.records.clone();
         let options = prepare(&mut parsed, args, "-").map_err(|failure| match failure {
             Failure::Told(_, why) => why.strip_prefix("-: ").unwrap_or(&why).to_owned(),
@@ -162,7 +156,7 @@ fn wanted(args: &CheckArgs) -> Wanted<'_> {
         // What has to be rewritten, or tried from several initial values, needs to be known to its end.
         if options.any_initial || parsed.history.records != told {
             return Err(
-                "a stream of this length can't be judged so; a file can: `anachron check FILE`".to_owned()
+                "this history cannot be checked incrementally\nhint: save it to a file and run `anachron check FILE`".to_owned()
             );
         }
         Ok(options)
@@ -185,7 +179,7 @@ fn one(
 ) -> Result<(), Failure> {
     let style = output.style;
     let name = quoted_file(file, style);
-    let mut parsed = understand(file, &name, streamed, &args.reading, output)?;
+    let mut parsed = read(file, &name, streamed, &args.reading, output)?;
     if parsed.history.observes_nothing() {
         tally.verdicts.nothing += 1;
         return nothing(file, &name, &parsed, args, output);
@@ -203,6 +197,7 @@ fn one(
     if let Some(said) = taken::unjudged_tokens(tokens, options.model) {
         tell(file, &name, &said, output)?;
     }
+    let parsed = Arc::new(parsed);
     let done = told(file, &parsed, &options, None, args, tally, output);
     if args.files.len() == 1 {
         // The program ends now. To give back the memory of a long history piece by piece takes a tenth of its time.
@@ -228,20 +223,16 @@ fn nothing(
 ) -> Result<(), Failure> {
     let records = &parsed.history.records;
     let said = match records.len() as u64 {
-        0 => "it has no operation of a client".to_owned(),
-        1 => "its one operation has no answer".to_owned(),
-        all => format!("none of its {} has an answer", count(all, "operation")),
+        0 => "the history contains no client operations".to_owned(),
+        1 => "the only operation did not succeed".to_owned(),
+        all => format!("none of the {} succeeded", count(all, "operation")),
     };
     let lead = if args.files.len() > 1 {
-        format!("? nothing observed  {name}: ")
+        format!("? no successful operations  {name}: ")
     } else {
-        "? nothing was observed: ".to_owned()
+        "? no successful operations: ".to_owned()
     };
-    output.text(&paragraph(
-        "",
-        &format!("{lead}{said}. That is neither a pass nor a violation."),
-        output.style,
-    ))?;
+    output.text(&paragraph("", &format!("{lead}{said}, so there is nothing to check."), output.style))?;
     output.object(|| {
         jsonl::file_verdict(&jsonl::FileVerdict {
             file: &file.display().to_string(),
@@ -254,24 +245,13 @@ fn nothing(
     Ok(())
 }
 
-/// What a history is judged against. Its operations are put in the terms of the model.
-fn prepare(parsed: &mut Parsed, args: &CheckArgs, name: &str) -> Result<CheckOptions, Failure> {
-    let model = match args.model.as_deref().and_then(Model::from_name) {
-        Some(model) => model,
-        None => guess(parsed, args.initial.is_some())
-            .map_err(|why| Failure::usage(format!("{name}: the model is not clear: {why}")))?,
-    };
-    fit(&mut parsed.history, model);
-    options(model, args, parsed, name)
-}
-
 /// Judges what was read, and tells of it.
 ///
 /// If `parsed` is only an excerpt of the input, `excerpt` is the remaining budget. Hints and the extent of a violation are
 /// claims about the entire history, so they are omitted in that case.
 fn told(
     file: &Path,
-    parsed: &Parsed,
+    parsed: &Arc<Parsed>,
     options: &CheckOptions,
     excerpt: Option<Limits>,
     args: &CheckArgs,
@@ -284,66 +264,57 @@ fn told(
     let mut open = |path: &Option<PathBuf>| path.as_deref().map(|path| outputs.open(path)).transpose();
     let (certificate, report) = (open(&args.certificate)?, open(&args.report)?);
 
-    let progress = Progress::start(&format!("checking {name}"), style);
-    let limits = excerpt.unwrap_or_else(|| args.budget.limits());
-    let deadline = Deadline::start(limits);
-    let verdict_limits = deadline.verdict_limits(args.levels);
+    let deadline = Arc::new(Deadline::start(excerpt.unwrap_or_else(|| args.budget.limits())));
     let expected = args.expect.and_then(|expected| expected.level);
     let is_jsonl = matches!(output.format, crate::args::Format::Jsonl);
     let needs_verdict =
         is_jsonl || args.verify || args.files.len() > 1 || certificate.is_some() || report.is_some();
-    let request = Request { expected, all_levels: args.levels, needs_verdict };
-    let (judged, isolation) = match Isolation::check(&parsed.history, options, request, &deadline) {
-        Some((Some(judgement), isolation)) => (Ok(judgement), Some(isolation)),
-        Some((None, isolation)) => {
-            drop(progress);
-            tally
-                .verdicts
-                .count(Decision::Undecided, expected.map_or(Met::NotDecided, |level| isolation.met(level)));
-            return said::level_only(&name, parsed, &isolation, deadline.elapsed(), output);
-        }
-        None => (judge(&parsed.history, options, verdict_limits, &INTERRUPTED), None),
+    let initial = args.initial.is_none() && parsed.initial_hint.is_none();
+    let analysis = Analysis {
+        name: name.clone(),
+        parsed: Arc::clone(parsed),
+        options: options.clone(),
+        deadline: Arc::clone(&deadline),
+        request: Request { expected, all_levels: args.levels, needs_verdict },
+        verify: args.verify,
+        shows_extent: is_jsonl || report.is_some(),
+        assumed: excerpt.is_none().then_some(Assumed { model: args.model.is_none(), initial }),
+        style,
     };
-    drop(progress);
-    let judgement = match judged {
-        Ok(judgement) => judgement,
-        Err(wrong) => {
-            output.object(|| jsonl::error(&file.display().to_string(), None, &wrong.to_string()))?;
-            return Err(Failure::usage(format!("{name}: {wrong}; `--model` names another")));
-        }
+    let Findings { verdict, isolation, caveats, explanation, is_named, hints, grades, .. } =
+        match analysis.run() {
+            Ok(findings) => findings,
+            Err(analysis::Error::Rejected(failure)) => return Err(failure),
+            Err(analysis::Error::Unsupported(error)) => {
+                output.object(|| jsonl::error(&file.display().to_string(), None, &error.to_string()))?;
+                let hint = match args.model {
+                    Some(_) => "omit `--model` to infer the model from the history",
+                    None => "the model was inferred; choose another with `--model`",
+                };
+                return Err(Failure::usage(format!("{name}: {error}")).with_hint(hint));
+            }
+        };
+    let Some(judgement) = verdict else {
+        let isolation = isolation.expect("a check yields a verdict or isolation levels");
+        tally
+            .verdicts
+            .count(Decision::Undecided, expected.map_or(Met::NotDecided, |level| isolation.met(level)));
+        return said::level_only(&name, parsed, &isolation, deadline.elapsed(), output);
     };
-    deadline.record_minimization(&parsed.history, &judgement, verdict_limits);
-    if args.verify {
-        recheck(&name, &parsed.history, options, &judgement, &deadline)?;
-    }
-    for message in caveats(parsed, options, &judgement, &deadline) {
+    for message in caveats {
         tell(file, &name, &message, output)?;
     }
-    // The text output for transactions does not show the extent.
-    let with_extent = (isolation.is_none() || is_jsonl || args.report.is_some()) && excerpt.is_none();
-    let (explanation, is_unnamed) =
-        explain(parsed, options, &judgement, isolation.as_ref(), with_extent, &deadline);
-    let kind = explanation.as_ref().map(|explanation| explanation.kind);
-    let is_broken = judgement.decision() == Decision::NotLinearizable;
+    let decision = judgement.decision();
+    let expects_kind = args.expect.is_some_and(|expected| expected.kind.is_some());
     match expected {
-        None if is_unnamed && args.expect.is_some_and(|expected| expected.kind.is_some()) => {
-            tally.verdicts.count(judgement.decision(), Met::NotDecided)
+        None if expects_kind && !is_named && decision == Decision::NotLinearizable => {
+            tally.verdicts.count(decision, Met::NotDecided)
         }
-        None => tally.verdicts.add(judgement.decision(), kind, args.expect),
-        Some(level) => {
-            let met = level_met(level, isolation.as_ref(), judgement.decision(), options.model, &name)?;
-            tally.verdicts.count(judgement.decision(), met)
-        }
+        None => tally.verdicts.add(decision, explanation.as_ref().map(|one| one.kind), args.expect),
+        Some(level) => tally
+            .verdicts
+            .count(decision, level_met(level, isolation.as_deref(), decision, options.model, &name)?),
     };
-    let hints = if is_broken && excerpt.is_none() && isolation.as_ref().is_none_or(Isolation::deserves_hints)
-    {
-        hints(parsed, options, &judgement, args, &deadline)
-    } else {
-        Vec::new()
-    };
-    // Transactions have levels of their own.
-    let grades = (args.levels && options.model != Model::Transactions)
-        .then(|| grade(&name, &parsed.history, options, &judgement, &deadline, style));
     if let Some(message) = deadline.note() {
         tell(file, &name, &message, output)?;
     }
@@ -394,38 +365,6 @@ impl Judged<'_> {
     }
 }
 
-/// Returns notes on how the verdict depends on the interpretation of the input.
-fn caveats(
-    parsed: &Parsed,
-    options: &CheckOptions,
-    judgement: &Judgement,
-    deadline: &Deadline,
-) -> Vec<String> {
-    let failed_cas = taken::failed_cas(parsed, options, judgement, deadline);
-    let reordering = equal_timestamps::note(&parsed.history, options, judgement, deadline);
-    failed_cas.into_iter().chain(reordering).collect()
-}
-
-/// Explains the first violation. Also returns whether time ran out before the anomaly was identified.
-fn explain(
-    parsed: &Parsed,
-    options: &CheckOptions,
-    judgement: &Judgement,
-    isolation: Option<&Isolation>,
-    with_extent: bool,
-    deadline: &Deadline,
-) -> (Option<Explanation>, bool) {
-    let history = &parsed.history;
-    let (mut explanation, is_unnamed) = deadline.explain(|budget| {
-        let known = isolation.and_then(Isolation::explanation).filter(|one| one.kind != AnomalyKind::NoOrder);
-        known.or_else(|| explain_first_within(&parsed.history, options, judgement, budget))
-    });
-    if with_extent {
-        explanation = explanation.map(|found| deadline.add_extent(found, history, options, judgement));
-    }
-    (explanation, is_unnamed)
-}
-
 /// Returns whether the expected isolation level holds. Without `isolation`, only the verdict can settle it.
 fn level_met(
     level: IsolationLevel,
@@ -435,9 +374,9 @@ fn level_met(
     name: &str,
 ) -> Result<Met, Failure> {
     if model != Model::Transactions {
-        return Err(Failure::usage(format!(
-            "{name}: `--expect {level}` is for transactions, but the model is {model}"
-        )));
+        let message = format!("{name}: `--expect {level}` requires transactions, but the model is `{model}`");
+        return Err(Failure::usage(message)
+            .with_hint("use `--expect linearizable`, or `--levels` to check weaker levels"));
     }
     Ok(match (isolation, verdict) {
         (Some(isolation), _) => isolation.met(level),
@@ -445,138 +384,4 @@ fn level_met(
         (None, Decision::NotLinearizable) if level == IsolationLevel::STRICT_SERIALIZABLE => Met::No,
         (None, Decision::NotLinearizable | Decision::Undecided) => Met::NotDecided,
     })
-}
-
-/// What may be wrong with the question, rather than with the history.
-fn hints(
-    parsed: &Parsed,
-    options: &CheckOptions,
-    judgement: &Judgement,
-    args: &CheckArgs,
-    deadline: &Deadline,
-) -> Vec<String> {
-    let assumed = Assumed {
-        model: args.model.is_none(),
-        initial: args.initial.is_none() && parsed.initial_hint.is_none(),
-    };
-    let checks = deadline.optional_checks("looking for hints");
-    Refuted { history: &parsed.history, options, judgement, assumed, checks }.hints()
-}
-
-/// The model, and what its objects hold at first.
-fn options(model: Model, args: &CheckArgs, parsed: &Parsed, name: &str) -> Result<CheckOptions, Failure> {
-    if model == Model::Semaphore && args.initial.is_none() {
-        return Err(Failure::usage(format!(
-            "{name}: how many permits has the semaphore? `--initial 2` says two"
-        )));
-    }
-    if let Some(initial) = &args.initial {
-        let wrong = match (model, initial) {
-            (Model::Transactions, Initial::Any) => "",
-            (_, Initial::Any) if args.levels => {
-                "is graded from one initial value: `--levels` needs `--initial VALUE`"
-            }
-            _ if !model.has_initial() => {
-                "starts empty and free, whatever anybody says; `--initial` is for objects that hold a value"
-            }
-            (Model::MultiRegister, Initial::Any) => {
-                "has several registers; `--initial VALUE` names what each of them holds"
-            }
-            (_, Initial::Any)
-            | (Model::Counter, Initial::Value(Value::Integer(_)))
-            | (Model::List, Initial::Value(Value::List(_))) => "",
-            (Model::Semaphore, Initial::Value(Value::Integer(permits))) if *permits >= 0 => "",
-            (Model::Semaphore, _) => "starts with its permits, such as `--initial 2`",
-            (Model::Counter, _) => "starts as an integer, such as `--initial 0`",
-            (Model::List, _) => "starts as a list, such as `--initial '[]'`",
-            _ => "",
-        };
-        if !wrong.is_empty() {
-            return Err(Failure::usage(format!("{name}: an object of model {model} {wrong}")));
-        }
-    }
-    let options = CheckOptions::new(model);
-    // What the file's format says of registers is nothing to other objects.
-    let hint = parsed.initial_hint.clone().filter(|hint| {
-        model.has_initial() && !matches!((model, hint), (Model::Counter | Model::List, Value::Text(_)))
-    });
-    Ok(match (&args.initial, hint) {
-        (Some(Initial::Any), _) => options.any_initial(),
-        (Some(Initial::Value(initial)), _) => options.initial(initial.clone()),
-        (None, Some(hint)) => options.initial(hint),
-        (None, None) => options,
-    })
-}
-
-/// Reads a history. What is wrong with it is said with its place and a caret, and to programs as well.
-pub(super) fn read(
-    file: &Path,
-    name: &str,
-    reading: &Reading,
-    output: &mut Output,
-) -> Result<Parsed, Failure> {
-    understand(file, name, None, reading, output)
-}
-
-/// The same, of bytes that have been read already if there are any.
-fn understand(
-    file: &Path,
-    name: &str,
-    streamed: Option<Vec<u8>>,
-    reading: &Reading,
-    output: &mut Output,
-) -> Result<Parsed, Failure> {
-    let options = reading.options(reading.input_format.format());
-    let progress = Progress::start(&format!("reading {name}"), output.style);
-    let bytes = at_the_mercy_of(|| {
-        if let Some(bytes) = streamed {
-            return Ok(bytes);
-        }
-        if file.as_os_str() != "-" {
-            return std::fs::read(file);
-        }
-        let mut bytes = Vec::new();
-        std::io::stdin().lock().read_to_end(&mut bytes).map(|_| bytes)
-    });
-    let is_too_much = match &bytes {
-        Ok(bytes) => !is_enough_to_read(bytes.len()),
-        Err(error) => error.kind() == ErrorKind::OutOfMemory,
-    };
-    if is_too_much {
-        return Err(Failure::internal(format_args!("{name}: there is too little memory to read it")));
-    }
-    let parsed = bytes.map(|bytes| at_the_mercy_of(|| parse_with(&bytes, &options)));
-    drop(progress);
-    let shown = file.display().to_string();
-    match parsed {
-        Ok(Ok(parsed)) => {
-            // Whether a failed cas matters, the verdict tells.
-            for said in parsed.notes.iter().filter(|said| !matches!(said, Note::FailedCas(_))) {
-                tell(file, name, &said.to_string(), output)?;
-            }
-            Ok(parsed)
-        }
-        Ok(Err(error)) => {
-            let place = Some((error.line as u64, error.column as u64));
-            output.object(|| jsonl::error(&shown, place, &error.to_string()))?;
-            Err(Failure::usage(malformed(name, &error, output.style)))
-        }
-        Err(error) => {
-            output.object(|| jsonl::error(&shown, None, &why(&error)))?;
-            Err(Failure::unreadable(file, &error))
-        }
-    }
-}
-
-/// What is wrong with a file, with the line and a caret.
-fn malformed(name: &str, error: &ParseError, style: Style) -> String {
-    let ParseError { line, column, expected, found, note, excerpt, caret } = error;
-    let said = format!("{name}:{line}:{column}: expected {expected}, found {found}");
-    if excerpt.trim().is_empty() && note.is_none() {
-        return said;
-    }
-    let before: String = excerpt.chars().take(*caret).collect();
-    let pad = " ".repeat(text::width(&text::sentence(&before, style)));
-    let note = note.as_ref().map_or(String::new(), |note| format!("\n  {note}"));
-    format!("{said}\n  {excerpt}\n  {pad}^{note}")
 }

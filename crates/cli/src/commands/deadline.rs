@@ -3,7 +3,7 @@
 //! The verdict may use the entire `--budget`. Every later phase gets a share of what is left, so a slow phase cannot starve the
 //! next one. A phase that is cut short is recorded, and [`Deadline::note`] reports it.
 
-use std::cell::RefCell;
+use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anachron_checker::explain::{AnomalyKind, Explanation};
@@ -20,18 +20,32 @@ const OPTIONAL_CHECKS: Duration = Duration::from_secs(2);
 /// The explanation may overrun the budget by one part in this many, so that a late violation is still explained.
 const GRACE_DIVISOR: u32 = 20;
 
+/// Work is abandoned when it is this far past the budget, which leaves time to print the result within 110%.
+const MARGIN_PERCENT: u32 = 7;
+
+/// The margin for budgets below a second. Stopping a search and freeing its memory takes a moment.
+const MIN_MARGIN: Duration = Duration::from_millis(70);
+
+/// Returns the CPU time of the process, where the system reports it. On a busy machine, work can be late through no fault of its own.
+fn cpu_time() -> Option<Duration> {
+    #[cfg(unix)]
+    return nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID.now().ok().map(Duration::from);
+    #[cfg(not(unix))]
+    None
+}
+
 /// The time left for one history.
 pub(super) struct Deadline {
     start: Instant,
     limits: Limits,
     /// The phases that ran out of time.
-    cut_short: RefCell<Vec<&'static str>>,
+    cut_short: Mutex<Vec<&'static str>>,
 }
 
 impl Deadline {
     /// Starts the clock.
     pub(super) fn start(limits: Limits) -> Self {
-        Self { start: Instant::now(), limits, cut_short: RefCell::default() }
+        Self { start: Instant::now(), limits, cut_short: Mutex::default() }
     }
 
     /// Restarts the clock after a simulation, which is not part of the budget but cannot be timed apart from its check.
@@ -71,8 +85,26 @@ impl Deadline {
         Limits { time: self.limits.time.map(|_| self.remaining().saturating_sub(reserved)), ..self.limits }
     }
 
-    fn record(&self, phase: &'static str) {
-        let mut phases = self.cut_short.borrow_mut();
+    /// Returns how long to wait, in turn, for work that should have stopped at the deadline. When the iterator ends, the work
+    /// has overrun: the final margin has elapsed, and the process has been given as much CPU time.
+    pub(super) fn waits(&self) -> impl Iterator<Item = Duration> {
+        let margin = (self.budget() / 100 * MARGIN_PERCENT).max(MIN_MARGIN);
+        let mut late_since = None;
+        std::iter::from_fn(move || {
+            if !self.remaining().is_zero() {
+                return Some(self.remaining());
+            }
+            let (overrun, cpu) = (self.elapsed().saturating_sub(self.budget()), cpu_time());
+            let used = cpu
+                .zip(*late_since.get_or_insert(cpu))
+                .map_or(overrun, |(now, then)| now.saturating_sub(then));
+            margin.checked_sub(overrun.min(used)).map(|left| left.max(Duration::from_millis(1)))
+        })
+    }
+
+    /// Records that a phase ran out of time.
+    pub(super) fn record(&self, phase: &'static str) {
+        let mut phases = self.cut_short.lock().unwrap_or_else(PoisonError::into_inner);
         if !phases.contains(&phase) {
             phases.push(phase);
         }
@@ -155,7 +187,7 @@ impl Deadline {
 
     /// Returns a note that lists the phases that ran out of time, if any did.
     pub(super) fn note(&self) -> Option<String> {
-        let phases = self.cut_short.borrow();
+        let phases = self.cut_short.lock().unwrap_or_else(PoisonError::into_inner);
         let (last, others) = phases.split_last().filter(|_| !interrupted())?;
         let joined =
             if others.is_empty() { (*last).to_owned() } else { format!("{} and {last}", others.join(", ")) };

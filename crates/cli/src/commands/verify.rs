@@ -23,14 +23,17 @@ use anachron_report::certificate::{Certificate, Proven};
 pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Failure> {
     let style = output.style;
     if args.expect.is_some_and(|expected| expected.kind.is_some()) {
-        return Err(Failure::usage("a certificate proves a verdict, not its kind: name the verdict alone"));
+        return Err(Failure::usage(
+            "`--expect` cannot name an anomaly, because a certificate records only the verdict",
+        )
+        .with_hint("use `--expect not-linearizable`"));
     }
     let name = quoted_file(&args.certificate, style);
     let certificate = load(&args.certificate, &name, output)?;
     let shown = quoted_file(&args.history, style);
-    let mut parsed = read(&args.history, &shown, &args.reading, output)?;
+    let mut parsed = read(&args.history, &shown, None, &args.reading, output)?;
     fit(&mut parsed.history, certificate.model());
-    let progress = Progress::start(&format!("re-checking {name}"), style);
+    let progress = Progress::start(&format!("verifying {name}"), style);
     // Nothing here can be asked to stop, and nothing would be lost.
     let proven = at_the_mercy_of(|| {
         certificate.prove(&parsed.history).or_else(|why| {
@@ -89,32 +92,32 @@ impl Told<'_> {
         let claim = self.certificate.verdict().to_string();
         let signs = if style.ascii { ["OK", "X"] } else { ["✓", "✗"] };
         let (head, reason) = match self.proven {
-            Err(why) => (format!("{} not proven: {claim}", signs[1]), why.clone()),
+            Err(why) => (format!("{} certificate rejected: {claim}", signs[1]), why.clone()),
             Ok(Proven { open: Some(why), .. }) => {
-                (format!("? not proven, not refuted: {claim}"), why.clone())
+                (format!("? certificate inconclusive: {claim}"), why.clone())
             }
             Ok(proven) => {
                 let mut said = Vec::new();
                 if proven.orders > 0 {
                     let objects = count(proven.orders as u64, "object");
-                    said.push(format!("one order re-checked for {objects}"));
+                    said.push(format!("verified a linearization for {objects}"));
                 }
                 if let Some((name, operations)) = proven.cores.first() {
                     let of = if name.is_empty() {
                         String::new()
                     } else {
-                        format!(" of {}", text::safe(name, style))
+                        format!(" for {}", text::safe(name, style))
                     };
                     let cores = proven.cores.len() as u64 - 1;
                     let more = if cores > 0 {
-                        format!(" and {}", count(cores, "other core"))
+                        format!(" and {}", count(cores, "other counterexample"))
                     } else {
                         String::new()
                     };
                     let operations = count(*operations as u64, "operation");
-                    said.push(format!("a core{of} of {operations}{more} re-checked"));
+                    said.push(format!("verified a counterexample of {operations}{of}{more}"));
                 }
-                (format!("{} proven: {claim}", signs[0]), said.join("; "))
+                (format!("{} certificate verified: {claim}", signs[0]), said.join("; "))
             }
         };
         let foot = [

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anachron_checker::{CheckOptions, Decision};
@@ -61,9 +62,12 @@ pub(super) fn is_told(
             };
             tally.checking += start.elapsed();
             let shown = count(parsed.history.records.len() as u64, "operation");
-            let said = format!("{name}: a violation, shown by {shown} of {}:", thousands(counted.operations));
+            let said = format!(
+                "{name}: found a violation among {} operations; showing {shown}.",
+                thousands(counted.operations)
+            );
             output.text(&paragraph("", &said, output.style))?;
-            told(file, &parsed, &options, Some(limits), args, tally, output)?;
+            told(file, &Arc::new(parsed), &options, Some(limits), args, tally, output)?;
             Ok(true)
         }
         Some((_, Long::Shown(..))) | None => Ok(false),
@@ -104,7 +108,7 @@ fn linearizable(
     } else {
         let head = [
             name.to_owned(),
-            format!("model {}{}", options.model, if args.model.is_none() { " (guessed)" } else { "" }),
+            format!("model {}{}", options.model, if args.model.is_none() { " (inferred)" } else { "" }),
             count(operations, "operation"),
             count(clients as u64, "client"),
             count(objects as u64, "object"),
@@ -113,9 +117,7 @@ fn linearizable(
         ];
         output.text(&verdict::footer(&head, output.style))?;
         output.line("")?;
-        let said = format!(
-            "{sign} linearizable: its operations have an order. `--certificate FILE` writes it down."
-        );
+        let said = format!("{sign} linearizable. Use `--certificate FILE` to save a linearization.");
         output.text(&paragraph("", &said, output.style))?;
         output.line("")?;
         output.text(&verdict::footer(&[format!("checking took {}", took(time))], output.style))?;

@@ -27,8 +27,8 @@ pub(super) fn failed_cas(
     }
     let judged = checks.check(&observed, options)?;
     (judged.decision() == Decision::NotLinearizable).then(|| {
-        "a cas that failed without a reason counts as not executed. If such a failure means that the value did not match, \
-         the history is not linearizable: `--failed-cas observed` shows why"
+        "a compare-and-set that failed without a reason is treated as not executed. If such a failure means that the value did \
+         not match, the history is not linearizable; use `--failed-cas observed` to see the counterexample"
             .to_owned()
     })
 }
@@ -45,7 +45,7 @@ pub(super) fn tokens(history: &History) -> u64 {
 pub(super) fn unjudged_tokens(tokens: u64, model: Model) -> Option<String> {
     (tokens > 0 && model != Model::FencingLock).then(|| {
         format!(
-            "not checked: {} returned by acquires; pass `--model fencing-lock` to check them",
+            "ignored {} returned by `acquire`; pass `--model fencing-lock` to check fencing tokens",
             count(tokens, "token")
         )
     })

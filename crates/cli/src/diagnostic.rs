@@ -1,0 +1,120 @@
+//! Formats errors in input files, with an excerpt of the offending line.
+//!
+//! ```text
+//! error: expected a known operation, found `"upsert"`
+//!  --> custom.jsonl:1:17
+//!   |
+//! 1 | {"client":0,"f":"upsert","arg":1,"call":5,"return":9}
+//!   |                 ^^^^^^^^
+//! hint: map it to a supported operation, for example `--names write=upsert`
+//! ```
+//!
+//! The functions return the text after the first `error: `, which [`Failure`](crate::exit::Failure) adds.
+
+use anachron_history::ParseError;
+use anachron_report::{Style, text};
+use anachron_scenario::ScenarioError;
+use annotate_snippets::{AnnotationKind, Group, Level, Renderer, Snippet};
+
+/// The most characters shown on either side of the error.
+const CONTEXT: usize = 60;
+
+/// A position in a file, and the text around it.
+struct Location<'a> {
+    file: &'a str,
+    line: usize,
+    column: usize,
+    excerpt: &'a str,
+    /// The number of characters of `excerpt` before the position.
+    offset: usize,
+}
+
+/// Formats an error in a history file.
+pub(crate) fn history_error(file: &str, error: &ParseError, style: Style) -> String {
+    let ParseError { line, column, expected, found, note, excerpt, caret } = error;
+    let location = Location { file, line: *line, column: *column, excerpt, offset: *caret };
+    let hints = note.iter().flat_map(|note| note.split("\nhint: "));
+    render(&format!("expected {expected}, found {found}"), &location, "", hints, style)
+}
+
+/// Formats the errors in a scenario file.
+pub(crate) fn scenario_errors<'a>(file: &str, errors: impl IntoIterator<Item = &'a ScenarioError>) -> String {
+    let format = |ScenarioError { line, column, path, message, source_line }: &ScenarioError| {
+        let offset = column.saturating_sub(1);
+        let location = Location { file, line: *line, column: *column, excerpt: source_line, offset };
+        let label = if path == "." { String::new() } else { format!("in `{path}`") };
+        let mut parts = message.split("\nhint: ");
+        render(parts.next().unwrap_or_default(), &location, &label, parts, Style::default())
+    };
+    errors.into_iter().map(format).collect::<Vec<_>>().join("\n\nerror: ")
+}
+
+fn render<'a>(
+    message: &str,
+    location: &Location<'_>,
+    label: &str,
+    hints: impl Iterator<Item = &'a str>,
+    style: Style,
+) -> String {
+    let Location { file, line, column, excerpt, .. } = *location;
+    // The renderer would derive the column from the excerpt, which may start in the middle of the line.
+    let origin = format!("{}--> {file}:{line}:{column}", " ".repeat(line.to_string().len()));
+    // A message may quote a name that contains a line break.
+    let mut lines = vec![text::sentence(message, style), origin];
+    if !excerpt.trim().is_empty() {
+        let [before, token, after] = split(location).map(|part| text::sentence(&part, style));
+        let label = (!label.is_empty()).then(|| text::sentence(label, style));
+        let annotation = AnnotationKind::Primary.span(before.len()..before.len() + token.len()).label(label);
+        let snippet = Snippet::source(before + &token + &after).line_start(line).annotation(annotation);
+        let renderer = Renderer::plain().term_width(usize::from(u16::MAX));
+        lines.push(renderer.render(&[Group::with_level(Level::ERROR).element(snippet)]));
+    }
+    lines.extend(hints.map(|hint| format!("hint: {}", text::sentence(hint, style))));
+    lines.join("\n")
+}
+
+/// Splits the excerpt into the text before the offending token, the token, and the text after it.
+fn split(location: &Location<'_>) -> [String; 3] {
+    let line: Vec<char> = location.excerpt.chars().map(|c| if c == '\t' { ' ' } else { c }).collect();
+    let (before, rest) = line.split_at(location.offset.min(line.len()));
+    let shown = &rest[..rest.len().min(CONTEXT)];
+    let is_word = |c: &&char| c.is_alphanumeric() || "-_.:".contains(**c);
+    let length = match shown {
+        ['"', tail @ ..] => tail.iter().position(|&c| c == '"').map_or(1, |end| end + 2),
+        _ => shown.iter().take_while(is_word).count().max(1).min(shown.len()),
+    };
+    let skipped = before.len().saturating_sub(CONTEXT);
+    let ellipsis = |is_cut: bool| if is_cut { "..." } else { "" };
+    [
+        ellipsis(skipped > 0).chars().chain(before[skipped..].iter().copied()).collect(),
+        shown[..length].iter().collect(),
+        shown[length..].iter().copied().chain(ellipsis(shown.len() < rest.len()).chars()).collect(),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn error(source_line: &str, column: usize, message: &str) -> String {
+        let (path, message, source_line) = ("a.b".to_owned(), message.to_owned(), source_line.to_owned());
+        scenario_errors("s.json", [&ScenarioError { line: 7, column, path, message, source_line }])
+    }
+
+    #[test]
+    fn underlines_the_token_and_puts_hints_last() {
+        let expected = "unknown value\n --> s.json:7:7\n  |\n7 | {\"b\": \"né\"}\n  |       ^^^^ in `a.b`\nhint: try this";
+        assert_eq!(error("{\"b\": \"né\"}", 7, "unknown value\nhint: try this"), expected);
+    }
+
+    #[test]
+    fn shortens_a_long_line_but_reports_the_true_column() {
+        let text = error(&format!("{0}bad{0}", " ,".repeat(5_000)), 10_001, "wrong");
+        assert!(text.contains("s.json:7:10001") && text.contains(",bad ") && text.len() < 400, "{text}");
+    }
+
+    #[test]
+    fn accepts_a_position_at_the_end_of_the_line() {
+        assert!(error("{", 2, "unexpected end").contains("7 | {\n  |  ^"));
+    }
+}
