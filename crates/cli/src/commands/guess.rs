@@ -29,8 +29,8 @@ pub(super) fn guess(parsed: &Parsed, has_initial: bool) -> Result<Model, String>
     }
     if let Some(model) = several_registers(history) {
         if model == Model::Transactions && transactions_read_sets(history) {
-            return Err("its transactions write single elements but read entire collections, and sets in transactions are \
-                        not supported; record the writes as appends if reads return the elements in order, or pass \
+            return Err("the transactions write single elements but read entire collections, and sets in transactions are \
+                        not supported\nhint: record the writes as appends if reads return the elements in order, or pass \
                         `--model transactions` to check the keys as registers"
                 .to_owned());
         }
@@ -40,8 +40,8 @@ pub(super) fn guess(parsed: &Parsed, has_initial: bool) -> Result<Model, String>
         return Ok(Model::Set);
     }
     if !has_initial && shows_what_was_never_written(history) {
-        return Err("every operation reads, and nothing wrote what they show; `--initial VALUE` or \
-                    `--initial any` takes them for registers, `--model` for something else"
+        return Err("the history contains only reads of collections\nhint: pass `--initial VALUE` or `--initial any` to \
+                    check them as registers, or choose a model with `--model`"
             .to_owned());
     }
     let operations = || history.records.iter().map(|record| &record.operation);
@@ -66,7 +66,7 @@ pub(super) fn guess(parsed: &Parsed, has_initial: bool) -> Result<Model, String>
         let names: SortedSet<&str> = operations().map(Operation::name).collect();
         let names: Vec<&str> = names.into_iter().collect();
         format!(
-            "no model knows all of its operations ({}); `--model` names the one that is meant",
+            "no model supports all of the operations ({})\nhint: pass `--model` to see which operation your model does not support",
             names.join(", ")
         )
     })
@@ -105,8 +105,8 @@ fn lock(history: &History) -> Option<Result<Model, String>> {
     Some(if permits {
         Ok(Model::Semaphore)
     } else if numbers {
-        Err("the numbers of its acquires may be permits or owners: `--model semaphore --initial N` for N permits, \
-             `--model owned-lock`, `--model reentrant-lock`, or `--model mutex` if they mean nothing"
+        Err("the argument of `acquire` could be a number of permits or an owner\nhint: for permits, pass `--model semaphore --initial N`\n\
+             hint: for owners, pass `--model owned-lock` or `--model reentrant-lock`\nhint: to ignore the argument, pass `--model mutex`"
             .to_owned())
     } else if owners {
         Ok(Model::OwnedLock)

@@ -81,7 +81,7 @@ impl Refuted<'_> {
             "any".to_owned()
         };
         Some(format!(
-            "registers may have held something before the first transaction: with `--initial {value}` the history is linearizable"
+            "the database may not have started empty; with `--initial {value}`, the history is linearizable"
         ))
     }
 
@@ -118,12 +118,11 @@ impl Refuted<'_> {
                 .is_some();
         Some(if alike {
             format!(
-                "{object} may have held {value} before the first write: with `--initial {value}` the history is linearizable"
+                "{object} may have started with the value {value}; with `--initial {value}`, the history is linearizable"
             )
         } else {
             format!(
-                "{object} may have held something else before the first write: with `--initial any`, where each object starts \
-                 with whatever explains its operations, the history is linearizable"
+                "{object} may have started with a different value; with `--initial any`, the history is linearizable"
             )
         })
     }
@@ -148,7 +147,7 @@ impl Refuted<'_> {
         let value = json_value(seen);
         (other.operations != core.operations).then(|| {
             format!(
-                "objects may have held {value} before the first write: with `--initial {value}` another answer is the first that is wrong"
+                "the initial value may have been {value}; `--initial {value}` removes this violation but reveals another"
             )
         })
     }
@@ -169,8 +168,8 @@ impl Refuted<'_> {
         };
         let other = others(self.history, guessed).into_iter().find(accepts)?;
         Some(format!(
-            "the model {guessed} is a guess, and as {other} the history is linearizable; `--model {other}` or `--model \
-             {guessed}` settles it"
+            "the `{guessed}` model was inferred, but the history is linearizable as `{other}`; pass `--model {other}` or \
+             `--model {guessed}` to choose"
         ))
     }
 
@@ -210,13 +209,12 @@ impl Refuted<'_> {
             format!("{}{}", record.operation.name(), record.operation.arguments_shown(ToString::to_string));
         let others = match twice.len() - 1 {
             0 => String::new(),
-            1 => ", and so did another change".to_owned(),
-            others => format!(", and so did {others} other changes"),
+            1 => " and one other update".to_owned(),
+            others => format!(" and {others} other updates"),
         };
         Some(format!(
-            "a change that took effect twice explains it: if `{change}` of client {client} did so between its call and its \
-             return{others}, the history is linearizable. Some client libraries send a request again after a time-out: look at the \
-             retries of yours"
+            "the history is linearizable if client {client}'s `{change}`{others} took effect twice; check whether your client \
+             library retries requests after a timeout"
         ))
     }
 
@@ -237,13 +235,13 @@ impl Refuted<'_> {
             Some((seen, meant.clone()))
         })?;
         let kind = |value: &Value| match value {
-            Value::Text(text) => format!("the text {text:?}"),
+            Value::Text(text) => format!("the string {text:?}"),
             Value::Integer(number) => format!("the number {number}"),
             other => other.to_string(),
         };
         Some(format!(
-            "{} was read, and {} was written: they are different values. Some stores give everything back as text; then the \
-             test has to turn it into what it wrote",
+            "{} was read, but {} was written, and these are different values; if your database returns strings, \
+             convert them before recording the history",
             kind(&seen),
             kind(&meant)
         ))

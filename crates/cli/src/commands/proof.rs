@@ -1,4 +1,4 @@
-//! What `run` and `check` have in common: certificates re-checked, verdicts told.
+//! What `run` and `check` have in common: certificates verified, verdicts told.
 
 use anachron_checker::proof::{Flaw, Verifier};
 use anachron_checker::{CheckOptions, Decision, Judgement, Limit, PartVerdict, Progress, Verdict};
@@ -35,7 +35,7 @@ pub(super) fn recheck(
             Err(Flaw::TooBig) => too_big += 1,
             Err(flaw) => {
                 let key = history.key_name(part.key);
-                let said = format_args!("{name}: the certificate of {key:?} does not hold: {flaw}");
+                let said = format_args!("{name}: the certificate for {key:?} is invalid: {flaw}");
                 return Err(Failure::internal(said));
             }
         }
@@ -44,11 +44,13 @@ pub(super) fn recheck(
         let (limit, _) = limit(Limit::Stopped);
         note(&format!("{name}: {} NOT verified because of {limit}", count(too_late, "certificate")));
     } else if too_big == 0 {
-        note(&format!("{name}: certificates re-checked"));
+        note(&format!("{name}: certificates verified"));
     }
     if too_big > 0 {
         let what = count(too_big, "certificate");
-        note(&format!("{name}: {what} NOT re-checked, because the core is too big for the small checker"));
+        note(&format!(
+            "{name}: {what} NOT verified because the counterexample is too large for the verifier"
+        ));
     }
     Ok(())
 }
@@ -72,8 +74,7 @@ impl<'a> Proof<'a> {
 
     /// Only one object is told of at length. That there are others must not go unsaid.
     fn others(&self, style: Style) -> String {
-        let said =
-            [(Decision::NotLinearizable, "not linearizable either"), (Decision::Undecided, "not decided")];
+        let said = [(Decision::NotLinearizable, "also not linearizable"), (Decision::Undecided, "undecided")];
         let first = match self.telling.judgement.decision() {
             Decision::Undecided => self.undecided().map(|(part, _)| part.key),
             _ => self.telling.violation().map(|(part, _)| part.key),
@@ -193,7 +194,7 @@ impl<'a> Proof<'a> {
 pub(super) fn limit(limit: Limit) -> (String, &'static str) {
     match limit {
         Limit::Stopped if interrupted() => ("an interrupt".to_owned(), ""),
-        Limit::Stopped => ("the limit on time".to_owned(), "a larger `--budget`, such as `--budget 10min`"),
+        Limit::Stopped => ("the time limit".to_owned(), "a larger `--budget`, such as `--budget 10min`"),
         Limit::Memory => (limit.to_string(), "a larger `--memory`"),
         Limit::Configurations => (limit.to_string(), ""),
     }

@@ -117,7 +117,7 @@ pub(super) fn follow(wanted: &Wanted<'_>, output: &mut Output) -> Result<Followe
                 let piece = piece.map_err(|error| Failure::unreadable("-".as_ref(), &error))?;
                 stream.take(&piece);
                 if stream.is_too_much() {
-                    return Err(Failure::internal("-: there is too little memory to read it"));
+                    return Err(Failure::internal("not enough memory to read standard input"));
                 }
                 if stream.may_wait() {
                     continue;

@@ -49,7 +49,7 @@ impl Stream<'_> {
         if let Heard::Operation { operation: Operation::Drain | Operation::Peek, .. }
         | Heard::Called { operation: Operation::Drain | Operation::Peek, .. } = &heard
         {
-            let why = "`drain` and `peek` cannot be checked incrementally; use `anachron check FILE`";
+            let why = "`drain` and `peek` cannot be checked incrementally\nhint: save the history to a file and run `anachron check FILE`";
             return Err(Unfit::NoHistory(why.to_owned()));
         }
         let settled = online.watermark();

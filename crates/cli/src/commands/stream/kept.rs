@@ -74,7 +74,7 @@ impl Place {
         let read = std::os::unix::fs::FileExt::read_exact_at(&self.file, &mut text, self.start + from as u64);
         match read {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
-                Err(io::Error::other("the file became shorter while it was read"))
+                Err(io::Error::other("the file was truncated while it was being read"))
             }
             read => read.map(|()| text),
         }

@@ -102,7 +102,10 @@ impl Lines {
         if self.rest.len() <= longest {
             return Ok(());
         }
-        let why = format!("this line has more than {} MiB, and no end; --memory allows more", longest >> 20);
+        let why = format!(
+            "line is longer than {} MiB\nhint: a larger `--memory` allows longer lines",
+            longest >> 20
+        );
         Err(Unreadable { line: self.reader.lines() + 1, column: 1, why })
     }
 

@@ -41,7 +41,7 @@ impl Stream<'_> {
             self.told_undecided = self.undecided.len();
             for (key, why) in &self.undecided {
                 let (name, line) = (self.name(*key), thousands(self.told_line));
-                note(&format!("-: {name} is not decided from line {line} on: {}", reason(*why)));
+                note(&format!("-: {name} is undecided from line {line} onwards: {}", reason(*why)));
             }
         }
         Ok(None)
@@ -69,7 +69,8 @@ impl Stream<'_> {
         if !is_other_format && !matches!(unfit, Unfit::Wrong(..)) && !self.has_warned {
             self.has_warned = true;
             let (line, said) = self.complaint(&unfit);
-            note(&format!("-:{line}: {said}; it is read to its end first"));
+            let problem = said.lines().next().unwrap_or_default();
+            note(&format!("-:{line}: {problem}; reading the entire input before checking it"));
         }
         self.unfit = Some(unfit);
         Ok(None)
@@ -98,9 +99,7 @@ impl Stream<'_> {
             for (marker, operation) in operations {
                 note(&format!("{marker}{operation}"));
             }
-            note(
-                "-: it stands unless a timed-out operation that is logged later explains it; checking continues",
-            );
+            note("-: a timed-out operation that is logged later could still explain it; checking continues");
             output
                 .object(|| jsonl::line("provisional-violation", self.violation_fields(&found.violation)))?;
         }
@@ -123,18 +122,20 @@ impl Stream<'_> {
         match unfit {
             Unfit::Unreadable(Unreadable { line, why, .. }) => (*line, why.clone()),
             Unfit::NoHistory(why) => (1, why.clone()),
-            Unfit::Wrong(line, refused) => (*line, format!("{refused}; `--model` names another model")),
+            Unfit::Wrong(line, refused) => {
+                (*line, format!("{refused}\nhint: choose another model with `--model`"))
+            }
             Unfit::Late { line, call, settled } => (
                 *line,
                 format!(
-                    "this operation was called at {call}, but one called at {settled} was told more than {} before; `--lag` says how late they may come, and a file may have any order",
+                    "operation called at {call} is out of order: one called at {settled} was logged more than {} earlier\nhint: increase `--lag`, or check the history as a file, which may be in any order",
                     count(self.wanted.lag as u64, "line")
                 ),
             ),
             Unfit::EndsTooEarly { line, end, settled } => (
                 *line,
                 format!(
-                    "this operation returned at {end}, but what happened at {settled} was told before; where calls are told as they happen, lines come in the order of their times"
+                    "return at {end} is out of order: an event at {settled} was logged earlier\nhint: a stream with separate call and return events must be sorted by time"
                 ),
             ),
         }
@@ -152,7 +153,7 @@ impl Stream<'_> {
         let Certain { violation, line, settled, .. } = certain;
         let mut limits = self.remaining_limits();
         note(&format!(
-            "-: a violation is certain after {}; the explanation covers only those",
+            "-: found a violation in the first {}; the rest of the input is not checked",
             count(*line, "line")
         ));
         if let Some(kept) = self.kept.take()
@@ -175,9 +176,9 @@ impl Stream<'_> {
             if let Some(limits) = confirm_violation(&history, self.options(), limits) {
                 let shown = count(history.records.len() as u64, "operation");
                 let said = format!(
-                    "A violation is certain after {} of the stream, in line {}. {shown} of {} show it:",
-                    count(*line, "line"),
+                    "Found a violation in line {} after reading {}. Showing {shown} of {}.",
                     thousands(violation.at),
+                    count(*line, "line"),
                     thousands(self.operations),
                 );
                 output.text(&paragraph("", &said, output.style))?;
@@ -238,7 +239,7 @@ impl Stream<'_> {
                 let states: Vec<String> = from.iter().take(5).map(ToString::to_string).collect();
                 let more = if from.len() > states.len() { ", …" } else { "" };
                 format!(
-                    "No order of this operation and the others since {since} works, in whichever of its possible states ({}) the object was then: {}{more}.",
+                    "The operations since time {since} have no linearization from any state that the object could have been in ({} in all: {}{more}).",
                     from.len(),
                     states.join(", ")
                 )
@@ -273,9 +274,9 @@ impl Stream<'_> {
         };
         let far = match settled {
             _ if !self.provisional.is_empty() => "a provisional violation has not been retracted".to_owned(),
-            None => "nothing was judged yet".to_owned(),
-            Some(i64::MIN) => "nothing is settled yet".to_owned(),
-            Some(settled) => format!("no violation among what returned before {settled}"),
+            None => "no operations have been checked".to_owned(),
+            Some(i64::MIN) => "no operations have been fully checked".to_owned(),
+            Some(settled) => format!("no violation among the operations that returned before time {settled}"),
         };
         output.line(&format!("interrupted after {}: {far}", count(line, "line")))?;
         output.object(|| {
@@ -306,7 +307,7 @@ impl Stream<'_> {
             return Ok(Followed::Vacuous);
         }
         let decision = if self.undecided.is_empty() { Decision::Linearizable } else { Decision::Undecided };
-        output.line(&format!("{decision}: {operations}, judged as they came"))?;
+        output.line(&format!("{decision}: {operations}, checked incrementally"))?;
         for (key, why) in self.undecided.iter().take(LISTED) {
             let message = format!("{} is undecided: {}", self.name(*key), reason(*why));
             output.text(&paragraph("  ", &message, output.style))?;
