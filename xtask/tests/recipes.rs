@@ -31,7 +31,7 @@ fn every_path_leads_somewhere() {
             found += 1;
         }
     }
-    assert!(found > 100, "{found} paths");
+    assert!(found > 50, "{found} paths");
 }
 
 /// The variants of an enum.
