@@ -137,7 +137,10 @@ pub(crate) fn phantom(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Cand
             let value = subject.found(read).expect("a finder found something").clone();
             Candidate {
                 kind: AnomalyKind::Phantom,
-                headline: format!("{}, but nobody wrote that", voice.did(read)),
+                headline: format!(
+                    "{}, a value that no sequence of writes and appends can produce",
+                    voice.did(read)
+                ),
                 sentences: vec![
                     vec![Fact::Did(read)],
                     vec![Fact::NoCut { read }],
@@ -163,11 +166,11 @@ pub(crate) fn too_often(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Ca
             }
             let shown = voice.quoted(piece);
             let (kind, headline) = if appends.is_empty() {
-                let early = format!("{} before anyone began to append {shown}", voice.did(read));
+                let early = format!("{} before any append of {shown} had started", voice.did(read));
                 (AnomalyKind::FromTheFuture, early)
             } else {
                 let text = format!(
-                    "{}, with {shown} {} though it was appended {}",
+                    "{}, which contains {shown} {}, but it was appended only {}",
                     voice.did(read),
                     super::words::times(times),
                     super::words::times(appends.len())
@@ -196,7 +199,7 @@ pub(crate) fn lost(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candida
             let kept = Fact::NothingReplaced { append, read };
             if missing && kept.holds(subject, &[]) {
                 let headline = format!(
-                    "{}, without {} that had been appended",
+                    "{}, which is missing the acknowledged append of {}",
                     voice.did(read),
                     voice.quoted(&text(piece))
                 );
@@ -229,10 +232,15 @@ pub(crate) fn fork(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candida
             }
             let shrank = shown(first).starts_with(&shown(second));
             let (kind, headline) = if shrank {
-                let said = format!("{} after {} had seen more", voice.did(second), voice.client(first));
+                let said =
+                    format!("{} after {} had read a longer value", voice.did(second), voice.client(first));
                 (AnomalyKind::StaleRead, said)
             } else {
-                let said = format!("{} and {} saw different beginnings", voice.did(first), voice.did(second));
+                let said = format!(
+                    "{} and {}, but neither is a prefix of the other",
+                    voice.did(first),
+                    voice.did(second)
+                );
                 (AnomalyKind::AppendFork, said)
             };
             let mut reads = vec![Fact::Did(second)];

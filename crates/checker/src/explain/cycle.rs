@@ -26,7 +26,7 @@ use petgraph::visit::EdgeRef;
 
 use super::fact::{Exclusion, Fact, Point};
 use super::subject::Subject;
-use super::words::Voice;
+use super::words::{Voice, cycle};
 use super::{AnomalyKind, Candidate};
 use crate::CoreOperation;
 use crate::transactions::Dependency;
@@ -396,13 +396,11 @@ fn candidate(subject: &Subject<'_>, precedence: &Precedence, ring: Vec<Point>) -
     named.dedup();
     let mut sentences = vec![named.into_iter().map(Fact::Did).collect::<Vec<_>>()];
     sentences.extend(proof.into_iter().map(|fact| vec![fact]));
-    let around: Vec<String> =
-        ring.iter().map(|point| point.map_or_else(|| "the start".to_owned(), |id| voice.did(id))).collect();
-    let headline = format!(
-        "these would each have to come before the next, in a ring: {} → {}",
-        around.join(" → "),
-        around[0]
-    );
+    let around: Vec<String> = ring
+        .iter()
+        .map(|point| point.map_or_else(|| "the initial state".to_owned(), |id| voice.did(id)))
+        .collect();
+    let headline = format!("each of these operations must precede the next: {}", cycle(&around));
     sentences.push(vec![Fact::Ring(ring)]);
     Some(Candidate { kind: AnomalyKind::Cycle, headline, sentences })
 }

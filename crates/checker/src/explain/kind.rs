@@ -15,67 +15,67 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum AnomalyKind {
-    /// A value was seen that was never written.
+    /// A read returned a value that was never written.
     Phantom,
-    /// A value was seen before anyone began to write it.
+    /// A read returned a value before its write started.
     FromTheFuture,
-    /// A value was seen after it had been overwritten.
+    /// A read returned a value that had already been overwritten.
     StaleRead,
-    /// The object went from one value to another and back, though each was written once.
+    /// An overwritten value reappeared without being written again.
     FlipFlop,
-    /// More compare-and-sets succeeded from a value than there were ways to reach it, or an element was new to a set twice.
+    /// Two conditional updates succeeded where only one could.
     DoubleWinner,
-    /// A compare-and-set answered false although the value that it expected was there.
+    /// A conditional update failed although its condition held.
     FalseRefusal,
-    /// A lock was granted again with no release in between.
+    /// A lock was acquired while it was already held.
     TwoHolders,
-    /// More permits of a semaphore were held at once than it has.
+    /// More permits were held than the semaphore has.
     TooManyHolders,
-    /// A leader was made while another led.
+    /// A candidate became leader while another was still leader.
     TwoLeaders,
-    /// A lock was given back more often than it was taken.
+    /// A lock was released more often than it was acquired.
     ReleaseWithoutHold,
-    /// An append was acknowledged, and a later read does not have it.
+    /// An acknowledged append is missing from a later read.
     LostAppend,
-    /// Two reads of a text that only grows have neither as the beginning of the other.
+    /// Two reads disagree on the order of appends.
     AppendFork,
-    /// Text was appended once and stands there twice.
+    /// A value that was appended once appears twice.
     DuplicateAppend,
-    /// An element was taken more often than it can have been there.
+    /// An element was removed more often than it was inserted.
     DeliveredTwice,
-    /// An element came before one that had to come first.
+    /// A collection returned its elements in the wrong order.
     OutOfOrder,
-    /// An element that must be there was not found.
+    /// An element was not found although it had not been removed.
     Vanished,
-    /// A counter showed more, or less, than can have been added.
+    /// A counter's value is inconsistent with its increments.
     ImpossibleValue,
-    /// A fencing token was not greater than one before it.
+    /// A fencing token was not greater than an earlier one.
     TokenRegression,
-    /// A read of several registers saw one half of a write and missed the other.
+    /// A read observed only part of an atomic multi-key write.
     FracturedRead,
-    /// Writes of two transactions are mixed: each overwrote the other.
+    /// Two transactions overwrote each other's writes (G0).
     DirtyWrite,
-    /// A value was read whose transaction had failed.
+    /// A transaction read a write of an aborted transaction (G1a).
     AbortedRead,
-    /// A value was read that its transaction replaced before it ended.
+    /// A transaction read another's intermediate write (G1b).
     IntermediateRead,
-    /// Transactions read what one another wrote, all the way round.
+    /// Transactions observed each other's writes in a cycle (G1c).
     CircularReads,
-    /// A transaction saw one change and missed another that came before it.
+    /// A transaction observed one write but missed an earlier one.
     ReadSkew,
-    /// Two transactions changed the same value, and one did not know of the other.
+    /// A transaction overwrote an update that it had not observed.
     LostUpdate,
-    /// Two transactions saw two changes in opposite orders.
+    /// Two transactions observed two writes in opposite orders.
     LongFork,
-    /// Each of some transactions missed what the next one changed.
+    /// Transactions each updated data that another had read.
     WriteSkew,
-    /// A transaction did not see what it had written or read itself.
+    /// A transaction contradicted its own earlier write or read.
     OwnWriteMissed,
-    /// Each operation of a ring has to come before the next.
+    /// The ordering constraints between operations form a cycle.
     Cycle,
-    /// No short proof: every order was tried.
+    /// A search found no valid order, and no simpler anomaly applies.
     NoOrder,
-    /// A transaction read the same key twice and got different values.
+    /// A transaction read one key twice with different results.
     NonRepeatableRead,
 }
 
@@ -160,36 +160,36 @@ impl AnomalyKind {
     /// The name as a headline begins with it: `Stale read`.
     pub fn title(self) -> &'static str {
         match self {
-            Self::Phantom => "Phantom",
-            Self::FromTheFuture => "From the future",
+            Self::Phantom => "Garbage read",
+            Self::FromTheFuture => "Future read",
             Self::StaleRead => "Stale read",
             Self::FlipFlop => "Flip-flop",
-            Self::DoubleWinner => "Double winner",
-            Self::FalseRefusal => "False refusal",
-            Self::TwoHolders => "Two holders",
-            Self::TooManyHolders => "Too many holders",
+            Self::DoubleWinner => "Conflicting updates",
+            Self::FalseRefusal => "Spurious failure",
+            Self::TwoHolders => "Mutual exclusion violation",
+            Self::TooManyHolders => "Semaphore limit exceeded",
             Self::TwoLeaders => "Two leaders",
-            Self::ReleaseWithoutHold => "Release without hold",
+            Self::ReleaseWithoutHold => "Unmatched release",
             Self::LostAppend => "Lost append",
-            Self::AppendFork => "Append fork",
+            Self::AppendFork => "Incompatible order",
             Self::DuplicateAppend => "Duplicate append",
-            Self::DeliveredTwice => "Delivered twice",
-            Self::OutOfOrder => "Out of order",
-            Self::Vanished => "Vanished",
-            Self::ImpossibleValue => "Impossible value",
+            Self::DeliveredTwice => "Duplicate delivery",
+            Self::OutOfOrder => "Reordered elements",
+            Self::Vanished => "Missing element",
+            Self::ImpossibleValue => "Impossible counter value",
             Self::TokenRegression => "Token regression",
             Self::FracturedRead => "Fractured read",
             Self::DirtyWrite => "Dirty write",
             Self::AbortedRead => "Aborted read",
             Self::IntermediateRead => "Intermediate read",
-            Self::CircularReads => "Circular reads",
+            Self::CircularReads => "Circular information flow",
             Self::ReadSkew => "Read skew",
             Self::LostUpdate => "Lost update",
             Self::LongFork => "Long fork",
             Self::WriteSkew => "Write skew",
-            Self::OwnWriteMissed => "Own write missed",
-            Self::Cycle => "Cycle",
-            Self::NoOrder => "No order",
+            Self::OwnWriteMissed => "Internal inconsistency",
+            Self::Cycle => "Dependency cycle",
+            Self::NoOrder => "No valid order",
             Self::NonRepeatableRead => "Non-repeatable read",
         }
     }
@@ -197,37 +197,37 @@ impl AnomalyKind {
     /// One line that says what it is.
     pub fn summary(self) -> &'static str {
         match self {
-            Self::Phantom => "a value was seen that nobody wrote",
-            Self::FromTheFuture => "a value was seen before anyone began to write it",
-            Self::StaleRead => "a value was seen after it had been overwritten",
-            Self::FlipFlop => "a value gave way to another and came back, though it was written once",
-            Self::DoubleWinner => "two compare-and-sets succeeded where only one could",
-            Self::FalseRefusal => "a compare-and-set was refused though the value was there",
-            Self::TwoHolders => "a lock was granted again before anyone released it",
-            Self::TooManyHolders => "more permits of a semaphore were held at once than it has",
-            Self::TwoLeaders => "somebody became leader while another led",
+            Self::Phantom => "a read returned a value that was never written",
+            Self::FromTheFuture => "a read returned a value before its write started",
+            Self::StaleRead => "a read returned a value that had already been overwritten",
+            Self::FlipFlop => "an overwritten value reappeared without being written again",
+            Self::DoubleWinner => "two conditional updates succeeded where only one could",
+            Self::FalseRefusal => "a conditional update failed although its condition held",
+            Self::TwoHolders => "a lock was acquired while it was already held",
+            Self::TooManyHolders => "more permits were held than the semaphore has",
+            Self::TwoLeaders => "a candidate became leader while another was still leader",
             Self::ReleaseWithoutHold => "a lock was released more often than it was acquired",
             Self::LostAppend => "an acknowledged append is missing from a later read",
-            Self::AppendFork => "two reads saw the same appends in different orders",
-            Self::DuplicateAppend => "text appended once stands there twice",
-            Self::DeliveredTwice => "an element was taken out more often than it was put in",
-            Self::OutOfOrder => "an element came before one that had to come first",
-            Self::Vanished => "an element was put in, never taken out, and not found",
-            Self::ImpossibleValue => "a counter showed more, or less, than can have been added",
-            Self::TokenRegression => "a fencing token was not greater than one before it",
-            Self::FracturedRead => "a read of several registers saw only half of a write",
-            Self::DirtyWrite => "the writes of two transactions are mixed: each overwrote the other",
-            Self::AbortedRead => "a value was read whose transaction had failed",
-            Self::IntermediateRead => "a value was read that its transaction replaced before it ended",
-            Self::CircularReads => "transactions read what one another wrote, all the way round",
-            Self::ReadSkew => "a transaction saw one change and missed another that came before it",
-            Self::LostUpdate => "two transactions changed the same value, and one did not know of the other",
-            Self::LongFork => "two transactions saw two changes in opposite orders",
-            Self::WriteSkew => "each of some transactions missed what the next one changed",
-            Self::OwnWriteMissed => "a transaction did not see what it had written or read itself",
-            Self::Cycle => "each operation of a ring has to come before the next",
-            Self::NoOrder => "no short proof, but every order was tried and none works",
-            Self::NonRepeatableRead => "a transaction read the same key twice and got different values",
+            Self::AppendFork => "two reads disagree on the order of appends",
+            Self::DuplicateAppend => "a value that was appended once appears twice",
+            Self::DeliveredTwice => "an element was removed more often than it was inserted",
+            Self::OutOfOrder => "a collection returned its elements in the wrong order",
+            Self::Vanished => "an element was not found although it had not been removed",
+            Self::ImpossibleValue => "a counter's value is inconsistent with its increments",
+            Self::TokenRegression => "a fencing token was not greater than an earlier one",
+            Self::FracturedRead => "a read observed only part of an atomic multi-key write",
+            Self::DirtyWrite => "two transactions overwrote each other's writes (G0)",
+            Self::AbortedRead => "a transaction read a write of an aborted transaction (G1a)",
+            Self::IntermediateRead => "a transaction read another's intermediate write (G1b)",
+            Self::CircularReads => "transactions observed each other's writes in a cycle (G1c)",
+            Self::ReadSkew => "a transaction observed one write but missed an earlier one",
+            Self::LostUpdate => "a transaction overwrote an update that it had not observed",
+            Self::LongFork => "two transactions observed two writes in opposite orders",
+            Self::WriteSkew => "transactions each updated data that another had read",
+            Self::OwnWriteMissed => "a transaction contradicted its own earlier write or read",
+            Self::Cycle => "the ordering constraints between operations form a cycle",
+            Self::NoOrder => "a search found no valid order, and no simpler anomaly applies",
+            Self::NonRepeatableRead => "a transaction read one key twice with different results",
         }
     }
 

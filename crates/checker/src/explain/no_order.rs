@@ -367,7 +367,8 @@ pub(crate) fn account(
     let voice = Voice::new(subject);
     let placed = required - waiting.len();
     let headline = format!(
-        "no order of {} on {} works; the best places {placed} of the {required} that must be placed",
+        "{} on {} cannot be linearized; the longest partial linearization covers {placed} of {required} \
+         required operations",
         these_operations(core.len()),
         voice.object(),
     );

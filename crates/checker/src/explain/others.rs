@@ -15,7 +15,7 @@ use anachron_vocabulary::OperationId;
 use super::fact::Fact;
 use super::no_order::weakened;
 use super::subject::Subject;
-use super::words::{Voice, these_operations};
+use super::words::{Voice, count_of, these_operations};
 use super::{AnomalyKind, Candidate};
 use crate::proof::{Moment, moments, verify_core};
 use crate::{CheckOptions, Core, CoreOperation, Kept, Start};
@@ -139,9 +139,10 @@ pub(crate) fn account(
         sentences.push(vec![verified]);
     }
     let headline = format!(
-        "no order of {} on {} works, whatever the other {others} did",
+        "{} on {} cannot be linearized, regardless of the other {others}",
         these_operations(count),
         voice.object(),
+        others = count_of(others, "operation"),
     );
     Some(Candidate { kind: AnomalyKind::NoOrder, headline, sentences })
 }

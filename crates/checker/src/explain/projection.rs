@@ -89,7 +89,7 @@ pub(crate) fn say(voice: &Voice<'_>, register: &str, fact: &Fact) -> String {
         | Fact::AfterRead { .. }
         | Fact::InTurn(_)
         | Fact::OnlyMakers { .. } => {
-            format!("As for {}: {said}", history.key_name(Key(0)).escape_debug())
+            format!("Register {}: {said}", history.key_name(Key(0)).escape_debug())
         }
         _ => said,
     }
@@ -149,8 +149,11 @@ pub(crate) fn ring(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Candida
             let (read, write) = if is_read(one) { (one, other) } else { (other, one) };
             let voice = Voice::new(subject);
             candidate.kind = AnomalyKind::FracturedRead;
-            candidate.headline =
-                format!("{}, which is only half of what {}", voice.did(read), voice.did(write));
+            candidate.headline = format!(
+                "{}, which reflects only part of the atomic update in which {}",
+                voice.did(read),
+                voice.did(write)
+            );
         }
     }
     vec![candidate]

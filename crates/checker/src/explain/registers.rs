@@ -20,7 +20,7 @@ use anachron_vocabulary::{Operation, OperationId, Value};
 use super::fact::{Fact, Glimpse, Point};
 use super::scans::{must_be_there, still_there};
 use super::subject::{Seen, Subject};
-use super::words::{Voice, times};
+use super::words::{Voice, show, times};
 use super::{AnomalyKind, Candidate};
 use crate::{CoreOperation, Model};
 
@@ -112,16 +112,27 @@ pub(crate) fn phantom(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Cand
                 vec![Fact::NeverMade { values, makers }]
             };
             let attempts = subject.refused_makers(&value);
-            if !attempts.is_empty() && attempts.len() <= NAMED_MAKERS {
+            let has_failed_writes = !attempts.is_empty();
+            if has_failed_writes && attempts.len() <= NAMED_MAKERS {
                 unwritten.push(Fact::Refused { value: value.clone(), attempts });
             }
             candidates.push(Candidate {
                 kind: AnomalyKind::Phantom,
                 headline: match subject.model() {
                     Model::LeaderRegister => {
-                        format!("{}, but nobody claimed {} for {value}", voice.did(read), voice.object())
+                        format!(
+                            "{}, but no claim for {value} on {} succeeded",
+                            voice.did(read),
+                            voice.object()
+                        )
                     }
-                    _ => format!("{}, but nobody wrote {value}", voice.did(read)),
+                    _ if has_failed_writes => {
+                        format!("{}, but no attempt to write {value} succeeded", voice.did(read))
+                    }
+                    _ if subject.record(read).operation.is_read() => {
+                        format!("{}, a value that was never written", voice.did(read))
+                    }
+                    _ => format!("{}, but {value} was never written", voice.did(read)),
                 },
                 sentences: vec![
                     vec![Fact::Did(read)],
@@ -176,7 +187,7 @@ pub(crate) fn false_refusal(subject: &Subject<'_>, core: &[CoreOperation]) -> Ve
         refused.extend(since.map(|since| Fact::FinishedBefore { earlier: since, later: at }));
         sentences.push(refused);
         sentences.push(vec![Fact::MustBeThere { at, since }]);
-        let headline = format!("{}, though {}", voice.did(at), voice.holds(value));
+        let headline = format!("{}, although {}", voice.did(at), voice.holds(value));
         return vec![Candidate { kind: AnomalyKind::FalseRefusal, headline, sentences }];
     }
     Vec::new()
@@ -203,7 +214,7 @@ pub(crate) fn from_the_future(subject: &Subject<'_>, core: &[CoreOperation]) -> 
             } else {
                 sentences.push(vec![only_makers(subject, &value, Some(read))]);
             }
-            let headline = format!("{} before anyone began to write {value}", voice.did(read));
+            let headline = format!("{} before any write of {} had started", voice.did(read), show(&value));
             sentences.push(vec![Fact::CannotSee { at: read, value, still: None }]);
             candidates.push(Candidate { kind: AnomalyKind::FromTheFuture, headline, sentences });
         }
@@ -264,13 +275,13 @@ fn stale(
             format!("{} had been deleted", voice.object())
         }
         Seen::Is(Value::Null) if matches!(subject.record(witness).operation, Operation::Resign(_)) => {
-            "its leadership had ended".to_owned()
+            "the leader had resigned".to_owned()
         }
         Seen::Is(newer) if subject.may_change(witness) => {
-            format!("{} had been written", voice.assigned(newer))
+            format!("the write of {} had completed", voice.assigned(newer))
         }
-        Seen::Is(newer) => format!("{} had been read", voice.assigned(newer)),
-        _ => format!("{} had been replaced", voice.assigned(value)),
+        Seen::Is(newer) => format!("an earlier read had returned {}", voice.assigned(newer)),
+        _ => format!("{} had been overwritten", voice.assigned(value)),
     };
     let headline = match subject.record(read).operation {
         Operation::Read => {
@@ -382,8 +393,11 @@ fn flip(
         Fact::NoMakerBetween { value: value.clone(), from: second, until: third }
     };
     let between = middle_value.as_ref().map_or_else(|| format!("not {value}"), Value::to_string);
-    let but =
-        if once { format!("it became {value} only once") } else { format!("nothing made it {value} again") };
+    let but = if once {
+        format!("it was set to {value} only once")
+    } else {
+        format!("no operation could have restored {value}")
+    };
     let headline = format!("{} was {value}, then {between}, then {value} again, but {but}", voice.object());
     Candidate {
         kind: AnomalyKind::FlipFlop,
@@ -468,17 +482,18 @@ fn parted(voice: &Voice<'_>, mut last: [(&Value, OperationId); 2]) -> String {
         };
         let is_quiet = subject.possible().filter(|&id| subject.may_change(id)).all(is_outside);
         return if !is_quiet {
-            format!("after both writes {first} read {before}, but {second} read {after}")
+            format!("after both writes had completed, {first} read {before} but {second} read {after}")
         } else if subject.precedes(one, other) {
-            format!("{first} read {before} and later {second} read {after}, with no write in between")
+            format!("{first} read {before} and then {second} read {after}, with no write in between")
         } else {
             format!(
-                "at the same time {} had two values: {first} read {before}, {second} read {after}",
+                "concurrent reads of {} disagree with no write in progress: {first} read {before} and \
+                 {second} read {after}",
                 voice.object()
             )
         };
     }
-    format!("{} would have to hold {before} before {after} and {after} before {before}", voice.object())
+    format!("{} would have to be {before} both before and after it was {after}", voice.object())
 }
 
 /// Double winner: more compare-and-sets left a value than there were ways to reach it.
@@ -500,7 +515,7 @@ pub(crate) fn double_winner(subject: &Subject<'_>, core: &[CoreOperation]) -> Ve
         winners.truncate(ways + 1);
         let headline = if let [a, b] = winners.as_slice() {
             format!(
-                "{} and {}, though {} came to be {value} only once",
+                "{} and {}, but {} had the value {value} only once",
                 voice.did(*a),
                 voice.did(*b),
                 voice.object()
@@ -509,10 +524,10 @@ pub(crate) fn double_winner(subject: &Subject<'_>, core: &[CoreOperation]) -> Ve
             let (won, reached) = (winners.len(), times(ways));
             match subject.model() {
                 Model::LeaderRegister => {
-                    format!("{value} resigned {} and came to lead only {reached}", times(won))
+                    format!("{value} resigned {} but became leader only {reached}", times(won))
                 }
                 _ => format!(
-                    "{won} compare-and-sets left {value}, which {} reached only {reached}",
+                    "{won} CAS operations from {value} succeeded, but {} had that value only {reached}",
                     voice.object()
                 ),
             }

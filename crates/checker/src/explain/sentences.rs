@@ -1,7 +1,7 @@
 //! Says each fact of an explanation in words.
 //!
 //! ```text
-//! FinishedBefore ① ②     ① finished at 10 ms. ② began at 20 ms, 10 ms later, so it has to come after ①.
+//! FinishedBefore { op1, op2 }     op1 returned (10 ms) before op2 started (20 ms).
 //! ```
 //!
 //! The numbered sentences are here and in the modules below. A headline is written where its anomaly is found (`registers`,
@@ -12,6 +12,7 @@ mod counting;
 mod elements;
 mod growth;
 mod others;
+pub(super) mod polls;
 mod succession;
 mod tokens;
 pub(super) mod transactions;
@@ -23,15 +24,25 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 use super::fact::{Exclusion, Fact, Glimpse, Point};
 use super::scans::must_be_there;
 use super::subject::Seen;
-use super::words::{Voice, list, these_operations, times};
+use super::words::{
+    MAX_ITEMS, SHOWN_ITEMS, Voice, alternatives, count_of, cycle, list, sequence, show, these_operations,
+    times,
+};
 use super::{no_order, projection};
 use crate::Model;
 use crate::object::ObjectState;
 
-/// Of a longer order only the two ends are shown.
-const MOST_IN_ORDER: usize = 40;
-
 impl Voice<'_> {
+    /// Formats the facts of one step. A step with many facts shows only the first few.
+    pub(crate) fn describe_step(&self, facts: &[Fact]) -> String {
+        let shown = if facts.len() > MAX_ITEMS { SHOWN_ITEMS } else { facts.len() };
+        let mut sentences: Vec<String> = facts[..shown].iter().map(|fact| self.say(fact)).collect();
+        if shown < facts.len() {
+            sentences.push(format!("({} omitted.)", count_of(facts.len() - shown, "similar statement")));
+        }
+        sentences.join(" ")
+    }
+
     /// Says a fact in one or two sentences.
     #[allow(clippy::too_many_lines)] // one arm a fact: a table, and best read as one
     pub(crate) fn say(&self, fact: &Fact) -> String {
@@ -40,7 +51,7 @@ impl Voice<'_> {
             Fact::Did(id) => self.say_did(*id),
             Fact::AllDid(crowd) => self.say_all_did(crowd),
             Fact::StillHeld { holder, taker } => format!(
-                "When {} finished, nobody had begun to release {} for {}.",
+                "When {} returned, no release of {} matching {} had started.",
                 self.mark(*taker),
                 self.object(),
                 self.mark(*holder)
@@ -48,21 +59,15 @@ impl Voice<'_> {
             Fact::FinishedBefore { earlier, later } => {
                 let (end, call) = (self.finished_at(*earlier), self.subject.record(*later).call);
                 let (a, b) = (self.mark(*earlier), self.mark(*later));
-                let gap = self.later_by(end, call);
-                format!(
-                    "{a} finished at {}. {b} began at {}{gap}{} so it has to come after {a}.",
-                    self.at(end),
-                    self.at(call),
-                    if gap.is_empty() { ", after that," } else { "," },
-                )
+                format!("{a} returned ({}) before {b} started ({}).", self.at(end), self.at(call))
             }
             Fact::InTurn(turns) => self.say_turns(turns),
             Fact::OnlyMakers { value, starts, makers, until } => {
                 self.say_makers(value, *starts, makers, *until)
             }
             Fact::NoMakerBetween { value, from, until } => format!(
-                "Nothing that makes {object} {value} can lie between {} and {}: each such operation had finished \
-                 before {} began, or began after {} had finished.",
+                "No operation can set {object} to {value} between {} and {}: each one either returned \
+                 before {} started or started after {} returned.",
                 self.mark(*from),
                 self.mark(*until),
                 self.mark(*from),
@@ -78,19 +83,18 @@ impl Voice<'_> {
                     let because = if ids.len() == 1 { one } else { several };
                     (!ids.is_empty()).then(|| {
                         format!(
-                            "{} would have made {object} {}, but {because}.",
+                            "{} would have set {object} to {}, but {because}.",
                             self.marks(ids),
-                            self.held(value)
+                            show(value)
                         )
                     })
                 };
                 let refused = if self.subject.model() == Model::LeaderRegister {
-                    ["was refused", "were refused"]
+                    ["was rejected", "were rejected"]
                 } else {
-                    ["was told that it did not swap", "were told that they did not swap"]
+                    ["returned false", "returned false"]
                 };
-                let certainly_not =
-                    ["failed, so it certainly did not happen", "failed, so they certainly did not happen"];
+                let certainly_not = ["failed and had no effect", "failed and had no effect"];
                 let said = [
                     would(&swaps, refused[0], refused[1]),
                     would(&failed, certainly_not[0], certainly_not[1]),
@@ -98,14 +102,13 @@ impl Voice<'_> {
                 said.into_iter().flatten().collect::<Vec<_>>().join(" ")
             }
             Fact::NeverMade { values, makers } => {
-                let shown: Vec<String> = values.iter().map(Value::to_string).collect();
-                let (any, one) = match values.as_slice() {
-                    [_] => (String::new(), "it".to_owned()),
-                    _ => (format!(" any of {}", list(&shown)), "one of them".to_owned()),
-                };
+                let shown: Vec<String> = values.iter().map(show).collect();
+                let (produced, required) =
+                    if values.len() == 1 { ("that value", "it") } else { ("these values", "one of them") };
                 format!(
-                    "Nobody wrote{}. Only {} could make {object} that, and a swap would need {one} to be there first.",
-                    if any.is_empty() { format!(" {}", shown[0]) } else { any },
+                    "No operation wrote {}. Only {} could produce {produced}, but a CAS would first have to \
+                     find {required} in {object}.",
+                    alternatives(&shown),
                     self.marks(makers)
                 )
             }
@@ -116,18 +119,16 @@ impl Voice<'_> {
                     Seen::Is(must) => Some(must),
                     _ => None,
                 });
-                let got = if self.subject.record(*at).operation.is_read() { "got" } else { "found" };
+                let got = if self.subject.record(*at).operation.is_read() { "read" } else { "observed" };
+                let (observed, value) = (self.held(value), show(value));
                 match must {
                     Some(must) => format!(
-                        "So at {mark} {object} must be {}, but {client} {got} {value}. No order of these operations \
-                         explains that.",
+                        "So {object} must be {} at {mark}, but {client} {got} {value}.",
                         self.held(must)
                     ),
-                    None => format!(
-                        "So {object} can't be {} at {mark}, but {client} {got} {value}. No order of these operations \
-                         explains that.",
-                        self.held(value)
-                    ),
+                    None => {
+                        format!("So {object} cannot be {observed} at {mark}, but {client} {got} {value}.")
+                    }
                 }
             }
             Fact::BackAndForth { value, middle, once } => {
@@ -136,29 +137,25 @@ impl Voice<'_> {
                 let written =
                     |id: &OperationId| matches!(self.subject.record(*id).operation, Operation::Write(_));
                 let why = match makers.as_slice() {
-                    _ if !once => format!("but by then nothing makes it {value} again"),
+                    _ if !once => format!("but no operation can restore {value} at that point"),
                     [one] if written(one) && self.subject.initial() != value => {
                         format!("but {value} was written only once")
                     }
-                    _ => format!("but it came to be {value} only once"),
+                    _ => format!("but it was set to {value} only once"),
                 };
-                format!(
-                    "{object} would have to go {value} → {middle} → {value}, {why}. No order of these operations \
-                     explains that."
-                )
+                format!("So {object} would have to change {value} → {middle} → {value}, {why}.")
             }
-            Fact::TwoWays { first, second } => format!(
-                "So {first} has to come before {second}, and {second} before {first}. No order of these operations does \
-                 that."
-            ),
+            Fact::TwoWays { first, second } => {
+                format!("So {first} must come both before and after {second}, which is impossible.")
+            }
             Fact::TooManyWinners { value, winners } => format!(
-                "Each of {} took {object} away from {value}, so it had to become {value} {}. It can't have. No order of \
-                 these operations explains that.",
+                "{} each changed {object} from {value}, so it must have had that value {}, which is \
+                 impossible.",
                 self.marks(winners),
                 times(winners.len())
             ),
             Fact::NothingReplaced { append, read } => format!(
-                "Nothing replaced {object} between {} and {}: appends only make it longer.",
+                "No operation overwrote {object} between {} and {}, and appends only extend it.",
                 self.mark(*append),
                 self.mark(*read)
             ),
@@ -168,30 +165,26 @@ impl Voice<'_> {
                     _ => String::new(),
                 };
                 format!(
-                    "So at {} {object} must have {piece} in it, but {} got a text without it. No order of these \
-                     operations explains that.",
+                    "So at {}, {object} must contain {piece}, but the value that {} read does not.",
                     self.mark(*read),
                     self.client(*read)
                 )
             }
-            Fact::OnlyGrows => format!("Nothing ever replaces {object}: appends only make it longer."),
+            Fact::OnlyGrows => format!("No operation overwrites {object}, and appends only extend it."),
             Fact::NotBeginning { first, second } => {
                 let (a, b) = (self.mark(*first), self.mark(*second));
                 if self.subject.precedes(*first, *second) {
-                    format!(
-                        "So what {a} read must be the beginning of what {b} read, and it is not. No order of these \
-                         operations explains that."
-                    )
+                    format!("So the result of {a} must be a prefix of the result of {b}, but it is not.")
                 } else {
                     format!(
-                        "So what one of {a} and {b} read must be the beginning of what the other read, and neither is. \
-                         No order of these operations explains that."
+                        "So one of the results of {a} and {b} must be a prefix of the other, but neither is."
                     )
                 }
             }
             Fact::NoCut { .. } => {
                 format!(
-                    "No text that was written to {object}, with any of those appended after it, makes that."
+                    "No initial or written value of {object}, followed by any sequence of the appended \
+                     strings, produces this result."
                 )
             }
             Fact::OneCut { read, pieces } => {
@@ -201,21 +194,18 @@ impl Voice<'_> {
                     .map(|piece| self.quoted(piece))
                     .collect();
                 format!(
-                    "What {} read can only have been put together as {}.",
+                    "The result of {} can only have been built as {}.",
                     self.mark(*read),
-                    cut.join(" + ")
+                    sequence(&cut, " + ")
                 )
             }
             Fact::TooManyPieces { read, piece, times: count, appends } => {
                 let (piece, mark) = (self.quoted(piece), self.mark(*read));
                 if appends.is_empty() {
-                    format!(
-                        "But no append of {piece} had begun when {mark} finished. No order explains that."
-                    )
+                    format!("But no append of {piece} had started when {mark} returned.")
                 } else {
                     format!(
-                        "So {piece} was appended {} before {mark}, but {} alone can have done it. No order of these operations \
-                         explains that.",
+                        "So {piece} was appended {} before {mark}, but only {} could have appended it.",
                         times(*count),
                         self.marks(appends)
                     )
@@ -225,7 +215,7 @@ impl Voice<'_> {
             Fact::BeforeSource { path, source } => {
                 let (changer, read) = (self.point(path[0]), self.point(path[path.len() - 1]));
                 format!(
-                    "{} Nothing comes between {} and {read}, so {changer} comes before {}.",
+                    "{} No write can come between {} and {read}, so {changer} precedes {}.",
                     self.chain(path),
                     self.point(*source),
                     self.point(*source)
@@ -235,7 +225,7 @@ impl Voice<'_> {
                 let (source, changer) = (self.point(path[0]), self.point(path[path.len() - 1]));
                 let read = self.mark(*read);
                 format!(
-                    "{} Nothing comes between {source} and {read}, so {changer} comes after {read}.",
+                    "{} No write can come between {source} and {read}, so {changer} follows {read}.",
                     self.chain(path)
                 )
             }
@@ -251,63 +241,58 @@ impl Voice<'_> {
             Fact::Others(fact) => fact.say(self),
             Fact::TokensFall { first, second } => tokens::say(self, *first, *second),
             Fact::Ring(points) => {
-                let mut ring: Vec<String> = points.iter().map(|&point| self.point(point)).collect();
-                ring.push(ring[0].clone());
-                format!(
-                    "So {}: each comes before the next, all the way round. No order does that.",
-                    ring.join(" → ")
-                )
+                let ring: Vec<String> = points.iter().map(|&point| self.point(point)).collect();
+
+                format!("These constraints form the cycle {}, so no order satisfies them all.", cycle(&ring))
             }
             Fact::NotNeeded(ids) => {
-                let (need, each) = if ids.len() == 1 { ("needs", "it") } else { ("need", "each of them") };
+                let each = if ids.len() == 1 { "it" } else { "each" };
                 format!(
-                    "{} {need} not have happened here: {each} may take effect at any time after its call, with the answer \
-                     that it got, or never.",
+                    "The argument does not require {}: {each} may take effect, with its recorded result, at \
+                     any time after it started, or never.",
                     self.marks(ids)
                 )
             }
             Fact::TakenForWrites(ids) => {
-                let left = if ids.len() == 1 { "it left" } else { "each left" };
+                let writes = if ids.len() == 1 { "is treated as a write" } else { "are treated as writes" };
                 format!(
-                    "What {} found does not matter here: all that counts is what {left}.",
+                    "{} {writes}: only the resulting value matters, not the value observed.",
                     self.marks(ids)
                 )
             }
             Fact::LongestOrder { order, required, only } => {
                 let ids: Vec<OperationId> = order.iter().map(|kept| kept.id).collect();
-                let when = if ids.is_empty() { "At the start" } else { "Then" };
+                let when = if ids.is_empty() { "Initially," } else { "After that," };
                 let state = no_order::replay(self.subject, order, only)
                     .map_or_else(String::new, |state| format!(" {when} {}.", self.state(&state)));
                 let judged = match only.as_slice() {
                     [] => String::new(),
                     only => {
                         let shown: Vec<String> = only.iter().map(Value::to_string).collect();
-                        format!("Look at {} alone, and leave aside what else {object} holds. ", list(&shown))
+                        format!("Consider only {}, ignoring the other elements of {object}. ", list(&shown))
                     }
                 };
                 if ids.is_empty() {
-                    let each = match required {
-                        1 => "the one operation".to_owned(),
-                        _ => format!("any of the {required} operations"),
+                    let none = match required {
+                        1 => "The only required operation cannot".to_owned(),
+                        _ => format!("None of the {required} required operations can"),
                     };
-                    return format!("{judged}No order places {each} that must be placed.{state}");
+                    return format!("{judged}{none} be linearized first.{state}");
                 }
-                let mut shown: Vec<String> = ids.iter().map(|&id| self.mark(id)).collect();
-                if shown.len() > MOST_IN_ORDER {
-                    shown.splice(MOST_IN_ORDER / 2..shown.len() - MOST_IN_ORDER / 2, ["…".to_owned()]);
-                }
-                format!("{judged}The order that gets furthest is {}.{state}", shown.join(" "))
+                let shown: Vec<String> = ids.iter().map(|&id| self.mark(id)).collect();
+                format!("{judged}The longest partial linearization is {}.{state}", sequence(&shown, ", "))
             }
             Fact::Blocked { order, next, only } => self.say_blocked(order, *next, only),
             Fact::Tried { configurations, all: true, core, .. } => format!(
-                "All ways to order {} were tried ({configurations} different states of progress). None \
-                 works.",
-                these_operations(core.len())
+                "An exhaustive search of {} ({}) found no linearization.",
+                these_operations(core.len()),
+                count_of(*configurations, "state")
             ),
             Fact::Tried { configurations, core, .. } => format!(
-                "The search for a short account of {} stopped after {configurations} states of progress; the verdict is the \
-                 checker's own.",
-                these_operations(core.len())
+                "The search for an explanation of {} stopped after {}. The checker's verdict does not \
+                 depend on this search.",
+                these_operations(core.len()),
+                count_of(*configurations, "state")
             ),
         }
     }
@@ -316,35 +301,41 @@ impl Voice<'_> {
         let Some(value) = must_be_there(self.subject, at, since) else { return String::new() };
         let (mark, client) = (self.mark(at), self.client(at));
         let why = match since {
-            None => "it starts so".to_owned(),
-            Some(since) => format!("it was at {}", self.mark(since)),
+            None => "Initially".to_owned(),
+            Some(since) => format!("After {}", self.mark(since)),
         };
         if let Seen::AnotherLeads(_) = self.subject.before(at) {
-            let who =
-                if *value == Value::Null { "nobody leads".to_owned() } else { format!("{value} leads") };
+            let who = if *value == Value::Null {
+                "there is no leader".to_owned()
+            } else {
+                format!("{value} is leader")
+            };
             return format!(
-                "At {mark} {who}: {why}, and nothing can have changed it in between. But {client} was told that somebody else \
-                 leads. No order of these operations explains that."
+                "{why}, {who}, and no operation can change that before {mark}. But {client}'s claim was \
+                 rejected as if another candidate were leader."
             );
         }
         format!(
-            "At {mark} {} must be {value}: {why}, and nothing can have changed it in between. But {client} was told that it \
-             was not {value}. No order of these operations explains that.",
+            "{why}, {} is {value}, and no operation can change it before {mark}. But the result of {mark} \
+             implies that it is not {value}.",
             self.object()
         )
     }
 
     fn say_did(&self, id: OperationId) -> String {
         let record = self.subject.record(id);
-        let said = format!("{} {}", self.mark(id), self.did(id));
+        let said = format!("{}: {}", self.mark(id), self.did(id));
         if record.outcome == Outcome::Unknown {
-            format!("{said}, called at {}, timed out: it may or may not have happened.", self.at(record.call))
+            format!(
+                "{said} started at {}. Its outcome is unknown, so it may or may not have taken effect.",
+                self.at(record.call)
+            )
         } else {
             format!("{said}.")
         }
     }
 
-    /// Acquires or releases, counted: `①, … and ⑨ acquired L 9 times between event 246 and event 1122.`
+    /// Acquires or releases, counted: `op1, op2 and op3 acquired L 3 times between event 246 and event 1122.`
     fn say_all_did(&self, crowd: &[OperationId]) -> String {
         let records = || crowd.iter().map(|&id| self.subject.record(id));
         let (Some(call), Some(end)) =
@@ -364,28 +355,30 @@ impl Voice<'_> {
         )
     }
 
-    /// One step of a turn: `c1 saw 2`, `c1 wrote 2`, `c2 found that it was not 2`.
+    /// One step of a turn: `c1 read 2`, `c1 wrote 2`, `c2 observed a value other than 2`.
     fn glimpsed(&self, id: OperationId, glimpse: &Glimpse, again: bool) -> String {
         let (client, again) = (self.client(id), if again { " again" } else { "" });
         let record = self.subject.record(id);
         match (&record.operation, glimpse) {
             (Operation::Write(_), Glimpse::Is(value)) => format!("{client} wrote {value}{again}"),
-            (Operation::Delete, Glimpse::Is(value)) => format!("{client} deleted it ({value}{again})"),
-            (Operation::Read, Glimpse::Is(value)) => format!("{client} saw {value}{again}"),
+            (Operation::Delete, Glimpse::Is(value)) => {
+                format!("{client} deleted it (leaving {value}{again})")
+            }
+            (Operation::Read, Glimpse::Is(value)) => format!("{client} read {value}{again}"),
             (Operation::Claim(_), Glimpse::Is(value)) => {
-                format!("{client} was told that {value} leads{again}")
+                format!("{client} made {value} leader{again}")
             }
             (Operation::Resign(_), Glimpse::Is(value)) if *value == Value::Null => {
-                format!("{client} left nobody leading{again}")
+                format!("{client} left no leader{again}")
             }
             (Operation::Resign(_), Glimpse::Is(value)) => {
-                format!("{client} ended the leadership of {value}{again}")
+                format!("{client} ended {value}'s leadership{again}")
             }
             (Operation::CompareAndSet { expected, new }, Glimpse::Is(value)) => {
-                format!("{client} swapped {expected} for {new} (it was {value}{again})")
+                format!("{client} changed it from {expected} to {new} (so it was {value}{again})")
             }
-            (_, Glimpse::Is(value)) => format!("{client} found {value}{again}"),
-            (_, Glimpse::IsNot(value)) => format!("{client} found something else than {value}"),
+            (_, Glimpse::Is(value)) => format!("{client} observed {value}{again}"),
+            (_, Glimpse::IsNot(value)) => format!("{client} observed a value other than {value}"),
         }
     }
 
@@ -397,14 +390,14 @@ impl Voice<'_> {
             let again = turns[..index]
                 .iter()
                 .any(|(earlier, before)| before == glimpse && self.subject.record(*earlier).client == client);
-            format!("{} {}", self.mark(*id), self.glimpsed(*id, glimpse, again))
+            let (step, time) = (self.glimpsed(*id, glimpse, again), self.at(self.finished_at(*id)));
+            format!("{step} ({}, {time})", self.mark(*id))
         };
-        if turns.len() == 2 {
-            return format!("{}. After that, {}.", saw(0), saw(1));
+        let steps: Vec<String> = (0..turns.len()).map(saw).collect();
+        if let [first, second] = steps.as_slice() {
+            return format!("{first}, and then {second}.");
         }
-        let timed = |index: usize| format!("{} at {}", saw(index), self.at(self.finished_at(turns[index].0)));
-        let steps: Vec<String> = (0..turns.len()).map(timed).collect();
-        format!("{}; each finished before the next began.", steps.join(", "))
+        format!("{}. Each returned before the next started.", steps.join(", then "))
     }
 
     fn say_makers(
@@ -415,35 +408,36 @@ impl Voice<'_> {
         until: Option<OperationId>,
     ) -> String {
         let object = self.object();
-        let by_then = until.map_or_else(String::new, |id| format!(" before {} had finished", self.mark(id)));
+        let by_then = until.map_or_else(String::new, |id| format!(" before {} returned", self.mark(id)));
         let writes = |id: &OperationId| matches!(self.subject.record(*id).operation, Operation::Write(_));
         let marks: Vec<String> = makers
             .iter()
             .map(|&id| {
                 let unknown = self.subject.record(id).outcome == Outcome::Unknown;
-                format!("{}{}", self.mark(id), if unknown { " (which timed out)" } else { "" })
+                format!("{}{}", self.mark(id), if unknown { " (outcome unknown)" } else { "" })
             })
             .collect();
         let claims = self.subject.model() == Model::LeaderRegister;
         match (starts, makers) {
             (false, []) if claims => format!(
-                "Nobody {} leadership for {value}{by_then}.",
-                if until.is_some() { "had begun to claim" } else { "claimed" },
+                "No claim for {value} {}{by_then}.",
+                if until.is_some() { "could have succeeded" } else { "succeeded" },
             ),
-            (true, []) if claims => format!("Nobody leads at the start, and nobody resigned{by_then}."),
+            (true, []) if claims => format!("Initially there is no leader, and no leader resigned{by_then}."),
             (false, []) => format!(
-                "Nobody {} {}{by_then}.",
-                if until.is_some() { "had begun to write" } else { "wrote" },
+                "No operation {} {}{by_then}.",
+                if until.is_some() { "had started to write" } else { "wrote" },
                 self.assigned(value)
             ),
-            (true, []) => format!("{object} starts as {value}, and nobody wrote {value}{by_then}."),
+            (true, []) => format!("Initially {object} is {value}, and no operation wrote {value}{by_then}."),
             (false, [one]) if writes(one) && until.is_none() => {
-                format!("The only write of {value} is {}.", marks[0])
+                let wrote = if self.subject.is_ok(*one) { "wrote" } else { "could have written" };
+                format!("Only {} {wrote} {value}.", marks[0])
             }
-            (false, _) => format!("Only {} can have made {object} {value}{by_then}.", list(&marks)),
+            (false, _) => format!("Only {} could have set {object} to {value}{by_then}.", list(&marks)),
             (true, _) => {
                 format!(
-                    "{object} starts as {value}, and only {} can have made it {value} again{by_then}.",
+                    "Initially {object} is {value}, and only {} could have restored that value{by_then}.",
                     list(&marks)
                 )
             }
@@ -452,12 +446,12 @@ impl Voice<'_> {
 
     fn chain(&self, path: &[Point]) -> String {
         let (first, last) = (self.point(path[0]), self.point(path[path.len() - 1]));
-        let mut said = format!("{first} comes before {last}");
+        let mut said = format!("{first} precedes {last}");
         if let [_, inner @ .., _] = path
             && !inner.is_empty()
         {
             let by: Vec<String> = inner.iter().map(|&point| self.point(point)).collect();
-            let _ = write!(said, " (by way of {})", list(&by));
+            let _ = write!(said, " (via {})", list(&by));
         }
         said.push('.');
         said
@@ -468,21 +462,21 @@ impl Voice<'_> {
         let value = self.subject.found(read).map(Value::to_string).unwrap_or_default();
         let mark = self.mark(read);
         let mut said = match source {
-            None => format!("{mark} found {object} as it was at the start: {value}"),
+            None => format!("{mark} observed the initial value of {object}, {value}"),
             Some(source) => {
-                format!("{mark} found {value}, which only {} can have left there", self.mark(source))
+                format!("{mark} observed {value}, which can only have come from {}", self.mark(source))
             }
         };
         let reasons: Vec<String> = excluded
             .iter()
             .map(|(point, why)| match why {
-                Exclusion::BeganAfter => format!("{} began after {mark} had finished", self.point(*point)),
+                Exclusion::BeganAfter => format!("{} started after {mark} returned", self.point(*point)),
                 Exclusion::Replaced(by) => {
                     let what = match point {
-                        None => format!("the {value} of the start"),
-                        Some(id) => format!("the {value} of {}", self.mark(*id)),
+                        None => format!("the initial {value}"),
+                        Some(id) => format!("the {value} from {}", self.mark(*id)),
                     };
-                    format!("{what} was gone by {}", self.mark(*by))
+                    format!("{what} had been overwritten as of {}", self.mark(*by))
                 }
             })
             .collect();
@@ -505,13 +499,15 @@ impl Voice<'_> {
             }
             ObjectState::Holds(value) => format!("{object} is {}", self.held(value)),
             ObjectState::HeldBy(owner, 1) => format!("{object} is held by {owner}"),
-            ObjectState::HeldBy(owner, times) => format!("{object} is held by {owner}, taken {times} times"),
+            ObjectState::HeldBy(owner, times) => {
+                format!("{object} is held by {owner} with a hold count of {times}")
+            }
             ObjectState::Free => format!("{object} is free"),
             ObjectState::Held => format!("{object} is held"),
             ObjectState::Fenced(grant) => {
                 let how = if grant.held { "held" } else { "free" };
                 match grant.token {
-                    Some(token) => format!("{object} is {how}, the latest token {token}"),
+                    Some(token) => format!("{object} is {how} and its latest token is {token}"),
                     None => format!("{object} is {how}"),
                 }
             }
@@ -519,15 +515,15 @@ impl Voice<'_> {
                 let values: Vec<String> =
                     values.iter().map(|(name, value)| format!("{name}={value}")).collect();
                 if values.is_empty() {
-                    format!("{object} are as at the start")
+                    format!("{object} have their initial values")
                 } else {
-                    format!("{object} hold {}", values.join(", "))
+                    format!("{object} are {}", list(&values))
                 }
             }
             ObjectState::Sequence(elements) if elements.is_empty() => format!("{object} is empty"),
             ObjectState::Sequence(elements) => {
                 let elements: Vec<String> = elements.iter().map(ToString::to_string).collect();
-                format!("{object} holds {}", elements.join(", "))
+                format!("{object} contains {}", sequence(&elements, ", "))
             }
             ObjectState::Bag(elements) if elements.is_empty() => format!("{object} is empty"),
             ObjectState::Bag(elements) => {
@@ -538,16 +534,16 @@ impl Voice<'_> {
                             if times == 1 {
                                 element.to_string()
                             } else {
-                                format!("{element} ({times} times)")
+                                format!("{element} ({times} copies)")
                             }
                         })
                         .collect();
-                format!("{object} holds {}", elements.join(", "))
+                format!("{object} contains {}", sequence(&elements, ", "))
             }
             ObjectState::Count(free) if self.subject.model() == Model::Semaphore => match free {
-                0 => format!("{object} has no permit left"),
-                1 => format!("{object} has 1 permit left"),
-                free => format!("{object} has {free} permits left"),
+                0 => format!("{object} has no permits available"),
+                1 => format!("{object} has 1 permit available"),
+                free => format!("{object} has {free} permits available"),
             },
             ObjectState::Count(count) => format!("{object} is {count}"),
         }
@@ -560,18 +556,20 @@ impl Voice<'_> {
         let wants = match (&self.subject.record(next).operation, self.subject.before(next)) {
             (Operation::Read, Seen::Is(value)) => format!("read {value}"),
             (Operation::CompareAndSet { .. }, Seen::Is(value)) => {
-                format!("swapped {value} for another value")
+                format!("changed it from {value}")
             }
             (Operation::CompareAndSet { .. }, Seen::IsNot(value)) => {
-                format!("found that it was not {value}")
+                format!("observed a value other than {value}")
             }
             (Operation::Append(piece), _) => format!("appended {piece}"),
-            (Operation::Resign(leader), Seen::Is(_)) => format!("ended the leadership of {leader}"),
-            (Operation::Claim(_) | Operation::Resign(_), _) => "was told otherwise".to_owned(),
+            (Operation::Resign(leader), Seen::Is(_)) => format!("ended {leader}'s leadership"),
+            (Operation::Claim(_) | Operation::Resign(_), _) => {
+                "received a result that contradicts this".to_owned()
+            }
             (Operation::Acquire, _) => "acquired it".to_owned(),
             (Operation::Release, _) => "released it".to_owned(),
-            _ => return format!("{mark} can't come next: {state}, but {}.", self.did(next)),
+            _ => return format!("{mark} cannot come next: {state}, but {}.", self.did(next)),
         };
-        format!("{mark} can't come next: {state}, but {} {wants}.", self.client(next))
+        format!("{mark} cannot come next: {state}, but {} {wants}.", self.client(next))
     }
 }

@@ -218,7 +218,7 @@ fn told(subject: &Subject<'_>, first: Point, second: OperationId, lacks: Vec<Lac
     });
     let both_end = |id: OperationId| subject.before(id) != subject.after(id) && subject.found(id).is_some();
     let (kind, headline) = if let Lack::MakeAnother(_) = lacks[0] {
-        (AnomalyKind::FalseRefusal, format!("{did}, though nobody else can have led"))
+        (AnomalyKind::FalseRefusal, format!("{did}, although no other candidate could have been leader"))
     } else if is_refusal(second) || first.is_some_and(is_refusal) {
         let (refused, other) = match first {
             Some(first) if !is_refusal(second) => (first, Some(second)),
@@ -228,17 +228,20 @@ fn told(subject: &Subject<'_>, first: Point, second: OperationId, lacks: Vec<Lac
             Seen::Is(value) => voice.holds(value),
             _ => other.map(|other| voice.did(other)).unwrap_or_default(),
         };
-        (AnomalyKind::FalseRefusal, format!("{}, though {held}", voice.did(refused)))
+        (AnomalyKind::FalseRefusal, format!("{}, although {held}", voice.did(refused)))
     } else if let Some(leader) = leader.filter(|_| shows_another) {
-        (AnomalyKind::TwoLeaders, format!("{did}, while {leader} led"))
+        (AnomalyKind::TwoLeaders, format!("{did} while {leader} was still leader"))
     } else {
         let after = first.map(|first| voice.did(first));
         match (after, first.is_some_and(both_end) && both_end(second)) {
-            (None, _) => (AnomalyKind::StaleRead, format!("{did}, which can't have been so yet")),
+            (None, _) => (
+                AnomalyKind::StaleRead,
+                format!("{did}, but no operation could have produced that state yet"),
+            ),
             (Some(after), _) if in_turn => (AnomalyKind::StaleRead, format!("{did} after {after}")),
             (Some(after), double) => {
                 let kind = if double { AnomalyKind::DoubleWinner } else { AnomalyKind::StaleRead };
-                (kind, format!("{after} and {did}, and neither can have come first"))
+                (kind, format!("{after} and {did}, which is impossible in either order"))
             }
         }
     };

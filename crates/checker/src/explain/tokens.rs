@@ -46,7 +46,11 @@ pub(crate) fn regression(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<C
         if subject.precedes(first, second) {
             later.push(Fact::FinishedBefore { earlier: first, later: second });
         }
-        let headline = format!("{}, after {}", voice.did(second), voice.did(first));
+        let headline = format!(
+            "{} and {}, but fencing tokens must be unique and increasing",
+            voice.did(first),
+            voice.did(second)
+        );
         let sentences = vec![vec![Fact::Did(first)], later, vec![Fact::TokensFall { first, second }]];
         return vec![Candidate { kind: AnomalyKind::TokenRegression, headline, sentences }];
     }
@@ -69,7 +73,7 @@ pub(crate) fn never_granted(subject: &Subject<'_>, core: &[CoreOperation]) -> Ve
     let release = core.iter().map(|kept| kept.id).find(|&id| is_never_granted(subject, id));
     let story = |release| Candidate {
         kind: AnomalyKind::ReleaseWithoutHold,
-        headline: format!("{}, which nobody can have been granted", Voice::new(subject).did(release)),
+        headline: format!("{}, but that token had not been granted", Voice::new(subject).did(release)),
         sentences: vec![vec![Fact::Did(release)], vec![Fact::NeverGranted(release)]],
     };
     release.map(story).into_iter().collect()

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! Write skew: c1 wrote y=1 and c2 wrote x=1, and neither saw what the other wrote
-//!   1. ① c1 read x=null and wrote y=1.
-//!   2. ② c2 read y=null and wrote x=1.
-//!   3. ① → ② (rw): ① read x=null, without ②'s write of x=1.
+//!   1. op1: c1 read x=null and wrote y=1.
+//!   2. op2: c2 read y=null and wrote x=1.
+//!   3. op1 → op2 (rw): op1 read x=null, without op2's write of x=1.
 //!   …
 //! ```
 
@@ -12,7 +12,7 @@ use anachron_vocabulary::OperationId;
 
 use super::sentences::transactions::{Names, rule};
 use super::subject::Subject;
-use super::words::Voice;
+use super::words::{self, Voice, sequence};
 use super::{Explanation, Fact, Sentence};
 use crate::transactions::counterexample::{Evidence, Lemma, Link, Refutation, Relation};
 use crate::transactions::{Counterexample, Shown, weakest_counterexample};
@@ -50,7 +50,7 @@ pub(super) fn explain(subject: &Subject<'_>, counterexample: &Counterexample) ->
         numbered.truncate(MAX_DESCRIBED);
     }
     let voice = Voice::numbered(subject, &numbered);
-    let mut narrator = Narrator { voice: &voice, sentences: Vec::new() };
+    let mut narrator = Narrator { voice: &voice, sentences: Vec::new(), facts: Vec::new() };
     for &id in &numbered {
         narrator.add(voice.say_transaction(id), Some(Fact::Did(id)));
     }
@@ -90,13 +90,16 @@ pub(super) fn explain(subject: &Subject<'_>, counterexample: &Counterexample) ->
 struct Narrator<'a> {
     voice: &'a Voice<'a>,
     sentences: Vec<Sentence>,
+    /// The facts of all sentences so far.
+    facts: Vec<Fact>,
 }
 
 impl Narrator<'_> {
     /// Adds a sentence. Its fact is attached only if it can be checked against the history and the earlier facts.
     fn add(&mut self, text: String, fact: Option<Fact>) {
-        let earlier: Vec<Fact> = self.sentences.iter().flat_map(|sentence| sentence.facts.clone()).collect();
-        let facts = fact.into_iter().filter(|fact| fact.holds(self.voice.subject, &earlier)).collect();
+        let facts: Vec<Fact> =
+            fact.into_iter().filter(|fact| fact.holds(self.voice.subject, &self.facts)).collect();
+        self.facts.extend_from_slice(&facts);
         self.sentences.push(Sentence { facts, text });
     }
 
@@ -132,7 +135,7 @@ impl Narrator<'_> {
         let reasons = |links: &mut dyn Iterator<Item = &Link>| {
             let reasons =
                 links.filter(|link| !is_assumed(link)).map(|link| self.voice.say_link(link, Names::Marks));
-            reasons.collect::<Vec<String>>().join(", and ")
+            sequence(&reasons.collect::<Vec<String>>(), ", and ")
         };
         let assumed = cycle.iter().position(is_assumed);
         let text = match assumed {
@@ -158,11 +161,11 @@ impl Narrator<'_> {
         self.voice.mark(id)
     }
 
-    /// Formats a cycle with the types of its edges: `① → ② → ① (wr, rw)`.
+    /// Formats a cycle with the types of its edges: `op1 → op2 → op1 (wr, rw)`.
     fn cycle(&self, cycle: &[Link]) -> String {
-        let marks: Vec<String> = cycle.iter().chain(cycle.first()).map(|link| self.mark(link.from)).collect();
-        let labels: Vec<&str> = cycle.iter().map(|link| label(link.relation)).collect();
-        format!("{} ({})", marks.join(" → "), labels.join(", "))
+        let marks: Vec<String> = cycle.iter().map(|link| self.mark(link.from)).collect();
+        let labels: Vec<String> = cycle.iter().map(|link| label(link.relation).to_owned()).collect();
+        format!("{} ({})", words::cycle(&marks), sequence(&labels, ", "))
     }
 }
 

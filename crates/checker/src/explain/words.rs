@@ -1,15 +1,16 @@
 //! Names things in sentences: clients, objects, operations, times.
 //!
 //! ```text
-//! c1 wrote x=2        client 3 read key 7 → 1        ② finished at 10 ms
+//! c1 wrote x=2        client 3 read y=1        op2
 //! ```
 //!
 //! So a sentence reads the same in the terminal, on the report page and in a JUnit message. A [`Voice`] knows the
 //! names of one object's history, and perhaps numbers for its operations.
 //!
 //! A name of digits only would be taken for a value, so it becomes `client 3` or `key 7`. An unusual name is quoted
-//! and escaped. An object without a name is `the register`, `the lock`, `the text`.
+//! and escaped. An object without a name is `the register`, `the lock`, `the string`.
 
+use std::rc::Rc;
 use std::sync::Arc;
 
 use anachron_history::{Record, TimeUnit, Timestamp};
@@ -43,7 +44,7 @@ pub(crate) fn times(count: usize) -> String {
         0 => "never".to_owned(),
         1 => "once".to_owned(),
         2 => "twice".to_owned(),
-        _ => format!("{count} times"),
+        _ => format!("{} times", thousands(count)),
     }
 }
 
@@ -51,20 +52,81 @@ pub(crate) fn times(count: usize) -> String {
 pub(crate) fn these_operations(count: usize) -> String {
     match count {
         1 => "this operation".to_owned(),
-        _ => format!("these {count} operations"),
+        _ => format!("these {} operations", thousands(count)),
     }
 }
 
-/// Of more operations than this only some are named.
-const MOST_MARKS: usize = 12;
+/// Formats a number with thousands separators: `1,490`.
+pub(crate) fn thousands(number: usize) -> String {
+    match number {
+        0..1000 => number.to_string(),
+        _ => format!("{},{:03}", thousands(number / 1000), number % 1000),
+    }
+}
 
-/// `a`, `a and b`, `a, b and c`.
+/// Formats a count with a regular noun: `1 state`, `1,490 states`.
+pub(crate) fn count_of(count: usize, noun: &str) -> String {
+    format!("{} {noun}{}", thousands(count), if count == 1 { "" } else { "s" })
+}
+
+/// The longest sequence that a sentence shows in full.
+pub(crate) const MAX_ITEMS: usize = 12;
+
+/// The number of items shown from a longer sequence.
+pub(crate) const SHOWN_ITEMS: usize = 10;
+
+/// The longest string, in characters, that a sentence shows in full.
+const MAX_CHARS: usize = 120;
+
+/// Formats `a, b and c`. A long list ends in `and 1,490 more`.
 pub(crate) fn list(items: &[String]) -> String {
+    conjoin(items, "and")
+}
+
+/// Formats `a, b or c`. A long list ends in `or 1,490 more`.
+pub(crate) fn alternatives(items: &[String]) -> String {
+    conjoin(items, "or")
+}
+
+fn conjoin(items: &[String], conjunction: &str) -> String {
     match items {
         [] => "nothing".to_owned(),
         [one] => one.clone(),
-        [most @ .., last] => format!("{} and {last}", most.join(", ")),
+        _ if items.len() > MAX_ITEMS => {
+            let omitted = thousands(items.len() - SHOWN_ITEMS);
+            format!("{} {conjunction} {omitted} more", items[..SHOWN_ITEMS].join(", "))
+        }
+        [most @ .., last] => format!("{} {conjunction} {last}", most.join(", ")),
     }
+}
+
+/// Joins a sequence whose order matters. A long one keeps both ends: `a → b → (1,490 more) → y → z`.
+pub(crate) fn sequence(items: &[String], separator: &str) -> String {
+    if items.len() <= MAX_ITEMS {
+        return items.join(separator);
+    }
+    let (head, tail) = (&items[..SHOWN_ITEMS / 2], &items[items.len() - SHOWN_ITEMS / 2..]);
+    let omitted = format!("({} more)", thousands(items.len() - SHOWN_ITEMS));
+    [head.join(separator), omitted, tail.join(separator)].join(separator)
+}
+
+/// Formats a non-empty cycle, repeating its first item at the end: `a → b → a`.
+pub(crate) fn cycle(items: &[String]) -> String {
+    format!("{} → {}", sequence(items, " → "), items[0])
+}
+
+/// Formats a value, omitting the middle of a long list or string.
+pub(crate) fn show(value: &Value) -> String {
+    if let Value::List(elements) = value {
+        return format!("[{}]", sequence(&elements.iter().map(show).collect::<Vec<_>>(), ", "));
+    }
+    let text = value.to_string();
+    let length = text.chars().count();
+    if length <= MAX_CHARS {
+        return text;
+    }
+    let kept = MAX_CHARS / 3;
+    text.chars().take(kept).chain(['…']).chain(text.chars().skip(length - kept)).collect()
 }
 
 /// A name as it can stand in a sentence: unusual ones quoted and escaped.
@@ -82,18 +144,18 @@ pub(crate) fn name(name: &str, what: &str) -> String {
 /// Speaks of one object's operations.
 pub(crate) struct Voice<'a> {
     pub(crate) subject: &'a Subject<'a>,
-    numbers: SortedMap<OperationId, usize>,
+    numbers: Rc<SortedMap<OperationId, usize>>,
 }
 
 impl<'a> Voice<'a> {
     /// A voice without numbers: for headlines.
     pub(crate) fn new(subject: &'a Subject<'a>) -> Self {
-        Self { subject, numbers: SortedMap::new() }
+        Self { subject, numbers: Rc::new(SortedMap::new()) }
     }
 
-    /// A voice that calls these operations ①, ② and so on.
+    /// A voice that calls these operations `op1`, `op2` and so on.
     pub(crate) fn numbered(subject: &'a Subject<'a>, order: &[OperationId]) -> Self {
-        Self { subject, numbers: order.iter().copied().zip(1..).collect() }
+        Self { subject, numbers: Rc::new(order.iter().copied().zip(1..).collect()) }
     }
 
     /// The client of an operation: `c1`, `client 3`.
@@ -111,9 +173,9 @@ impl<'a> Voice<'a> {
     pub(crate) fn object(&self) -> String {
         let alone = match self.subject.model() {
             Model::Register | Model::CasRegister => "register".to_owned(),
-            Model::KeyValue => "text".to_owned(),
+            Model::KeyValue => "string".to_owned(),
             Model::Mutex | Model::FencingLock | Model::OwnedLock | Model::ReentrantLock => "lock".to_owned(),
-            Model::LeaderRegister => "leadership".to_owned(),
+
             Model::MultiRegister | Model::Transactions => "registers".to_owned(),
             other => other.name().replace('-', " "),
         };
@@ -125,33 +187,32 @@ impl<'a> Voice<'a> {
 
     /// The same voice and numbers for another view of the operations.
     pub(crate) fn of<'b>(&self, subject: &'b Subject<'b>) -> Voice<'b> {
-        Voice { subject, numbers: self.numbers.clone() }
+        Voice { subject, numbers: Rc::clone(&self.numbers) }
     }
 
-    /// What the object holds, in a clause: `x was 1`, `nobody led`.
+    /// What the object holds, in a clause: `x was 1`, `there was no leader`.
     pub(crate) fn holds(&self, value: &Value) -> String {
         match (self.subject.model(), value) {
-            (Model::LeaderRegister, Value::Null) => "nobody led".to_owned(),
-            (Model::LeaderRegister, leader) => format!("{leader} led"),
-            _ => format!("{} was {value}", self.object()),
+            (Model::LeaderRegister, Value::Null) => "there was no leader".to_owned(),
+            (Model::LeaderRegister, leader) => format!("{leader} was leader"),
+            _ => format!("{} was {}", self.object(), show(value)),
         }
     }
 
-    /// What the object holds, by itself: `1`; of a leadership `led by n1`, `vacant`.
+    /// What the object holds, by itself: `1`; of a leadership `held by n1`, `vacant`.
     pub(crate) fn held(&self, value: &Value) -> String {
         match (self.subject.model(), value) {
             (Model::LeaderRegister, Value::Null) => "vacant".to_owned(),
-            (Model::LeaderRegister, leader) => format!("led by {leader}"),
-            _ => value.to_string(),
+            (Model::LeaderRegister, leader) => format!("held by {leader}"),
+            _ => show(value),
         }
     }
 
     /// `x=2`, or `2` if the object has no name.
     pub(crate) fn assigned(&self, value: &Value) -> String {
-        match self.subject.history().key_name(self.subject.key()) {
-            "" => value.to_string(),
-            _ => format!("{}={value}", self.object()),
-        }
+        let (object, value) = (self.object(), show(value));
+        // An unnamed object is `the register`; a name with a space would have been quoted.
+        if object.starts_with("the ") { value } else { format!("{object}={value}") }
     }
 
     /// A piece of text.
@@ -168,29 +229,29 @@ impl<'a> Voice<'a> {
         }
     }
 
-    /// What the operation did: `c1 wrote x=2`, `c3 read x → 1`, `c2's cas x 1→2 succeeded`.
+    /// What the operation did: `c1 wrote x=2`, `c3 read x=1`, `c2's CAS of x from 1 to 2 succeeded`.
     pub(crate) fn did(&self, id: OperationId) -> String {
         let record = self.subject.record(id);
         let (client, object) = (self.client(id), self.object());
         let unknown = record.outcome == Outcome::Unknown;
         match &record.operation {
             Operation::Read => match &record.outcome {
-                Outcome::Ok(Reply::Value(value)) => format!("{client} read {object} → {value}"),
+                Outcome::Ok(Reply::Value(value)) => format!("{client} read {}", self.assigned(value)),
                 _ => format!("{client}'s read of {object}"),
             },
             Operation::Write(value) if unknown => format!("{client}'s write of {}", self.assigned(value)),
             Operation::Write(value) => format!("{client} wrote {}", self.assigned(value)),
             Operation::CompareAndSet { expected, new } => {
-                let swap = format!("{client}'s cas {object} {expected}→{new}");
+                let swap = format!("{client}'s CAS of {object} from {expected} to {new}");
                 match record.outcome {
                     Outcome::Ok(Reply::Answer(true)) => format!("{swap} succeeded"),
-                    Outcome::Ok(Reply::Answer(false)) => format!("{swap} answered false"),
+                    Outcome::Ok(Reply::Answer(false)) => format!("{swap} returned false"),
                     _ => swap,
                 }
             }
             Operation::Append(piece) if unknown => format!("{client}'s append of {piece} to {object}"),
             Operation::Append(piece) => format!("{client} appended {piece} to {object}"),
-            Operation::Acquire if unknown => format!("{client}'s acquire of {object}"),
+            Operation::Acquire if unknown => format!("{client}'s attempt to acquire {object}"),
             Operation::Acquire => match &record.outcome {
                 Outcome::Ok(Reply::Value(token)) => format!("{client} acquired {object} (token {token})"),
                 _ => format!("{client} acquired {object}"),
@@ -231,45 +292,47 @@ impl<'a> Voice<'a> {
         };
         match &record.operation {
             Operation::Enqueue(element) => put("enqueued", "enqueue", element, "in"),
-            Operation::Push(element) => put("pushed", "push", element, "on"),
+            Operation::Push(element) => put("pushed", "push", element, "onto"),
             Operation::Insert(element) => put("inserted", "insert", element, "into"),
             Operation::Dequeue => take("dequeued", "dequeue"),
             Operation::Pop => take("popped", "pop"),
-            Operation::ExtractMin => take("took", "extract-min"),
-            Operation::PushAt(End::Front, element) => put("put", "push", element, "at the front of"),
-            Operation::PushAt(End::Back, element) => put("put", "push", element, "at the back of"),
-            Operation::PopAt(End::Front) => take("took", "pop-front"),
-            Operation::PopAt(End::Back) => take("took", "pop-back"),
+            Operation::ExtractMin => take("extracted", "extract-min"),
+            Operation::PushAt(End::Front, element) => put("pushed", "push", element, "at the front of"),
+            Operation::PushAt(End::Back, element) => put("pushed", "push", element, "at the back of"),
+            Operation::PopAt(End::Front) => take("popped", "pop-front"),
+            Operation::PopAt(End::Back) => take("popped", "pop-back"),
             Operation::Add(element) if no => {
-                format!("{client} was told that {element} was in {object} already")
+                format!("{client}'s add of {element} to {object} returned false (already present)")
             }
             Operation::Add(element) => put("added", "add", element, "to"),
             Operation::Remove(element) if no => {
-                format!("{client} found no {element} to remove from {object}")
+                format!("{client}'s removal of {element} from {object} returned false (not present)")
             }
-            Operation::Remove(element) => put("removed", "remove", element, "from"),
-            Operation::Contains(element) if yes => format!("{client} was told that {element} is in {object}"),
+            Operation::Remove(element) => put("removed", "removal", element, "from"),
+            Operation::Contains(element) if yes => format!("{client} found {element} in {object}"),
             Operation::Contains(element) if no => {
-                format!("{client} was told that {element} is not in {object}")
+                format!("{client} did not find {element} in {object}")
             }
-            Operation::Contains(element) => format!("{client}'s question for {element} in {object}"),
+            Operation::Contains(element) => format!("{client}'s lookup of {element} in {object}"),
             Operation::Increment(amount) => match answered {
                 _ if unknown => format!("{client}'s increment of {object} by {amount}"),
-                Some(value) => format!("{client} added {amount} to {object} and got {value}"),
-                None => format!("{client} added {amount} to {object}"),
+                Some(value) => format!("{client} incremented {object} by {amount} and received {value}"),
+                None => format!("{client} incremented {object} by {amount}"),
             },
             Operation::Claim(candidate) if yes => {
-                format!("{client} was told that {candidate} leads {object}")
+                format!("{client}'s claim for {candidate} on {object} succeeded")
             }
             Operation::Claim(candidate) if no => {
-                format!("{client}'s claim of {object} for {candidate} was refused")
+                format!("{client}'s claim for {candidate} on {object} was rejected")
             }
-            Operation::Claim(candidate) => format!("{client}'s claim of {object} for {candidate}"),
-            Operation::Resign(leader) if yes => format!("{client} resigned {object} for {leader}"),
+            Operation::Claim(candidate) => format!("{client}'s claim for {candidate} on {object}"),
+            Operation::Resign(leader) if yes => {
+                format!("{client}'s resignation for {leader} on {object} succeeded")
+            }
             Operation::Resign(leader) if no => {
-                format!("{client} was told that {leader} did not lead {object}")
+                format!("{client}'s resignation for {leader} on {object} was rejected")
             }
-            Operation::Resign(leader) => format!("{client}'s resignation of {object} for {leader}"),
+            Operation::Resign(leader) => format!("{client}'s resignation for {leader} on {object}"),
             Operation::Delete if unknown => format!("{client}'s deletion of {object}"),
             Operation::Delete => format!("{client} deleted {object}"),
             Operation::MultiRead(names) => match answered {
@@ -296,7 +359,7 @@ impl<'a> Voice<'a> {
         }
     }
 
-    /// The same of locks that know their owner, semaphores, drains and transactions: `c1 took 2 permits of s`, `c2 read x=1
+    /// The same of locks that know their owner, semaphores, drains and transactions: `c1 acquired 2 permits of s`, `c2 read x=1
     /// and wrote y=2`.
     fn did_as_a_whole(&self, record: &Record) -> String {
         let client = name(self.subject.history().client_name(record.client), "client");
@@ -325,10 +388,10 @@ impl<'a> Voice<'a> {
             Operation::AcquirePermits(number) | Operation::ReleasePermits(number) => {
                 let permits = if *number == 1 { "1 permit".to_owned() } else { format!("{number} permits") };
                 match (is_acquire(&record.operation), unknown) {
-                    (true, false) => format!("{client} took {permits} of {object}"),
-                    (true, true) => format!("{client}'s attempt to take {permits} of {object}"),
-                    (false, false) => format!("{client} gave {permits} of {object} back"),
-                    (false, true) => format!("{client}'s attempt to give {permits} of {object} back"),
+                    (true, false) => format!("{client} acquired {permits} of {object}"),
+                    (true, true) => format!("{client}'s attempt to acquire {permits} of {object}"),
+                    (false, false) => format!("{client} released {permits} of {object}"),
+                    (false, true) => format!("{client}'s attempt to release {permits} of {object}"),
                 }
             }
             Operation::Peek | Operation::PeekAt(_) => match answered {
@@ -337,16 +400,16 @@ impl<'a> Voice<'a> {
                     let place = match record.operation {
                         Operation::PeekAt(End::Front) => "at the front of",
                         Operation::PeekAt(End::Back) => "at the back of",
-                        _ => "next in",
+                        _ => "as the next element of",
                     };
-                    format!("{client} saw {element} {place} {object}")
+                    format!("{client} peeked and saw {element} {place} {object}")
                 }
                 None => format!("{client}'s peek at {object}"),
             },
             Operation::Drain => match answered {
                 Some(Value::List(elements)) if !elements.is_empty() => {
                     format!(
-                        "{client} drained {object} of {}",
+                        "{client} drained {} from {object}",
                         list(&elements.iter().map(Value::to_string).collect::<Vec<_>>())
                     )
                 }
@@ -359,7 +422,7 @@ impl<'a> Voice<'a> {
                     _ => &[],
                 };
                 let step = |(index, step): (usize, &Step)| {
-                    let register = name(step.register(), "register");
+                    let register = name(step.register(), "key");
                     match (step, answers.get(index)) {
                         (Step::Read(_), Some(seen)) => format!("read {register}={}", brief(seen)),
                         (Step::Read(_), None) => format!("read {register}"),
@@ -369,7 +432,7 @@ impl<'a> Voice<'a> {
                 };
                 let steps: Vec<String> = steps.iter().enumerate().map(step).collect();
                 if unknown {
-                    format!("{client}'s transaction, if it took effect, {}", list(&steps))
+                    format!("{client}'s transaction ({})", list(&steps))
                 } else {
                     format!("{client} {}", list(&steps))
                 }
@@ -391,30 +454,16 @@ impl<'a> Voice<'a> {
         }
     }
 
-    /// `, 6.8 ms later,`: only where the unit is known.
-    pub(crate) fn later_by(&self, from: Timestamp, to: Timestamp) -> String {
-        match self.subject.history().time_unit {
-            TimeUnit::Nanoseconds => {
-                // Equal times would overlap: a client that goes on at once does so a nanosecond later.
-                match i128::from(to.0) - i128::from(from.0) {
-                    1 => ", a nanosecond later".to_owned(),
-                    length => format!(", {} later", VirtualDuration(u64::try_from(length).unwrap_or(0))),
-                }
-            }
-            TimeUnit::EventIndex | TimeUnit::Unstated => String::new(),
-        }
-    }
-
     /// The end of an operation that has one; without one, its call.
     pub(crate) fn finished_at(&self, id: OperationId) -> Timestamp {
         let record = self.subject.record(id);
         record.returned().unwrap_or(record.call)
     }
 
-    /// The operation's number: `②`.
+    /// The operation's label: `op2`.
     pub(crate) fn mark(&self, id: OperationId) -> String {
         match self.numbers.get(&id) {
-            Some(&number) => circled(number),
+            Some(&number) => format!("op{number}"),
             None => format!("operation {}", id.0),
         }
     }
@@ -422,16 +471,34 @@ impl<'a> Voice<'a> {
     pub(crate) fn marks(&self, ids: &[OperationId]) -> String {
         let mut ids = ids.to_vec();
         anachron_sorted::by_key(&mut ids, |id| self.numbers.get(id).copied());
-        let marks: Vec<String> = ids.iter().map(|&id| self.mark(id)).collect();
-        match marks.as_slice() {
-            [first @ .., last] if marks.len() > MOST_MARKS => {
-                format!("{}, … and {last} ({} in all)", first[..MOST_MARKS / 2].join(", "), marks.len())
-            }
-            marks => list(marks),
-        }
+        list(&ids.iter().map(|&id| self.mark(id)).collect::<Vec<_>>())
     }
 
     pub(crate) fn point(&self, point: Point) -> String {
-        point.map_or_else(|| "the start".to_owned(), |id| self.mark(id))
+        point.map_or_else(|| "the initial state".to_owned(), |id| self.mark(id))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn numbers(count: usize) -> Vec<String> {
+        (1..=count).map(|number| number.to_string()).collect()
+    }
+
+    #[test]
+    fn long_lists_are_abbreviated() {
+        assert_eq!(list(&numbers(3)), "1, 2 and 3");
+        assert_eq!(list(&numbers(1500)), "1, 2, 3, 4, 5, 6, 7, 8, 9, 10 and 1,490 more");
+        assert_eq!(cycle(&numbers(13)), "1 → 2 → 3 → 4 → 5 → (3 more) → 9 → 10 → 11 → 12 → 13 → 1");
+    }
+
+    #[test]
+    fn long_values_keep_both_ends() {
+        let elements = Value::List((1..=1500).map(Value::Integer).collect());
+        assert_eq!(show(&elements), "[1, 2, 3, 4, 5, (1,490 more), 1496, 1497, 1498, 1499, 1500]");
+        let text = Value::from(&*("é".repeat(500) + "z"));
+        assert_eq!(show(&text), format!("{}…{}z", "é".repeat(40), "é".repeat(39)));
     }
 }

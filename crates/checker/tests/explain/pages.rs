@@ -25,7 +25,7 @@ fn every_page_has_its_parts_in_eighty_columns() {
         let page = kind.page();
         assert!(page.starts_with(&format!("# {}", kind.title())), "{kind}: the title");
         for part in
-            ["## Example", "## Why no order works", "## In real systems", "## What cures it", "## Read more"]
+            ["## Example", "## Why it is a violation", "## Common causes", "## Fixes", "## References"]
         {
             assert!(page.contains(part), "{kind}: {part} is missing");
         }

@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
-use anachron_checker::explain::{AnomalyKind, Fact, circled};
-use anachron_checker::{CoreOperation, Kept, Model};
+use anachron_checker::explain::{AnomalyKind, Fact, circled, explain_first};
+use anachron_checker::{CheckOptions, CoreOperation, Kept, Model, check};
 use anachron_history::TimeUnit::{EventIndex, Nanoseconds, Unstated};
+use anachron_history::format::parse;
 
 use crate::notation::{explain_from_start, history, id, subject, value, whole};
 
@@ -91,9 +92,9 @@ fn numbers_follow_the_clock_and_times_their_unit() {
             explanation.to_string()
         })
         .collect();
-    assert!(texts[0].contains("② finished at 30 ms. ③ began at 40 ms, 10 ms later,"), "{}", texts[0]);
-    assert!(texts[1].contains("② finished at event 30. ③ began at event 40, after that,"), "{}", texts[1]);
-    assert!(texts[2].contains("② finished at t=30. ③ began at t=40, after that,"), "{}", texts[2]);
+    assert!(texts[0].contains("op2 returned (30 ms) before op3 started (40 ms)."), "{}", texts[0]);
+    assert!(texts[1].contains("op2 returned (event 30) before op3 started (event 40)."), "{}", texts[1]);
+    assert!(texts[2].contains("op2 returned (t=30) before op3 started (t=40)."), "{}", texts[2]);
 }
 
 #[test]
@@ -128,4 +129,39 @@ fn a_large_core_is_answered_in_bounded_work() {
     let big = history(&text, Nanoseconds);
     let explanation = explain_from_start(&subject(&big, Model::CasRegister, "0"), &whole(&big));
     assert!(explanation.is_none_or(|explanation| explanation.sentences.len() < 100));
+}
+
+#[test]
+fn a_long_result_is_abbreviated() {
+    let elements: Vec<String> = (1..=1500).map(|element| element.to_string()).collect();
+    let long = history(&format!("A: lr l {} @0-10", elements.join(" ")), Nanoseconds);
+    let explanation =
+        explain_from_start(&subject(&long, Model::List, "null"), &whole(&long)).expect("a garbage read");
+    let text = explanation.to_string();
+    assert!(text.contains("(1,490 more)") && text.len() < 500, "{text}");
+}
+
+#[test]
+fn poll_anomalies_are_not_titled_garbage_reads() {
+    let explain_polls = |[first, second]: [u8; 2]| {
+        let mut lines = String::new();
+        for offset in 0..3 {
+            let times = format!(r#""call":{},"return":{}"#, offset * 10, offset * 10 + 5);
+            let _ =
+                writeln!(lines, r#"{{"client":0,"f":"send","key":1,"arg":{offset},"ret":{offset},{times}}}"#);
+        }
+        let polled = format!(r#"{{"1":[[{first},{first}],[{second},{second}]]}}"#);
+        let _ = writeln!(lines, r#"{{"client":2,"f":"poll","ret":{polled},"call":40,"return":45}}"#);
+        let history = parse(lines.as_bytes(), None).expect("a Kafka history").history;
+        let options = CheckOptions::new(Model::CasRegister);
+        let verdict = check(&history, &options).expect("supported operations");
+        explain_first(&history, &options, &verdict).expect("a violation")
+    };
+    let skip = explain_polls([0, 2]);
+    assert_eq!(skip.kind, AnomalyKind::Phantom);
+    assert_eq!(
+        skip.headline,
+        "Skipped message: client 2 polled offset 2 of log 1 directly after offset 0 (int-poll-skip)"
+    );
+    assert_eq!(explain_polls([2, 1]).title(), "Non-monotonic poll");
 }

@@ -154,14 +154,14 @@ fn an_account_says_what_the_object_can_hold() {
     };
     let explanation = explain(&subject, &core(&[3, 6])).expect("nothing makes it 2 after that");
     let expected = "\
-No order: no order of these 2 operations on x works, whatever the other 5 did
-  1. ① D read x → 1.
-  2. ② G read x → 3.
-  3. Suppose that each of the other 5 operations took effect, or did not, or did so again and again, as long as it \
-ran. Even so ① and ② can't be explained.
-  4. When ① had finished, x could only be 1 or something that none of these found.
-  5. From then until ② had finished, x could only be 1 or something that none of these found, but G got 3. No order of \
-these operations explains that, whatever the others did.
+No valid order: these 2 operations on x cannot be linearized, regardless of the other 5 operations
+  1. op1: D read x=1.
+  2. op2: G read x=3.
+  3. Allow the other 5 operations to take effect any number of times while in progress. Even then, op1 and op2 cannot \
+be linearized.
+  4. When op1 returned, x could only be 1 or a value that none of these operations observed.
+  5. From then until op2 returned, x could only be 1 or a value that none of these operations observed, but G read 3. \
+This holds regardless of the other operations.
 ";
     assert_eq!(explanation.to_string(), expected);
     assert!(explanation.holds(&subject));

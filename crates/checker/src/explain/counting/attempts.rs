@@ -268,51 +268,59 @@ fn headline(subject: &Subject<'_>, found: &Miscount) -> (AnomalyKind, String) {
                 }
                 (true, _) => (
                     AnomalyKind::ReleaseWithoutHold,
-                    format!("{} released {object} when nobody can have held it", voice.client(last)),
+                    format!("{} released {object} while it was free", voice.client(last)),
                 ),
                 (false, _) if subject.model() == Model::Semaphore => {
                     let taken = sum(subject, quantity, &crowd, true);
                     let all = permits(subject);
                     let headline = match all {
                         0 => {
-                            format!("{taken} permits of {object} were taken before they can have been given")
+                            format!(
+                                "{taken} permits of {object} were acquired before enough had been released"
+                            )
                         }
-                        all => format!("{taken} permits of {object} were held at once, and it has {all}"),
+                        all => format!(
+                            "{taken} permits of {object} were held concurrently, but its limit is {all}"
+                        ),
                     };
                     (AnomalyKind::TooManyHolders, headline)
                 }
                 (false, &[a, b]) if possible.is_empty() => {
                     let (a, b) = (voice.client(a), voice.client(b));
                     let headline = if a == b {
-                        format!("{a} was granted {object} twice with no release in between")
+                        format!("{a} acquired {object} twice with no release in between")
                     } else {
-                        format!("{object} was granted to {a} and to {b} with no release in between")
+                        format!("{a} and {b} both acquired {object} with no release in between")
                     };
                     (AnomalyKind::TwoHolders, headline)
                 }
                 (false, crowd) => {
                     let headline = if let Some([holder, taker]) = two_holders(subject, crowd) {
                         let [holder, taker] = [holder, taker].map(|id| voice.client(id));
-                        format!("{object} was granted to {taker} while {holder} held it")
+                        format!("{taker} acquired {object} while {holder} held it")
                     } else {
                         let times = often(crowd.len());
-                        format!("{object} was granted {times} with too few releases in between")
+                        format!("{object} was acquired {times} with too few releases in between")
                     };
                     (AnomalyKind::TwoHolders, headline)
                 }
             }
         }
         Quantity::Count => {
-            let than = if *raises { "more" } else { "less" };
-            (AnomalyKind::ImpossibleValue, format!("{did}, {than} than it can have been"))
+            let than = if *raises { "higher" } else { "lower" };
+            (
+                AnomalyKind::ImpossibleValue,
+                format!("{did}, which is {than} than any possible value at that point"),
+            )
         }
         Quantity::Copies(element) => headline_of_copies(subject, found, element.as_ref(), last),
-        Quantity::Holds(value) if subject.model() == Model::LeaderRegister => {
-            (AnomalyKind::DoubleWinner, format!("{value} resigned more often than it can have become leader"))
-        }
+        Quantity::Holds(value) if subject.model() == Model::LeaderRegister => (
+            AnomalyKind::DoubleWinner,
+            format!("{value} resigned more often than it could have become leader"),
+        ),
         Quantity::Holds(value) => (
             AnomalyKind::DoubleWinner,
-            format!("{object} was taken away from {value} more often than it can have come back to it"),
+            format!("more operations changed {object} from {value} than could have found that value"),
         ),
     }
 }
@@ -326,34 +334,36 @@ fn headline_of_copies(
     let voice = Voice::new(subject);
     let is_list = subject.model() == Model::List;
     let is_taken = taken(subject, last).is_some_and(|taken| element.is_none_or(|it| it == taken));
-    let it = element.map_or_else(|| "something".to_owned(), Value::to_string);
+    let it = element.map_or_else(|| "an element".to_owned(), Value::to_string);
     let (did, object) = (voice.did(last), voice.object());
     match (found.stretch.until, found.raises) {
         (Until::End(_), false) => (
             AnomalyKind::DoubleWinner,
-            format!("{it} was added to {object} more often than it was taken out"),
+            format!("{it} was added to {object} as a new element while it was already present"),
         ),
         (Until::End(_), true) => (
             AnomalyKind::DeliveredTwice,
-            format!("{it} was taken from {object} more often than it was put in"),
+            format!("{it} was removed from {object} more often than it was inserted"),
         ),
-        (Until::Before(_), true) if is_list => {
-            (AnomalyKind::DuplicateAppend, format!("{did}: {it} is there more often than it was appended"))
-        }
+        (Until::Before(_), true) if is_list => (
+            AnomalyKind::DuplicateAppend,
+            format!("{did}, which contains {it} more often than it was appended"),
+        ),
         (Until::Before(_), true) if is_taken => {
-            (AnomalyKind::DeliveredTwice, format!("{did}, though no {it} can have been left"))
+            (AnomalyKind::DeliveredTwice, format!("{did}, but every copy of {it} had already been removed"))
         }
-        (Until::Before(_), true) => {
-            (AnomalyKind::StaleRead, format!("{did}, though {it} can't be in {object} so often any more"))
-        }
+        (Until::Before(_), true) => (
+            AnomalyKind::StaleRead,
+            format!("{did}, but {object} could not still have contained that many copies of {it}"),
+        ),
         (Until::Before(_), false) if is_list => {
-            (AnomalyKind::LostAppend, format!("{did}, with {it} less often than it had been appended"))
+            (AnomalyKind::LostAppend, format!("{did}, which is missing an acknowledged append of {it}"))
         }
         (Until::Before(_), false) if taken(subject, last).is_some() => {
-            (AnomalyKind::OutOfOrder, format!("{did}, though {it} had to leave first"))
+            (AnomalyKind::OutOfOrder, format!("{did}, but {it} should have been removed first"))
         }
         (Until::Before(_), false) => {
-            (AnomalyKind::Vanished, format!("{did}, though {it} must still be in {object}"))
+            (AnomalyKind::Vanished, format!("{did}, but {object} still contained {it}"))
         }
     }
 }
@@ -370,7 +380,8 @@ pub(crate) fn no_choice(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Ca
             continue;
         }
         let (Until::Before(last) | Until::End(last)) = stretch.until;
-        let headline = format!("{}, which no increments add up to", Voice::new(subject).did(last));
+        let headline =
+            format!("{}, which no combination of the increments can produce", Voice::new(subject).did(last));
         let named: Vec<OperationId> =
             stretch.operations().chain(certain.clone()).chain(others.clone()).collect();
         let mut sentences = attempts::told(subject, &named);

@@ -177,7 +177,7 @@ pub(crate) fn left_behind(
 
 fn story(subject: &Subject<'_>, found: Ahead, possible: Vec<OperationId>) -> Candidate {
     let voice = Voice::new(subject);
-    let headline = format!("{}, though {} had to leave first", voice.did(found.at), found.inside);
+    let headline = format!("{}, but {} should have been removed first", voice.did(found.at), found.inside);
     let puts = inserts_of(subject, &found.taken, Some(found.at));
     let until = (puts.len() < inserts_of(subject, &found.taken, None).len()).then_some(found.at);
     let mut named = found.operations();

@@ -97,13 +97,17 @@ pub(crate) fn too_often(
             };
             let did = voice.did(last);
             let headline = match kind {
-                AnomalyKind::Phantom => format!("{did}, but nobody put {value} in"),
-                AnomalyKind::FromTheFuture => format!("{did} before anyone began to put {value} in"),
+                AnomalyKind::Phantom => format!("{did}, but {value} was never inserted"),
+                AnomalyKind::FromTheFuture => format!("{did} before any insertion of {value} had started"),
                 _ if takers.len() > 1 => {
-                    format!("{did}: {value} was taken {} and put in {}", times(often), times(in_time.len()))
+                    format!(
+                        "{did}, so {value} was removed {} but inserted only {}",
+                        times(often),
+                        times(in_time.len())
+                    )
                 }
                 _ => format!(
-                    "{did}: {value} is there {} and was put in {}",
+                    "{did}, which contains {value} {}, but it was inserted only {}",
                     times(often),
                     times(in_time.len())
                 ),
@@ -136,7 +140,7 @@ pub(crate) fn refused(subject: &Subject<'_>, core: &[CoreOperation]) -> Vec<Cand
     let refused = ok(subject, core).into_iter().find(|&add| ElementFact::Refused(add).holds(subject, &[]));
     let story = |add: OperationId| Candidate {
         kind: AnomalyKind::FalseRefusal,
-        headline: format!("{}, which a multiset never answers", voice.did(add)),
+        headline: format!("{}, but a multiset accepts duplicates", voice.did(add)),
         sentences: vec![vec![Fact::Did(add)], element(ElementFact::Refused(add))],
     };
     refused.map(story).into_iter().collect()
@@ -181,11 +185,11 @@ pub(crate) fn vanished(
                 let Some(none) = nothing_between(subject, none) else { continue };
                 let did = voice.did(at);
                 let (kind, headline) = if inside {
-                    (AnomalyKind::Vanished, format!("{did}, though {value} was in {}", voice.object()))
+                    (AnomalyKind::Vanished, format!("{did}, but {} still contained {value}", voice.object()))
                 } else {
                     (
                         AnomalyKind::StaleRead,
-                        format!("{did}, though {value} was not in {} any more", voice.object()),
+                        format!("{did}, but {} no longer contained {value}", voice.object()),
                     )
                 };
                 let mut sentences = told(subject, &[since, at]);
@@ -242,7 +246,7 @@ pub(crate) fn overtook(
             }
             sentences.extend(between);
             sentences.push(element(conclusion));
-            let headline = format!("{}, though {inside} had to leave first", voice.did(at));
+            let headline = format!("{}, but {inside} should have been removed first", voice.did(at));
             return vec![Candidate { kind: AnomalyKind::OutOfOrder, headline, sentences }];
         }
     }
@@ -265,7 +269,8 @@ pub(crate) fn lists(
             let lacks = ElementFact::Lacks { append, read };
             if lacks.holds(subject, &[]) {
                 let element_ = inserted(subject, append).expect("it appends");
-                let headline = format!("{}, without {element_} that had been appended", voice.did(read));
+                let headline =
+                    format!("{}, which is missing the acknowledged append of {element_}", voice.did(read));
                 let mut sentences = told(subject, &[append, read]);
                 sentences.push(element(lacks));
                 return vec![Candidate { kind: AnomalyKind::LostAppend, headline, sentences }];
@@ -283,10 +288,14 @@ pub(crate) fn lists(
             let (kind, headline) = if shrank {
                 (
                     AnomalyKind::StaleRead,
-                    format!("{} after {} had seen more", voice.did(second), voice.client(first)),
+                    format!("{} after {} had read a longer value", voice.did(second), voice.client(first)),
                 )
             } else {
-                let said = format!("{} and {} saw different beginnings", voice.did(first), voice.did(second));
+                let said = format!(
+                    "{} and {}, but neither is a prefix of the other",
+                    voice.did(first),
+                    voice.did(second)
+                );
                 (AnomalyKind::AppendFork, said)
             };
             let mut sentences = told(subject, &[first, second]);
@@ -306,7 +315,8 @@ pub(crate) fn lists(
             let facts = [only(first), only(second)];
             let wrong = ElementFact::WrongOrder { read, first, second };
             if wrong.holds(subject, &facts) {
-                let headline = format!("{} in another order than they were appended", voice.did(read));
+                let headline =
+                    format!("{}, which contradicts the real-time order of the appends", voice.did(read));
                 let mut sentences = told(subject, &[first, second, read]);
                 sentences.push(facts.to_vec());
                 sentences.push(element(wrong));

@@ -181,7 +181,8 @@ pub(crate) fn neither(
         .map(|both| {
             let voice = Voice::new(subject);
             let (one, other) = (both[1].read, both[0].read);
-            let headline = format!("{} and {} saw different beginnings", voice.did(one), voice.did(other));
+            let headline =
+                format!("{} and {}, but neither is a prefix of the other", voice.did(one), voice.did(other));
             let (mut named, mut reasons) = (Vec::new(), Vec::new());
             for unfounded in both {
                 let (operations, facts) = unfounded.reasons(subject);
@@ -234,32 +235,40 @@ fn told_as(
     match worst {
         BaseFlaw::TooFew { part: Part::Before(_) | Part::After(_), .. }
         | BaseFlaw::TooMany { part: Part::Before(_) | Part::After(_), .. } => {
-            (AnomalyKind::OutOfOrder, format!("{did} in another order than was appended"))
+            (AnomalyKind::OutOfOrder, format!("{did}, which contradicts the real-time order of the appends"))
         }
         BaseFlaw::TooFew { piece, .. } => {
             let piece = voice.piece(piece);
-            (AnomalyKind::LostAppend, format!("{did}, without a {piece} that had been appended"))
+            (AnomalyKind::LostAppend, format!("{did}, which is missing an acknowledged append of {piece}"))
         }
         BaseFlaw::TooMany { piece, .. } => {
             let all: Vec<OperationId> =
                 subject.possible().filter(|&id| self::piece(subject, id).as_ref() == Some(piece)).collect();
             let piece = voice.piece(piece);
             if all.is_empty() {
-                (AnomalyKind::Phantom, format!("{did}, but nobody appended {piece}"))
+                (AnomalyKind::Phantom, format!("{did}, but {piece} was never appended"))
             } else if all.iter().all(|&append| subject.precedes(read, append)) {
-                (AnomalyKind::FromTheFuture, format!("{did} before anyone began to append {piece}"))
+                (AnomalyKind::FromTheFuture, format!("{did} before any append of {piece} had started"))
             } else {
-                let text = format!("{did}, with {piece} more often than it can have been appended");
+                let text =
+                    format!("{did}, which contains {piece} more often than it could have been appended");
                 (AnomalyKind::DuplicateAppend, text)
             }
         }
-        BaseFlaw::NoCut => (AnomalyKind::Phantom, format!("{did}, but nobody wrote or appended that")),
-        BaseFlaw::Replaced(_) => {
-            (AnomalyKind::StaleRead, format!("{did} after what that grew from had been replaced"))
-        }
+        BaseFlaw::NoCut => (
+            AnomalyKind::Phantom,
+            format!("{did}, a value that no sequence of writes and appends can produce"),
+        ),
+        BaseFlaw::Replaced(_) => (
+            AnomalyKind::StaleRead,
+            format!("{did}, which extends a value that had already been overwritten"),
+        ),
         BaseFlaw::OtherBeginning => {
             let after = since.map_or_else(String::new, |since| format!(" after {}", voice.did(since)));
-            (AnomalyKind::StaleRead, format!("{did}{after}, which it did not grow from"))
+            (
+                AnomalyKind::StaleRead,
+                format!("{did}{after}, but the result does not extend the earlier value"),
+            )
         }
     }
 }

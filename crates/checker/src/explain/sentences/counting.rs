@@ -6,29 +6,27 @@ use crate::Model;
 use crate::explain::counting::attempts::crowd;
 use crate::explain::counting::{CountFact, Quantity, bound, counted, permits, sum};
 use crate::explain::stretch::{From, Stretch, Until};
-use crate::explain::words::{Voice, is_acquire, list, times};
-
-const SO_NONE: &str = "No order of these operations explains that.";
+use crate::explain::words::{Voice, count_of, is_acquire, list, times};
 
 impl Stretch {
-    /// In words: `between ① and ②`.
+    /// In words: `between op1 and op2`.
     fn say(self, voice: &Voice<'_>) -> String {
         let mark = |id| voice.mark(id);
         match (self.from, self.until) {
             (From::Start, Until::Before(last)) => format!("before {}", mark(last)),
-            (From::Start, Until::End(last)) => format!("before {} had finished", mark(last)),
+            (From::Start, Until::End(last)) => format!("before {} returned", mark(last)),
             (From::After(first), Until::Before(last)) => {
                 format!("between {} and {}", mark(first), mark(last))
             }
             (From::After(first), Until::End(last)) => {
-                format!("between {} and the end of {}", mark(first), mark(last))
+                format!("between {} and the return of {}", mark(first), mark(last))
             }
             (From::Call(first), Until::Before(last)) => {
-                format!("between the call of {} and {}", mark(first), mark(last))
+                format!("between the start of {} and {}", mark(first), mark(last))
             }
             (From::Call(first), Until::End(last)) if first == last => format!("during {}", mark(first)),
             (From::Call(first), Until::End(last)) => {
-                format!("between the call of {} and the end of {}", mark(first), mark(last))
+                format!("between the start of {} and the return of {}", mark(first), mark(last))
             }
         }
     }
@@ -61,15 +59,18 @@ impl CountFact {
                 };
                 let sure = match certain.as_slice() {
                     [] => String::new(),
-                    ids => format!("{} certainly changed {object} {place}. ", adds(ids)),
+                    ids => format!("{} must have changed {object} {place}. ", adds(ids)),
                 };
                 match others.as_slice() {
-                    [] => format!("{sure}Nothing else can have changed it {place}."),
-                    ids => format!("{sure}Besides, only {} can have, or not.", adds(ids)),
+                    [] => format!("{sure}No other operation could have changed {object} {place}."),
+                    ids if sure.is_empty() => {
+                        format!("Only {} could have changed {object} {place}.", adds(ids))
+                    }
+                    ids => format!("{sure}In addition, only {} could have changed it.", adds(ids)),
                 }
             }
             Self::NoChoice { stretch } => format!(
-                "{} changed by {:+} {}, and no choice of them adds up to that. {SO_NONE}",
+                "{} changed by {:+} {}, but no combination of these increments has that sum.",
                 voice.object(),
                 counted(voice.subject, *stretch).unwrap_or(0),
                 stretch.say(voice)
@@ -78,7 +79,7 @@ impl CountFact {
     }
 }
 
-/// `No release of L can lie between ① and ②: each release had finished before, or began after.`
+/// `No release of L can take effect between op1 and op2: every release is outside that interval.`
 fn say_turns_between(
     voice: &Voice<'_>,
     owner: Option<&Value>,
@@ -98,18 +99,18 @@ fn say_turns_between(
                 change != 0 && is_acquire(&subject.record(id).operation) == raises
             };
             let why = match (subject.possible().any(counts), stretch.from) {
-                (false, _) => format!("there is no {one} of {object} at all"),
-                (true, From::Start) => format!("each {one} began too late"),
+                (false, _) => format!("the history has no {one} of {object}"),
+                (true, From::Start) => format!("every {one} started too late"),
                 (true, _) if subject.model() == Model::FencingLock => {
-                    format!("the clock or the tokens put each {one} before, or after")
+                    format!("real-time order or token order puts every {one} outside that interval")
                 }
-                (true, _) => format!("each {one} had finished before, or began after"),
+                (true, _) => format!("every {one} is outside that interval"),
             };
-            format!("No {one} of {object} can lie {place}: {why}.")
+            format!("No {one} of {object} can take effect {place}: {why}.")
         }
-        [only] => format!("Only one {one} of {object} can lie {place}: {}.", voice.mark(*only)),
+        [only] => format!("Only one {one} of {object} can take effect {place}: {}.", voice.mark(*only)),
         _ => format!(
-            "Only {} {several} of {object} can lie {place}: {}.",
+            "Only {} {several} of {object} can take effect {place}: {}.",
             possible.len(),
             voice.marks(possible)
         ),
@@ -126,22 +127,23 @@ fn say_too_many_turns(voice: &Voice<'_>, stretch: Stretch, certain: &[OperationI
         let (object, all) = (voice.object(), permits(subject));
         let moved = sum(subject, &Quantity::Held(None), &crowd, true).abs();
         let missing = if since_start { moved } else { moved - all };
-        let [did, other] = if acquires { ["taken", "given back"] } else { ["given back", "taken"] };
-        let place = if since_start { "before" } else { "in between" };
+        let [did, other] = if acquires { ["acquired", "released"] } else { ["released", "acquired"] };
+        let place = if since_start { "earlier" } else { "in between" };
         let permits = if all == 1 { "permit" } else { "permits" };
+        let were = if moved == 1 { "was" } else { "were" };
         return format!(
-            "As {object} has {all} {permits} and {moved} were {did}, at least {missing} would have to be {other} \
-             {place}. {SO_NONE}"
+            "{object} has {all} {permits} and {moved} {were} {did}, so at least {missing} must have been \
+             {other} {place}, which is impossible."
         );
     }
     let needed = crowd.len() - usize::from(!since_start);
     let (one, several) = if acquires { ("a release", "releases") } else { ("an acquire", "acquires") };
     let count = if needed == 1 { one.to_owned() } else { format!("{needed} {several}") };
-    let place = if since_start { ", starting free" } else { "" };
-    format!("A lock is acquired and released in turn{place}, so there would have to be {count}. {SO_NONE}")
+    let place = if since_start { "The lock is initially free, and acquires" } else { "Acquires" };
+    format!("{place} and releases must alternate, so that interval would have to contain {count}.")
 }
 
-/// `Only ② can have made n greater between ① and ③, by 3 in all.`
+/// `Only op2 could have increased n between op1 and op3, by 3 in total.`
 fn say_possible(
     voice: &Voice<'_>,
     quantity: &Quantity,
@@ -151,25 +153,25 @@ fn say_possible(
 ) -> String {
     let object = voice.object();
     let it =
-        |element: &Option<Value>| element.as_ref().map_or_else(|| "anything".to_owned(), Value::to_string);
+        |element: &Option<Value>| element.as_ref().map_or_else(|| "an element".to_owned(), Value::to_string);
     let did = match (quantity, raises) {
-        (Quantity::Count | Quantity::Held(_), true) => format!("made {object} greater"),
-        (Quantity::Count | Quantity::Held(_), false) => format!("made {object} smaller"),
-        (Quantity::Copies(element), true) => format!("put {} in", it(element)),
-        (Quantity::Copies(element), false) => format!("taken {} out", it(element)),
+        (Quantity::Count | Quantity::Held(_), true) => format!("increased {object}"),
+        (Quantity::Count | Quantity::Held(_), false) => format!("decreased {object}"),
+        (Quantity::Copies(element), true) => format!("inserted {}", it(element)),
+        (Quantity::Copies(element), false) => format!("removed {}", it(element)),
         (Quantity::Holds(value), true) if voice.subject.model() == Model::LeaderRegister => {
             format!("made {value} leader")
         }
-        (Quantity::Holds(value), true) => format!("made {object} {value}"),
-        (Quantity::Holds(value), false) => format!("made {object} anything but {value}"),
+        (Quantity::Holds(value), true) => format!("set {object} to {value}"),
+        (Quantity::Holds(value), false) => format!("changed {object} from {value}"),
     };
     let (place, by) = (stretch.say(voice), sum(voice.subject, quantity, operations, raises).abs());
     match (operations, quantity) {
-        ([], _) => format!("Nothing can have {did} {place}."),
+        ([], _) => format!("No operation could have {did} {place}."),
         (ids, Quantity::Count) => {
-            format!("Only {} can have {did} {place}, by {by} in all.", voice.marks(ids))
+            format!("Only {} could have {did} {place}, by {by} in total.", voice.marks(ids))
         }
-        (ids, _) => format!("Only {} can have {did} {place}.", voice.marks(ids)),
+        (ids, _) => format!("Only {} could have {did} {place}.", voice.marks(ids)),
     }
 }
 
@@ -178,13 +180,13 @@ fn say_no_return(voice: &Voice<'_>, value: &Value, stretch: Stretch, certain: &[
     takers.sort_unstable();
     takers.dedup();
     let (took, back) = if voice.subject.model() == Model::LeaderRegister {
-        (format!("ended the leadership of {value}"), "to become leader again")
+        (format!("ended {value}'s leadership"), "become leader again")
     } else {
-        (format!("took {} away from {value}", voice.object()), "to come back")
+        (format!("changed {} from {value}", voice.object()), "been restored")
     };
     let often = times(takers.len().saturating_sub(1));
     format!(
-        "Each of {} {took}, so in between {value} had {back} {often}. It can't have. {SO_NONE}",
+        "{} each {took}, so {value} must have {back} {often} in between, which is impossible.",
         voice.marks(&takers)
     )
 }
@@ -206,40 +208,41 @@ fn say_out_of_range(
     let Quantity::Copies(element) = quantity else {
         let sure = match certain {
             [] => String::new(),
-            ids => format!("{} certainly took effect by then. ", voice.marks(ids)),
+            ids => format!("{} must have taken effect by then. ", voice.marks(ids)),
         };
         let shown = quantity.after(subject, last);
         // What an increment answers holds its own amount.
         let bound = bound + quantity.change(subject, last)[0];
         return format!(
-            "{sure}So at {} {} must be {bound} {limit}, but {} got {shown}. {SO_NONE}",
+            "{sure}So at {}, {} must be {limit} {bound}, but {} observed {shown}.",
             voice.mark(last),
             voice.object(),
             voice.client(last)
         );
     };
-    let it = if element.is_some() { "it" } else { "one" };
+    let it = if element.is_some() { "it" } else { "an element" };
     let moved = match (certain, raises) {
         ([], _) => String::new(),
-        (ids, true) => format!("{} certainly took {it} out by then. ", voice.marks(ids)),
-        (ids, false) => format!("{} certainly put {it} in by then. ", voice.marks(ids)),
+        (ids, true) => format!("{} must have removed {it} by then. ", voice.marks(ids)),
+        (ids, false) => format!("{} must have inserted {it} by then. ", voice.marks(ids)),
     };
     let first = say_first_copies(voice, element.as_ref(), stretch, raises);
     let Ok(count) = usize::try_from(bound) else {
-        return format!("{first}{moved}So more was taken out than can have been there. {SO_NONE}");
+        return format!("{first}{moved}So more elements were removed than could have been present.");
     };
     let said = |verbs| copies(voice, verbs, element.as_ref(), count, limit);
     let end = match stretch.until {
         Until::Before(last) => {
-            let verbs = if raises { ("can be", "can't be") } else { ("must be", "must be") };
-            format!("So at {} {}, but {}.", voice.mark(last), said(verbs), voice.did(last))
+            let verbs =
+                if raises { ("can contain", "cannot contain") } else { ("must contain", "must contain") };
+            format!("So at {}, {}, but {}.", voice.mark(last), said(verbs), voice.did(last))
         }
         Until::End(_) => format!(
-            "So {}, but a set has an element once at most.",
-            copies(voice, ("would be", "would be"), element.as_ref(), count, "in the end")
+            "So {}, but a set cannot contain duplicates.",
+            copies(voice, ("would contain", "would contain"), element.as_ref(), count, "at least")
         ),
     };
-    format!("{first}{moved}{end} {SO_NONE}")
+    format!("{first}{moved}{end}")
 }
 
 /// What is known of the beginning, where that is not the obvious.
@@ -250,33 +253,33 @@ fn say_first_copies(voice: &Voice<'_>, element: Option<&Value>, stretch: Stretch
     let said = |verbs| copies(voice, verbs, element, count, limit);
     match stretch.from {
         From::Start if count == 0 => String::new(),
-        From::Start => format!("At the start {}. ", said(("was", "was not"))),
+        From::Start => format!("Initially, {}. ", said(("contains", "does not contain"))),
         From::After(_) if !raises && count == 0 => String::new(),
         From::After(first) => {
-            let verbs = if raises { ("can be", "can't be") } else { ("must be", "can't be") };
-            format!("Just after {} {}. ", voice.mark(first), said(verbs))
+            let verbs =
+                if raises { ("can contain", "cannot contain") } else { ("must contain", "cannot contain") };
+            format!("Immediately after {}, {}. ", voice.mark(first), said(verbs))
         }
-        From::Call(_) if raises => "A set has an element once at most. ".to_owned(),
+        From::Call(_) if raises => "A set cannot contain duplicates. ".to_owned(),
         From::Call(_) => String::new(),
     }
 }
 
-/// How often something is inside: `x must be in s twice at least`, `x can't be in s`, `x was not in s`; of any element
-/// `2 elements must be in s at least`.
+/// States how many copies of an element, or how many elements, a collection has: `s must contain x at least twice`, `s
+/// cannot contain x`, `s must contain at least 2 elements`.
 fn copies(
     voice: &Voice<'_>,
-    (is, is_not): (&str, &str),
+    (contains, lacks): (&str, &str),
     element: Option<&Value>,
     count: usize,
     limit: &str,
 ) -> String {
     let object = voice.object();
-    let it = element.map(Value::to_string);
-    match (count, it) {
-        (0, it) => format!("{} {is_not} in {object}", it.unwrap_or_else(|| "anything".to_owned())),
-        (1, Some(it)) if limit == "at least" => format!("{it} {is} in {object}"),
-        (_, Some(it)) => format!("{it} {is} in {object} {} {limit}", times(count)),
-        (1, None) => format!("one element {is} in {object} {limit}"),
-        (_, None) => format!("{count} elements {is} in {object} {limit}"),
+    match (count, element) {
+        (0, None) => format!("{object} {lacks} any elements"),
+        (0, Some(element)) => format!("{object} {lacks} {element}"),
+        (1, Some(element)) if limit == "at least" => format!("{object} {contains} {element}"),
+        (_, Some(element)) => format!("{object} {contains} {element} {limit} {}", times(count)),
+        (_, None) => format!("{object} {contains} {limit} {}", count_of(count, "element")),
     }
 }

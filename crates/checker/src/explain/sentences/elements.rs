@@ -15,78 +15,74 @@ impl ElementFact {
         match self {
             Self::Inserts { element, inserts, until } => {
                 let by_then =
-                    until.map_or_else(String::new, |id| format!(" before {} had finished", voice.mark(id)));
+                    until.map_or_else(String::new, |id| format!(" before {} returned", voice.mark(id)));
                 match inserts.as_slice() {
-                    [] if until.is_some() => format!("Nobody had begun to put {element} in{by_then}."),
-                    [] => format!("Nobody put {element} in."),
-                    ids => format!("Only {} can have put {element} in{by_then}.", voice.marks(ids)),
+                    [] if until.is_some() => format!("No insertion of {element} had started{by_then}."),
+                    [] => format!("No operation inserted {element}."),
+                    ids => format!("Only {} could have inserted {element}{by_then}.", voice.marks(ids)),
                 }
             }
             Self::AllTaken { element, inserts, takers } => format!(
-                "Only {} can have put {element} in, and {} took it: whoever timed out did not.",
+                "Only {} could have inserted {element}, and {} removed it, so no operation with an unknown \
+                 outcome did.",
                 voice.marks(inserts),
                 voice.marks(takers)
             ),
-            Self::TooOften { element, takers, times: often, inserts } => {
-                let how = match (takers.as_slice(), inserts) {
-                    ([one], 0) => {
-                        format!("So {element} can't be in {object} at {}, but it was found.", mark(one))
-                    }
-                    ([one], _) => format!(
-                        "So {element} can stand there {} at most, but {} shows it {}.",
-                        times(*inserts),
-                        mark(one),
-                        times(*often)
-                    ),
-                    _ => format!(
-                        "So {element} can leave {} at most, but {} each took it out.",
-                        times(*inserts),
-                        voice.marks(takers)
-                    ),
-                };
-                format!("{how} No order of these operations explains that.")
-            }
+            Self::TooOften { element, takers, times: often, inserts } => match (takers.as_slice(), inserts) {
+                ([one], 0) => {
+                    format!(
+                        "So {object} cannot contain {element} at {}, but that operation observed it.",
+                        mark(one)
+                    )
+                }
+                ([one], _) => format!(
+                    "So {element} can appear at most {}, but the result of {} contains it {}.",
+                    times(*inserts),
+                    mark(one),
+                    times(*often)
+                ),
+                _ => format!(
+                    "So {element} can be removed at most {}, but {} each removed it.",
+                    times(*inserts),
+                    voice.marks(takers)
+                ),
+            },
             Self::NoneBetween { element, removes, since, at } => {
-                let what = if *removes { "taken" } else { "put" };
-                let where_to = if *removes { "out" } else { "in" };
-                format!(
-                    "Nothing that can have {what} {element} {where_to} lies between {} and {}.",
-                    mark(since),
-                    mark(at)
-                )
+                let what = if *removes { "removed" } else { "inserted" };
+                format!("No operation could have {what} {element} between {} and {}.", mark(since), mark(at))
             }
             Self::MustBeInside { element, inside, at, .. } => {
-                let (must, found) =
-                    if *inside { ("must be", "was not found") } else { ("can't be", "was found") };
-                format!(
-                    "So {element} {must} in {object} at {}, but it {found}. No order of these operations explains that.",
-                    mark(at)
-                )
+                let (must, found) = if *inside {
+                    ("must contain", "did not observe it")
+                } else {
+                    ("cannot contain", "observed it")
+                };
+                format!("So {object} {must} {element} at {}, but that operation {found}.", mark(at))
             }
             Self::Overtook { taken, inside, at, .. } => {
                 let turn = match voice.subject.model() {
-                    Model::Queue => "went in first",
-                    Model::Stack => "lies on top of it",
-                    _ => "is smaller",
+                    Model::Queue => "was enqueued before",
+                    Model::Stack => "is above",
+                    _ => "is smaller than",
                 };
                 format!(
-                    "So {inside} is still in {object} at {}, and it {turn}; but {} got {taken}. No order of these \
-                     operations explains that.",
+                    "So at {}, {object} still contains {inside}, which {turn} {taken}. But {} received \
+                     {taken}.",
                     mark(at),
                     voice.client(*at)
                 )
             }
             Self::LeftBehind { ahead, takes } => ahead.say(voice, *takes),
             Self::Refused(add) => format!(
-                "{object} may have any number of copies, so {} can't have been told that its element was there already. No \
-                 order of these operations explains that.",
+                "{object} is a multiset and accepts duplicates, so {} cannot fail because its element is \
+                 already present.",
                 mark(add)
             ),
             Self::Lacks { append, read } => {
                 let element = inserted(voice.subject, *append).map(Value::to_string).unwrap_or_default();
                 format!(
-                    "Nothing is ever taken out of {object}, so at {} it must have {element} in it, but {} got a list without \
-                     it. No order of these operations explains that.",
+                    "Elements are never removed from {object}, so at {} it must contain {element}, but the \
+                     list that {} read does not.",
                     mark(read),
                     voice.client(*read)
                 )
@@ -95,19 +91,19 @@ impl ElementFact {
                 let (a, b) = (mark(first), mark(second));
                 if voice.subject.precedes(*first, *second) {
                     format!(
-                        "{object} only grows, so what {a} read must be the beginning of what {b} read, and it is not. No \
-                         order of these operations explains that."
+                        "{object} is append-only, so the result of {a} must be a prefix of the result of \
+                         {b}, but it is not."
                     )
                 } else {
                     format!(
-                        "{object} only grows, so what one of {a} and {b} read must be the beginning of what the other \
-                         read, and neither is. No order of these operations explains that."
+                        "{object} is append-only, so one of the results of {a} and {b} must be a prefix of \
+                         the other, but neither is."
                     )
                 }
             }
             Self::WrongOrder { read, first, second } => format!(
-                "{} had finished before {} began, so its element must come first; but {} shows them the other way round. \
-                 No order of these operations explains that.",
+                "{} returned before {} started, so its element must come first, but {} read them in the \
+                 opposite order.",
                 mark(first),
                 mark(second),
                 mark(read)
@@ -121,33 +117,34 @@ impl Ahead {
         let Self { taken: out, at, gone, inside, inserts } = self;
         let mark = voice.mark(*at);
         let inserts_marks = voice.marks(inserts);
-        let had = if inserts.len() == 1 { "had put a copy of" } else { "had each put a copy of" };
+        let had = if inserts.len() == 1 { "inserted a copy of" } else { "each inserted a copy of" };
         let place = match (voice.subject.model(), gone.as_slice()) {
             (Model::Stack, _) => {
                 format!(
-                    "{inserts_marks} {had} {inside} on top of every copy of {out} that {mark} can have taken"
+                    "{inserts_marks} {had} {inside} above every copy of {out} that {mark} could have removed"
                 )
             }
             (_, []) => {
                 format!(
-                    "{inserts_marks} {had} {inside} in before any copy of {out} that {mark} can have taken"
+                    "{inserts_marks} {had} {inside} ahead of every copy of {out} that {mark} could have removed"
                 )
             }
             (_, gone) => format!(
-                "{} had taken a copy of {out} before, so {mark} took a later one, and {inserts_marks} {had} {inside} in before that",
+                "{} had already removed a copy of {out}, so {mark} removed a later copy, and \
+                 {inserts_marks} {had} {inside} ahead of that one",
                 voice.marks(gone)
             ),
         };
         let must = match inserts.len() {
-            1 => "It had to leave first".to_owned(),
-            2 => "Both had to leave first".to_owned(),
-            count => format!("All {count} had to leave first"),
+            1 => "That copy must be removed first".to_owned(),
+            2 => "Both copies must be removed first".to_owned(),
+            count => format!("All {count} copies must be removed first"),
         };
         let but = if takes == 0 {
-            format!("no copy of {inside} can have left by then")
+            format!("no copy of {inside} could have been removed by then")
         } else {
-            format!("{inside} can have left only {}", times(takes))
+            format!("{inside} could have been removed only {}", times(takes))
         };
-        format!("{place}. {must}, but {but}. No order of these operations explains that.")
+        format!("{place}. {must}, but {but}.")
     }
 }

@@ -3,7 +3,7 @@
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply};
 
 use crate::explain::others::{OthersFact, left_out};
-use crate::explain::words::{Voice, these_operations};
+use crate::explain::words::{Voice, alternatives, count_of, sequence, these_operations};
 use crate::proof::Held;
 use crate::{CoreOperation, Kept, Start};
 
@@ -22,12 +22,13 @@ impl OthersFact {
                 };
                 let once = match once.as_slice() {
                     [] => String::new(),
-                    some => format!(", and {} once at most", marks(some)),
+                    some => format!(" (but {} at most once)", marks(some)),
                 };
                 format!(
-                    "Suppose that each of the other {others} operations took effect, or did not, or did so again and again, as \
-                     long as it ran{once}. Even so {} can't be explained.",
-                    marks(&placed)
+                    "Allow the other {others} to take effect any number of times while in progress{once}. \
+                     Even then, {} cannot be linearized.",
+                    marks(&placed),
+                    others = count_of(*others, "operation")
                 )
             }
             Self::CanHold(moment) => {
@@ -36,21 +37,21 @@ impl OthersFact {
                     .iter()
                     .map(|(as_well, held)| match as_well.as_slice() {
                         [] => said(voice, held),
-                        ids => format!("{} with {} done too", said(voice, held), voice.marks(ids)),
+                        ids => format!("{} if {} had also taken effect", said(voice, held), voice.marks(ids)),
                     })
                     .collect();
                 format!(
-                    "When {} had finished, {} could only be {}.",
+                    "When {} returned, {} could only be {}.",
                     voice.mark(moment.returned),
                     voice.object(),
-                    cases.join(", or else ")
+                    sequence(&cases, "; or ")
                 )
             }
             Self::CannotBePlaced { moment, met } => {
                 let since = if *met == 0 { "Until" } else { "From then until" };
                 format!(
-                    "{since} {} had finished, {} could only be {}, {}. No order of these operations explains that, whatever the \
-                     others did.",
+                    "{since} {} returned, {} could only be {}, {}. This holds regardless of the other \
+                     operations.",
                     voice.mark(moment.returned),
                     voice.object(),
                     said(voice, &moment.without),
@@ -59,15 +60,17 @@ impl OthersFact {
             }
             Self::Verified(core) => {
                 let (count, others) = (core.operations.len(), left_out(voice.subject, &core.operations));
-                let these = these_operations(count);
+                let (these, total) = (these_operations(count), count + others);
+                let others = count_of(others, "operation");
                 match core.start {
                     Start::Initial => format!(
-                        "The other {others} operations don't help: from an order of all {} there would follow one of {these}.",
-                        count + others
+                        "The other {others} cannot change this: a linearization of all {total} would imply \
+                         a linearization of {these}."
                     ),
                     Start::WithOthers | Start::Any => {
                         format!(
-                            "Whatever the other {others} did, {these} have no order: `anachron verify` checks it."
+                            "Regardless of the other {others}, {these} cannot be linearized. `anachron \
+                             verify` can confirm this."
                         )
                     }
                 }
@@ -83,14 +86,10 @@ fn said(voice: &Voice<'_>, held: &[Held]) -> String {
     }
     let one = |held: &Held| match held {
         Held::This(value) => voice.held(value),
-        Held::OtherText => "a text that none of these found".to_owned(),
-        Held::Other => "something that none of these found".to_owned(),
+        Held::OtherText => "a string that none of these operations observed".to_owned(),
+        Held::Other => "a value that none of these operations observed".to_owned(),
     };
-    match held.iter().map(one).collect::<Vec<_>>().as_slice() {
-        [] => "nothing at all".to_owned(),
-        [one] => one.clone(),
-        [most @ .., last] => format!("{} or {last}", most.join(", ")),
-    }
+    alternatives(&held.iter().map(one).collect::<Vec<_>>())
 }
 
 /// What an operation found instead.
@@ -99,23 +98,23 @@ fn found(voice: &Voice<'_>, id: OperationId) -> String {
     let client = voice.client(id);
     match (&record.operation, &record.outcome) {
         (Operation::Read, Outcome::Ok(Reply::Value(value))) => {
-            format!("but {client} got {}", voice.held(value))
+            format!("but {client} read {}", voice.held(value))
         }
         (Operation::CompareAndSet { expected, .. }, Outcome::Ok(Reply::Answer(false))) => {
-            format!("but {client} was told that it was not {}", voice.held(expected))
+            format!("but {client} observed that it was not {}", voice.held(expected))
         }
         (Operation::CompareAndSet { expected, .. }, _) => {
-            format!("but {client} found {}", voice.held(expected))
+            format!("but {client} observed {}", voice.held(expected))
         }
         (Operation::Claim(_), Outcome::Ok(Reply::Answer(false))) => {
-            format!("but {client} was told that somebody else leads")
+            format!("but {client}'s claim was rejected as if another candidate were leader")
         }
-        (Operation::Claim(_), _) => format!("but {client} was made leader"),
+        (Operation::Claim(_), _) => format!("but {client}'s claim succeeded"),
         (Operation::Resign(_), Outcome::Ok(Reply::Answer(false))) => {
-            format!("but {client} was told that it did not lead")
+            format!("but {client}'s resignation was rejected")
         }
-        (Operation::Resign(_), _) => format!("but {client} could resign"),
-        (Operation::Append(_), _) => format!("but {client} could append to it"),
-        _ => format!("which does not go with what {client} did"),
+        (Operation::Resign(_), _) => format!("but {client}'s resignation succeeded"),
+        (Operation::Append(_), _) => format!("but {client}'s append succeeded"),
+        _ => format!("which contradicts the result of {client}'s operation"),
     }
 }

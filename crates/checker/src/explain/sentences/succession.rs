@@ -14,63 +14,65 @@ impl SuccessionFact {
             Self::CannotFollow { first, second, lack } => {
                 let (a, b) = (voice.point(*first), voice.mark(*second));
                 let is_certain = comes_before(voice.subject, *first, *second);
-                let at = first.map_or_else(|| "at the start".to_owned(), |_| format!("after {a}"));
-                let premise = say_lack(voice, lack, [&a, &b, &at], is_certain);
+                let at = first.map_or_else(|| "initially".to_owned(), |_| format!("after {a}"));
+                let between = first.map_or_else(|| format!("before {b}"), |_| format!("between {a} and {b}"));
+                let premise = say_lack(voice, lack, [&between, &b, &at], is_certain);
                 let suppose =
-                    if is_certain { String::new() } else { format!("Suppose that {a} comes before {b}. ") };
-                format!("{suppose}{premise}; but {}.", found(voice, *second))
+                    if is_certain { String::new() } else { format!("Suppose that {a} precedes {b}. ") };
+                format!("{suppose}{premise}. But {}.", found(voice, *second))
             }
             Self::NeitherFirst { one, other } => {
-                let so = if comes_before(voice.subject, *one, *other) {
-                    String::new()
+                let (a, b) = (voice.point(*one), voice.mark(*other));
+                if comes_before(voice.subject, *one, *other) {
+                    format!("So {b} cannot be linearized.")
                 } else {
-                    format!("So neither {} nor {} can come first. ", voice.point(*one), voice.mark(*other))
-                };
-                format!("{so}No order of these operations explains that.")
+                    format!("So {a} and {b} cannot be linearized in either order.")
+                }
             }
         }
     }
 }
 
 /// What is so at the second because nothing changed it.
-fn say_lack(voice: &Voice<'_>, lack: &Lack, [a, b, at]: [&str; 3], is_certain: bool) -> String {
+fn say_lack(voice: &Voice<'_>, lack: &Lack, [between, b, at]: [&str; 3], is_certain: bool) -> String {
     let object = voice.object();
     let is_led = voice.subject.model() == Model::LeaderRegister;
     let verb = |certain: &'static str, supposed: &'static str| if is_certain { certain } else { supposed };
     match lack {
         Lack::TakeAway(Value::Null) if is_led => format!(
-            "Nobody leads {at}, and nobody can have become leader between {a} and {b}, so at {b} nobody {}",
-            verb("leads", "would lead")
+            "There is no leader {at}, and no claim can succeed {between}, so there {} no leader at {b}",
+            verb("is", "would be")
         ),
         Lack::TakeAway(leader) if is_led => format!(
-            "{leader} can't have resigned between {a} and {b}, so it {} at {b}",
-            verb("still leads", "would still lead")
+            "{leader} cannot have resigned {between}, so it {} leader at {b}",
+            verb("is still", "would still be")
         ),
         Lack::TakeAway(value) => format!(
-            "{object} is {value} {at}, and nothing that replaces it can lie between {a} and {b}, so at {b} it {} {value}",
+            "{object} is {value} {at}, and no operation can overwrite it {between}, so it {} {value} at {b}",
             verb("is still", "would still be")
         ),
         Lack::Make(Value::Null) if is_led => format!(
-            "Somebody leads {at}, and nobody can have resigned between {a} and {b}, so at {b} somebody {}",
-            verb("leads", "would lead")
+            "There is a leader {at}, and it cannot have resigned {between}, so there {} a leader at {b}",
+            verb("is", "would be")
         ),
         Lack::Make(leader) if is_led => format!(
-            "{leader} does not lead {at} and can't have become leader between {a} and {b}, so at {b} it {}",
-            verb("does not lead", "would not lead")
+            "{leader} is not leader {at} and cannot become leader {between}, so it {} leader at {b}",
+            verb("is not", "would not be")
         ),
         Lack::Make(value) => format!(
-            "{object} is not {value} {at}, and nothing that makes it {value} can lie between {a} and {b}, so at {b} it {} {value}",
+            "{object} is not {value} {at}, and no operation can set it to {value} {between}, so it {} \
+             {value} at {b}",
             verb("is not", "would not be")
         ),
         Lack::MakeAnother(candidate) => format!(
-            "Nobody but {candidate} can have become leader between {a} and {b}, and nobody else leads {at}, so at {b} \
-             nobody else {}",
-            verb("leads", "would lead")
+            "No candidate other than {candidate} is leader {at}, and none can become leader {between}, so \
+             none {} leader at {b}",
+            verb("is", "would be")
         ),
         Lack::Vacate(candidate) => format!(
-            "Somebody other than {candidate} leads {at}, and nobody can have resigned between {a} and {b}, so at {b} \
-             another {}",
-            verb("still leads", "would still lead")
+            "A candidate other than {candidate} is leader {at} and cannot have resigned {between}, so it {} \
+             leader at {b}",
+            verb("is still", "would still be")
         ),
     }
 }
@@ -80,19 +82,19 @@ fn found(voice: &Voice<'_>, id: OperationId) -> String {
     let mark = voice.mark(id);
     if let Some(candidate) = granted(voice.subject, id) {
         return format!(
-            "at {mark} {candidate} was made leader, and leadership is granted only while nobody else leads"
+            "{mark} made {candidate} leader, and a claim succeeds only if no other candidate is leader"
         );
     }
     let is_led = voice.subject.model() == Model::LeaderRegister;
     match voice.subject.before(id) {
-        Seen::Is(Value::Null) if is_led => format!("{mark} found that nobody leads"),
-        Seen::Is(leader) if is_led => format!("{mark} found {leader} leading"),
-        Seen::Is(value) => format!("{mark} found {value}"),
-        Seen::IsNot(leader) if is_led => format!("{mark} was told that {leader} does not lead"),
-        Seen::IsNot(value) => format!("{mark} was told that it is not {value}"),
+        Seen::Is(Value::Null) if is_led => format!("{mark} observed no leader"),
+        Seen::Is(leader) if is_led => format!("{mark} observed {leader} as leader"),
+        Seen::Is(value) => format!("{mark} observed {value}"),
+        Seen::IsNot(leader) if is_led => format!("the result of {mark} implies that {leader} is not leader"),
+        Seen::IsNot(value) => format!("the result of {mark} implies that it is not {value}"),
         Seen::AnotherLeads(candidate) => {
-            format!("{mark} was told that somebody other than {candidate} leads")
+            format!("the result of {mark} implies that a candidate other than {candidate} is leader")
         }
-        Seen::Nothing => format!("{mark} found something else"),
+        Seen::Nothing => format!("{mark} observed a different value"),
     }
 }

@@ -12,21 +12,21 @@ pub(crate) fn say(voice: &Voice<'_>, first: OperationId, second: OperationId) ->
     let (a, b) = (voice.mark(first), voice.mark(second));
     let rule = match (one == other, gives_back) {
         (true, false) => {
-            format!("{a} and {b} were granted the same token, {greater}, and each grant has one of its own")
+            format!("{a} and {b} both received token {greater}, but every grant must have a unique token")
         }
-        (true, true) => format!("{a} and {b} both gave back token {greater}, which was granted only once"),
+        (true, true) => format!("{a} and {b} both released token {greater}, which can be granted only once"),
         _ => format!(
-            "The tokens of a lock only grow, and one is given back before the next is granted; but {a} had \
-             token {greater} and {b}, after it, {smaller}"
+            "Tokens must increase, and each is released before the next is granted. But {a} had token \
+             {greater} and the later {b} had token {smaller}"
         ),
     };
-    format!("{rule}. No order of these operations explains that.")
+    format!("{rule}.")
 }
 
 /// [`Fact::NeverGranted`](crate::explain::Fact::NeverGranted) in words.
 pub(crate) fn say_never_granted(voice: &Voice<'_>, release: OperationId) -> String {
     format!(
-        "Nobody can have been granted {} with the token that {} gave back. No order of these operations explains that.",
+        "No acquire of {} could have been granted the token that {} released.",
         voice.object(),
         voice.mark(release)
     )

@@ -57,7 +57,7 @@ pub(crate) enum Names {
 
 impl Voice<'_> {
     pub(crate) fn key(key: &str) -> String {
-        name(key, "register")
+        name(key, "key")
     }
 
     fn actor(&self, id: OperationId, names: Names) -> String {
@@ -73,14 +73,14 @@ impl Voice<'_> {
             .any(|(step, _)| matches!(step, Step::Append(name, _) if **name == *key))
     }
 
-    /// Describes a transaction with its number: `① c1 read x=1 and wrote y=2.`
+    /// Describes a transaction with its number: `op1: c1 read x=1 and wrote y=2.`
     pub(crate) fn say_transaction(&self, id: OperationId) -> String {
         match self.subject.record(id).outcome {
             Outcome::Failed => {
                 let written = steps(self.subject.record(id)).filter(|(step, _)| step.value().is_some());
                 let written: Vec<String> = written.map(|(step, _)| action(step, None)).collect();
                 format!(
-                    "{} {} {}, but aborted.",
+                    "{}: {} {}, but aborted.",
                     self.mark(id),
                     self.client(id),
                     crate::explain::words::list(&written)
@@ -141,7 +141,7 @@ impl Voice<'_> {
                 }
             }
             Relation::Session => format!("{} ran {from} before {to}", self.client(link.from)),
-            Relation::RealTime => format!("{from} returned before {to} began"),
+            Relation::RealTime => format!("{from} returned before {to} started"),
         }
     }
 
@@ -226,7 +226,9 @@ impl Voice<'_> {
         let (reader, writer) = (self.actor(*reader, names), actor(other));
         match anomaly {
             ReadAnomaly::Absent => {
-                format!("{reader} read {shown}, although another read shows that it started with a value")
+                format!(
+                    "{reader} read {shown}, although another read shows that the key had an initial value"
+                )
             }
             ReadAnomaly::Garbage if *value == Value::Null => {
                 format!(
@@ -256,7 +258,8 @@ impl Voice<'_> {
                 )
             }
             ReadAnomaly::Interleaved => format!(
-                "{reader} read {place}={result}, so {writer} appended {value} between two appends of one transaction of {}",
+                "{reader} read {place}={result}, so {writer} appended {value} between two appends of a \
+                 single transaction by {}",
                 interrupted.map(|id| self.client(id)).unwrap_or_default()
             ),
             ReadAnomaly::Incompatible => {
@@ -286,7 +289,9 @@ impl Voice<'_> {
                         brief(later)
                     )
                 }
-                None => format!("{reader} read {shown}, which contradicts its own earlier steps"),
+                None => format!(
+                    "{reader} read {shown}, which contradicts an earlier step of the same transaction"
+                ),
             },
         }
     }

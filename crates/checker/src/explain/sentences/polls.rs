@@ -1,0 +1,67 @@
+//! Sentences about Kafka-style polls that skip messages or go backwards.
+//!
+//! The history parser records such a poll as a read of a marker, such as `"offset 9 after 2 (poll-skip)"`, which no operation
+//! writes. The checker therefore finds a garbage read, and this module describes it in terms of the poll.
+
+use anachron_vocabulary::{OperationId, Value};
+
+use crate::explain::words::{Voice, name};
+use crate::explain::{Fact, Sentence, Subject};
+
+/// A poll that received two offsets in succession although they are not adjacent in the log.
+pub(crate) struct PollAnomaly<'a> {
+    poll: OperationId,
+    client: &'a str,
+    from: i64,
+    to: i64,
+    /// Jepsen's name for the anomaly.
+    name: &'a str,
+}
+
+impl<'a> PollAnomaly<'a> {
+    /// Returns the anomaly that `poll` was recorded with, if any.
+    pub(crate) fn of(subject: &Subject<'a>, poll: OperationId) -> Option<Self> {
+        let Value::Text(marker) = subject.found(poll)? else { return None };
+        let (client, _) =
+            subject.history().client_name(subject.record(poll).client).rsplit_once(", poll ")?;
+        let (offsets, name) = marker.strip_prefix("offset ")?.strip_suffix(')')?.split_once(" (")?;
+        let (to, from) = offsets.split_once(" after ")?;
+        Some(Self { poll, client, from: from.parse().ok()?, to: to.parse().ok()?, name })
+    }
+
+    fn is_skip(&self) -> bool {
+        self.from < self.to
+    }
+
+    fn describe(&self, voice: &Voice<'_>) -> String {
+        let log = match voice.subject.history().key_name(voice.subject.key()) {
+            "" => "the log".to_owned(),
+            key => name(key, "log"),
+        };
+        let (client, from, to) = (name(self.client, "client"), self.from, self.to);
+        format!("{client} polled offset {to} of {log} directly after offset {from}")
+    }
+
+    pub(crate) fn headline(&self, voice: &Voice<'_>) -> String {
+        let title = if self.is_skip() { "Skipped message" } else { "Non-monotonic poll" };
+        format!("{title}: {} ({})", self.describe(voice), self.name)
+    }
+
+    /// Describes the steps of the garbage read. The first step is the poll itself.
+    pub(crate) fn sentences(&self, voice: &Voice<'_>, steps: Vec<Vec<Fact>>) -> Vec<Sentence> {
+        let mut steps = steps.into_iter();
+        let label = voice.mark(self.poll);
+        let poll = Sentence {
+            facts: steps.next().unwrap_or_default(),
+            text: format!("{label}: {}.", self.describe(voice)),
+        };
+        let text = if self.is_skip() {
+            format!("The log has a message between these offsets, which {label} skipped.")
+        } else {
+            format!(
+                "A consumer's offsets must increase, but {label} returned an offset that it had already passed."
+            )
+        };
+        vec![poll, Sentence { facts: steps.flatten().collect(), text }]
+    }
+}
