@@ -58,9 +58,9 @@ pub fn unanswered(records: &[Record], end: Timestamp) -> Vec<ClientId> {
 /// `M and N get no answer`: what [`unanswered`] comes to in words.
 pub fn get_no_answer(clients: &[String]) -> String {
     match clients {
-        [] => "every client gets an answer".to_owned(),
-        [only] => format!("{only} gets no answer"),
-        [first @ .., last] => format!("{} and {last} get no answer", first.join(", ")),
+        [] => "every client receives a response".to_owned(),
+        [only] => format!("{only} receives no response"),
+        [first @ .., last] => format!("{} and {last} receive no response", first.join(", ")),
     }
 }
 

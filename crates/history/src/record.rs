@@ -110,11 +110,11 @@ pub enum Malformed {
 impl fmt::Display for Malformed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::EndsBeforeCall(id) => write!(f, "operation {} ends before it is called", id.0),
-            Self::OkWithoutReturn(id) => write!(f, "operation {} is ok but has no return", id.0),
+            Self::EndsBeforeCall(id) => write!(f, "operation {} returns before it is called", id.0),
+            Self::OkWithoutReturn(id) => write!(f, "operation {} succeeded but has no return time", id.0),
             Self::OverlapWithinClient(first, second) => write!(
                 f,
-                "operation {} is called while operation {} of the same client is still open",
+                "operation {} is called while operation {} of the same client is still pending",
                 second.0, first.0
             ),
         }

@@ -151,7 +151,10 @@ fn steps(value: &Value, at: usize) -> Read<(Vec<Step>, Vec<Value>)> {
         _ => None,
     };
     parsed.ok_or_else(|| {
-        Fault::expected(at, "the steps of a transaction: [:r KEY nil], [:w KEY VALUE], [:append KEY VALUE]")
+        Fault::expected(
+            at,
+            "transaction steps such as `[:r KEY nil]`, `[:w KEY VALUE]` or `[:append KEY VALUE]`",
+        )
     })
 }
 
@@ -165,7 +168,7 @@ pub(super) fn operation(
     let Place { event: at, value: value_at } = place;
     let value = workload.unversioned(verb, value);
     let needed =
-        |value: Option<Value>| value.ok_or_else(|| Fault::expected(at, format!("the value of this {verb}")));
+        |value: Option<Value>| value.ok_or_else(|| Fault::expected(at, format!("a value for `{verb}`")));
     Ok(match verb {
         Verb::Dequeue | Verb::Transaction if matches!(&value, Some(Value::List(steps)) if is_log_transaction(steps)) => {
             Operation::Append(needed(value)?)
@@ -191,7 +194,8 @@ pub(super) fn operation(
         | Verb::GetAndSubtract => {
             let signed = amount(value.as_ref(), value_at)?.checked_mul(verb.sign().unwrap_or(1));
             Operation::Increment(
-                signed.ok_or_else(|| Fault::expected(value_at, "an amount that can be turned round"))?,
+                signed
+                    .ok_or_else(|| Fault::expected(value_at, "an amount whose negation fits in 64 bits"))?,
             )
         }
         Verb::Acquire | Verb::AcquireAs if value.as_ref().is_some_and(|value| *value != Value::Null) => {
@@ -209,7 +213,9 @@ pub(super) fn operation(
         Verb::AcquirePermits => Operation::AcquirePermits(amount(value.as_ref(), value_at)?),
         Verb::ReleasePermits => Operation::ReleasePermits(amount(value.as_ref(), value_at)?),
         Verb::MultiRead | Verb::MultiWrite => {
-            return Err(Fault::expected(at, format!("JSON Lines for a {verb}")).found("an event"));
+            return Err(Fault::expected(at, "an operation that the event format supports")
+                .found(format!("`{verb}`"))
+                .note("use the JSON Lines format for multi-register operations"));
         }
         _ if verb.argument() == Argument::Value => verb.of(needed(value)?),
         _ => verb.alone(),
@@ -224,11 +230,11 @@ fn has_keywords(steps: &[Value]) -> bool {
 
 /// The argument of a compare-and-set: `[expected new]`.
 fn pair(value: &Value, at: usize) -> Read<(Value, Value)> {
-    let wrong = || Fault::expected(at, "the argument of a cas: [expected new]");
+    let wrong = || Fault::expected(at, "`[expected new]` as the argument of `cas`");
     let Value::List(values) = value else { return Err(wrong()) };
     match &**values {
         [expected, new] => Ok((expected.clone(), new.clone())),
-        [] => Err(wrong().found("no value")),
+        [] => Err(wrong().found("an empty list")),
         [_] => Err(wrong().found("one value")),
         _ => Err(wrong().found("more than two values")),
     }
@@ -239,7 +245,7 @@ fn amount(value: Option<&Value>, at: usize) -> Read<i64> {
     match value {
         None | Some(Value::Null) => Ok(1),
         Some(Value::Integer(number)) => Ok(*number),
-        Some(_) => Err(Fault::expected(at, "a whole number or nil")),
+        Some(_) => Err(Fault::expected(at, "an integer or `nil`")),
     }
 }
 
@@ -259,8 +265,8 @@ pub(super) fn reply(
         if same {
             return Ok(());
         }
-        let expected = format!("the value that the {} was called with", operation.name());
-        Err(Fault::expected(place.value, expected).note_line("the call is", called))
+        let expected = format!("the same value as in the invocation of `{}`", operation.name());
+        Err(Fault::expected(place.value, expected).note_line("the invocation is", called))
     };
     let yes_or_no = |expected: &str| {
         answers::truth(&value, &outcome).ok_or_else(|| Fault::expected(place.value, expected))
@@ -274,7 +280,7 @@ pub(super) fn reply(
                 answers::of_version(&value, &outcome)
             };
             told.ok_or_else(|| {
-                Fault::expected(place.value, "the value and version again, true, false or maybe")
+                Fault::expected(place.value, "the invocation's value and version, `true`, `false` or `maybe`")
             })
         }
         Operation::Append(_) if verb != Verb::Append => says(Reply::Value(value)),
@@ -310,9 +316,9 @@ pub(super) fn reply(
                 same(was_expected == *expected && was_new == *new)?;
                 says(Reply::Answer(true))
             }
-            _ => yes_or_no("the argument of the cas again, true or false"),
+            _ => yes_or_no("the invocation's `[expected new]`, `true` or `false`"),
         },
-        Operation::Contains(_) | Operation::Claim(_) | Operation::Resign(_) => yes_or_no("true or false"),
+        Operation::Contains(_) | Operation::Claim(_) | Operation::Resign(_) => yes_or_no("`true` or `false`"),
         Operation::Add(element) | Operation::Remove(element) => match &value {
             Value::Null => says(Reply::Done),
             value if value == element => says(Reply::Done),
@@ -328,7 +334,7 @@ pub(super) fn reply(
                 answers::of_counter(&value, *amount, verb.answers_before())
             };
             told.map(Outcome::Ok).ok_or_else(|| {
-                Fault::expected(place.value, "the new count, [amount count], or the amount again")
+                Fault::expected(place.value, "the new count, `[amount count]` or the invocation's amount")
             })
         }
         Operation::Acquire
@@ -341,7 +347,7 @@ pub(super) fn reply(
             // Whatever stands behind a release, it only matters that it was refused.
             .or_else(|| gives_back(operation).then_some(Outcome::Ok(Reply::Done)))
             .ok_or_else(|| {
-                let expected = format!("what {verb} answered: true, false, a token or nil");
+                let expected = format!("`true`, `false`, a token or `nil` as the result of `{verb}`");
                 Fault::expected(place.value, expected)
             }),
         Operation::Delete => {
@@ -368,10 +374,10 @@ fn silence(operation: &Operation, place: Place) -> Read<Outcome> {
         | Operation::PopAt(_)
         | Operation::PeekAt(_)
         | Operation::Transaction(_) => {
-            let expected = format!("the value that this {} returned", operation.name());
+            let expected = format!("the result of `{}`", operation.name());
             return Err(Fault::expected(place.event, expected));
         }
-        Operation::Contains(_) => return Err(Fault::expected(place.event, "true or false")),
+        Operation::Contains(_) => return Err(Fault::expected(place.event, "`true` or `false`")),
         Operation::CompareAndSet { .. } | Operation::Claim(_) | Operation::Resign(_) => Reply::Answer(true),
         _ => Reply::Done,
     };

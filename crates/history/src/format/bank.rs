@@ -67,9 +67,9 @@ pub(super) fn settle(
         let Outcome::Ok(Reply::Value(result)) = &mut record.outcome else { continue };
         let sum = (record.operation == Operation::Read).then(|| total(result, may_be_negative)).flatten();
         *result = sum.ok_or_else(|| {
-            Fault::expected(span.end, "a read of all balances, such as {0 10, 1 15} or [10 15]")
-                .found("another result")
-                .note("the history contains transfers, so it is checked as a bank")
+            Fault::expected(span.end, "a read of all balances, such as `{0 10, 1 15}` or `[10 15]`")
+                .found("a different kind of result")
+                .note("the history contains transfers, so it is checked as a bank workload")
         })?;
         if let Value::Integer(sum) = result {
             reads.push((span, *sum));

@@ -54,7 +54,7 @@ impl Clock {
             }
             let time = nanoseconds(&time).ok_or_else(wrong)?;
             if !matches!(self, Self::Unknown | Self::Dates) {
-                return Err(wrong().note("the times before are numbers"));
+                return Err(wrong().note("earlier timestamps are numbers; use one format throughout"));
             }
             *self = Self::Dates;
             return Ok(time);
@@ -63,10 +63,10 @@ impl Clock {
             return Err(wrong());
         }
         if *self == Self::Dates {
-            return Err(wrong().note("the times before are dates"));
+            return Err(wrong().note("earlier timestamps are dates; use one format throughout"));
         }
         let number = Decimal::new(json.number()?.text).ok_or_else(wrong)?;
-        let too_long = || wrong().note("it does not fit 64 bits");
+        let too_long = || wrong().note("the number does not fit in 64 bits");
         if *self == Self::Unknown {
             *self = Self::Whole;
         }

@@ -107,7 +107,7 @@ pub(super) fn make_transactional(
     let reject = |index: usize, reason: &str| {
         Fault::expected(places[index], missing)
             .found("none in the file")
-            .note(format!("without a clock, {reason}"))
+            .note(format!("without timestamps, {reason}"))
     };
     let mut objects = history.records.iter().enumerate().filter(|(_, record)| is_transaction(record));
     if let Some((_, first)) = objects.next()

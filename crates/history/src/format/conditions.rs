@@ -96,7 +96,7 @@ impl Condition {
             (Self::Expiry, _) => "no model supports values that expire".to_owned(),
             _ => format!("no model supports this condition on `{verb}`"),
         };
-        Fault::expected(at, format!("an unconditional {verb}"))
+        Fault::expected(at, format!("an unconditional `{verb}`"))
             .found(format!("the field {}, which may change its meaning", quoted(name)))
             .note(format!("{remedy}; to check the history without this field, pass `--names ignore={name}`"))
     }

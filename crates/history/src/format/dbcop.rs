@@ -87,14 +87,14 @@ impl Reader {
             // dbcop numbers sessions from 1.
             let name = (self.history.clients.len() + 1).to_string();
             let client = ClientId(self.history.clients.number(&name));
-            json.elements("a session: an array of transactions", |json| self.transaction(json, client))
+            json.elements("a session (an array of transactions)", |json| self.transaction(json, client))
         })
     }
 
     fn transaction(&mut self, json: &mut Json<'_>, client: ClientId) -> Read<()> {
         let start = json.at;
         let (mut has_events, mut is_committed) = (false, None);
-        object(json, "a transaction: an object with `events`", |name, json| match name {
+        object(json, "a transaction (an object with `events`)", |name, json| match name {
             "events" => {
                 has_events = true;
                 json.elements("an array of events", |json| {
@@ -123,7 +123,7 @@ impl Reader {
     }
 
     fn event(&mut self, json: &mut Json<'_>) -> Read<Event> {
-        const EXPECTED: &str = "an event that has a type (read or write), a variable and a value or version";
+        const EXPECTED: &str = "a read or write event with a variable and a value or version";
         let start = json.at;
         let (mut is_write, mut variable, mut value, mut succeeded) = (None, None, None, true);
         if json.peek() == Some(b'[') {

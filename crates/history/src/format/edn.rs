@@ -209,7 +209,7 @@ impl<'a> Edn<'a> {
         let at = self.at;
         let deeper = || {
             if depth == NESTING_LIMIT {
-                return Err(Fault::expected(at, format!("values nested at most {NESTING_LIMIT} deep")));
+                return Err(Fault::expected(at, format!("at most {NESTING_LIMIT} levels of nesting")));
             }
             Ok(depth + 1)
         };
@@ -228,11 +228,12 @@ impl<'a> Edn<'a> {
             }
             Some(b'\\') => {
                 self.at += 1;
-                let (c, length) = edn_atom::character(&self.text[self.at..])
-                    .ok_or_else(|| Fault::expected(at, "a character such as \\a, \\newline or \\u03b1"))?;
+                let (c, length) = edn_atom::character(&self.text[self.at..]).ok_or_else(|| {
+                    Fault::expected(at, "a character such as `\\a`, `\\newline` or `\\u03b1`")
+                })?;
                 self.at += length;
                 if self.text[self.at..].starts_with(is_constituent) {
-                    return Err(Fault::expected(at, "a character such as \\a, \\newline or \\u03b1"));
+                    return Err(Fault::expected(at, "a character such as `\\a`, `\\newline` or `\\u03b1`"));
                 }
                 if let Some(out) = out {
                     edn_atom::write_character(c, out);
@@ -274,7 +275,7 @@ impl<'a> Edn<'a> {
         let tag = self.token();
         if symbolic {
             if !matches!(tag, "#NaN" | "#Inf" | "#-Inf") {
-                return Err(Fault::expected(at, "##NaN, ##Inf or ##-Inf"));
+                return Err(Fault::expected(at, "`##NaN`, `##Inf` or `##-Inf`"));
             }
             if let Some(out) = out {
                 out.push('#');
@@ -283,7 +284,7 @@ impl<'a> Edn<'a> {
             return Ok(());
         }
         if !tag.starts_with(|c: char| c.is_alphabetic() || c == ':') {
-            return Err(Fault::expected(at, "`#{` of a set, `#_` or a tag such as #inst"));
+            return Err(Fault::expected(at, "`#{`, `#_` or a tag such as `#inst`"));
         }
         if let Some(out) = out.as_deref_mut() {
             out.push('#');
@@ -299,7 +300,8 @@ impl<'a> Edn<'a> {
         let start = self.at;
         let bytes = self.text.as_bytes();
         let unclosed = |closing: &str| {
-            Fault::expected(bytes.len(), format!("a closing `{closing}`")).note_line("it starts", start)
+            Fault::expected(bytes.len(), format!("a closing `{closing}`"))
+                .note_line("the unclosed value starts", start)
         };
         match self.peek() {
             Some(b'"') => {
@@ -368,8 +370,11 @@ impl<'a> Edn<'a> {
         }
         if let Some(out) = out {
             canonical::sort_entries(out, &mut entries, separator).map_err(|at| match bracket {
-                Bracket::Map => Fault::expected(at, "each key once").note("the key came before"),
-                _ => Fault::expected(at, "each element once").note("the element came before"),
+                Bracket::Map => {
+                    Fault::expected(at, "unique map keys").note("this key appears earlier in the same map")
+                }
+                _ => Fault::expected(at, "unique set elements")
+                    .note("this element appears earlier in the same set"),
             })?;
             out.push(if opening == "[" { ']' } else { closing });
         }
@@ -421,7 +426,7 @@ pub(super) fn set_elements(text: &str) -> Option<Value> {
 
 /// The error for a bracket that the file doesn't close.
 pub(super) fn unclosed(at: usize, opening: &str, closing: char, open: usize) -> Fault {
-    Fault::expected(at, format!("`{closing}`")).note_line(format!("to close the `{opening}`"), open)
+    Fault::expected(at, format!("`{closing}`")).note_line(format!("the unclosed `{opening}` is"), open)
 }
 
 /// Characters of symbols, keywords, numbers and tags.

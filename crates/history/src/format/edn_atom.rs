@@ -7,7 +7,7 @@ use super::canonical;
 use super::error::{Fault, Read};
 
 /// What may follow a backslash in a string.
-pub(super) const STRING_ESCAPES: &str = r#"an escape: \" \\ \n \t \r \b \f or \u and four digits"#;
+pub(super) const STRING_ESCAPES: &str = r#"an escape sequence (\" \\ \n \t \r \b \f or \uXXXX)"#;
 
 /// The canonical text of a number token that stands at `at`. Equal integers, floats and ratios have equal text; an
 /// integer's text is all digits, with a minus if it is below zero.
@@ -30,7 +30,7 @@ fn canonical_number(token: &str, at: usize) -> Read<String> {
         let (numerator, denominator) = (integer(numerator), integer(denominator));
         let (Some(numerator), Some(denominator)) = (numerator, denominator) else { return Err(wrong()) };
         if denominator == "0" {
-            return Err(Fault::expected(at, "a ratio whose denominator is not zero"));
+            return Err(Fault::expected(at, "a ratio with a non-zero denominator"));
         }
         return Ok(signed(&reduced(numerator, denominator)));
     }
@@ -53,7 +53,7 @@ fn canonical_number(token: &str, at: usize) -> Read<String> {
     }
     match float.parse::<f64>() {
         Ok(value) if value.is_finite() => Ok(canonical::float(if negative { -value } else { value })),
-        _ => Err(Fault::expected(at, "a number that fits a 64-bit float")),
+        _ => Err(Fault::expected(at, "a number within the range of a 64-bit float")),
     }
 }
 

@@ -72,7 +72,8 @@ pub(super) fn parse_any(text: &str, options: &ReadOptions) -> Read<Paired> {
     edn.at += 1;
     edn.skip_blank()?;
     if edn.peek().is_some() {
-        return Err(Fault::expected(edn.at, "the end of the file").note_line("the history started", open));
+        return Err(Fault::expected(edn.at, "the end of the file")
+            .note_line("the history, which is already closed, starts", open));
     }
     reader.events.finish(options)
 }
@@ -125,7 +126,7 @@ impl<'a> Reader<'a> {
             // A tag in front of the map. A set leaves no tag.
             edn.at += 1;
             if edn.token().is_empty() {
-                return Err(Fault::expected(start, "a map with one event"));
+                return Err(Fault::expected(start, "an event map"));
             }
             edn.skip_blank()?;
         }
@@ -133,10 +134,10 @@ impl<'a> Reader<'a> {
         let fields = match edn.peek() {
             Some(b'{') => self.fields(edn)?,
             Some(b'[' | b'(') => bare_fields(edn)?,
-            _ => return Err(Fault::expected(start, "a map with one event")),
+            _ => return Err(Fault::expected(start, "an event map")),
         };
         let missing =
-            |key: &str| Fault::expected(start, format!("a map with {key}")).found("a map without it");
+            |key: &str| Fault::expected(start, format!("a map with `{key}`")).found("a map without it");
         let process = fields.process.map_or(Ok(Process::Untold), |place| process(text, place))?;
         let value = |place: usize| Edn::new(text, place).value();
         let has_steps = fields.f.is_none()
@@ -147,11 +148,12 @@ impl<'a> Reader<'a> {
         }
         let kind_at = fields.kind.ok_or_else(|| missing(":type"))?;
         let kind = word(text, kind_at)?.and_then(|name| Kind::named(self.names.word(&name)));
-        let kind =
-            kind.ok_or_else(|| Fault::expected(kind_at, "an event's type: :invoke, :ok, :fail or :info"))?;
+        let kind = kind.ok_or_else(|| {
+            Fault::expected(kind_at, "an event type (`:invoke`, `:ok`, `:fail` or `:info`)")
+        })?;
         let f = match fields.f {
             Some(f_at) => {
-                let f = word(text, f_at)?.ok_or_else(|| Fault::expected(f_at, "the name of an operation"))?;
+                let f = word(text, f_at)?.ok_or_else(|| Fault::expected(f_at, "an operation name"))?;
                 self.names.known(f)
             }
             None => Cow::Borrowed(if has_steps { "txn" } else { "" }),
@@ -234,7 +236,8 @@ impl<'a> Reader<'a> {
         edn.at += 1;
         self.keys.sort_unstable();
         match self.keys.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-            Some(pair) => Err(Fault::expected(pair[1].1, "each key once").note("the key came before")),
+            Some(pair) => Err(Fault::expected(pair[1].1, "unique map keys")
+                .note("this key appears earlier in the same map")),
             None => Ok(fields),
         }
     }
@@ -242,7 +245,7 @@ impl<'a> Reader<'a> {
 
 /// Reads `[process type f value]` and notes where its parts stand.
 fn bare_fields(edn: &mut Edn<'_>) -> Read<Fields> {
-    let (open, expected) = (edn.at, "an event: [process type f value]");
+    let (open, expected) = (edn.at, "an event of the form `[process type f value]`");
     let closing = if edn.peek() == Some(b'[') { b']' } else { b')' };
     let mut places = [None; 4];
     let mut count = 0;
@@ -283,7 +286,7 @@ fn process(text: &str, place: usize) -> Read<Process<'_>> {
         return Ok(Process::Nemesis);
     }
     let Ok(number) = token.parse::<i64>() else {
-        return Err(Fault::expected(place, "a process: an integer or :nemesis"));
+        return Err(Fault::expected(place, "a process (an integer or `:nemesis`)"));
     };
     // `+1` and `1` are one process; no text is made for a number that stands in its usual form.
     let usual = number.to_string();

@@ -119,7 +119,7 @@ impl Decoder {
         let was_cut = self.unpacker.end(&mut self.rest)?;
         self.write(out)?;
         if !self.rest.is_empty() && !was_cut {
-            return Err(Fault::expected(usize::MAX, "a whole character").found("the end of the file"));
+            return Err(Fault::expected(usize::MAX, "a complete character").found("the end of the file"));
         }
         Ok(was_cut)
     }
@@ -202,8 +202,7 @@ impl Width {
 }
 
 fn push(c: Option<char>, encoding: &str, out: &mut Vec<u8>) -> Read<()> {
-    let wrong =
-        || Fault::expected(usize::MAX, format!("{encoding} text")).found("bytes that are no character");
+    let wrong = || Fault::expected(usize::MAX, format!("{encoding} text")).found("an invalid byte sequence");
     out.extend_from_slice(c.ok_or_else(wrong)?.encode_utf8(&mut [0; 4]).as_bytes());
     Ok(())
 }
@@ -291,7 +290,10 @@ mod tests {
     fn a_small_file_can_not_fill_the_memory() {
         let bomb = packed(&vec![b' '; 100 << 20]);
         let error = read(&bomb).map(|read| read.text.len()).expect_err("too much").to_string();
-        assert!(error.contains("expected a history that was packed with gzip, found 8"), "{error}");
+        assert!(
+            error.contains("expected a gzip file with a plausible compression ratio, found 8"),
+            "{error}"
+        );
     }
 
     #[test]
@@ -302,7 +304,7 @@ mod tests {
         assert!(read(&wrong).is_err_and(|error| error.to_string().contains("gzip")));
         for (bytes, said) in [
             (&b"\xff\xfe{\x00\x00\xdc"[..], "expected UTF-16 text"),
-            (b"\xff\xfe{\x00}", "expected a whole character"),
+            (b"\xff\xfe{\x00}", "expected a complete character"),
             (b"\xff\xfe\x00\x00\x00\x00\x11\x00", "expected UTF-32 text"),
         ] {
             let error = read(bytes).map(|read| read.text.into_owned()).expect_err(said).to_string();

@@ -148,9 +148,9 @@ const JEPSEN_STORE: &[u8] = b"JEPSEN\0";
 /// The error for a file that holds no text, if it is of a kind that is known.
 pub(super) fn known_binary(bytes: &[u8]) -> Option<ParseError> {
     bytes.starts_with(JEPSEN_STORE).then(|| {
-        Fault::expected(0, "a history as text")
-            .found("Jepsen's own store")
-            .note("the same history lies beside it as text: history.edn, history.txt or jepsen.log")
+        Fault::expected(0, "a history in a text format")
+            .found("a binary Jepsen store file")
+            .note("use history.edn, history.txt or jepsen.log from the same directory")
             .locate("")
     })
 }
@@ -163,11 +163,11 @@ pub(super) fn not_utf8(bytes: &[u8], valid: usize) -> ParseError {
     let is_cut =
         std::str::from_utf8(rest).is_err_and(|error| error.error_len().is_none() && error.valid_up_to() == 0);
     if let Some((_, packer)) = PACKED.iter().find(|(magic, _)| bytes.starts_with(magic)) {
-        fault = fault.note(format!("the file is packed with {packer}: unpack it first"));
+        fault = fault.note(format!("the file is compressed with {packer}; decompress it first"));
     } else if is_cut {
         fault = fault.note("the file ends in the middle of a character");
     } else if valid > 0 {
-        fault = fault.note("the file is in another encoding, such as Windows-1252: save it as UTF-8");
+        fault = fault.note("the file may use another encoding, such as Windows-1252; convert it to UTF-8");
     }
     fault.locate(before)
 }

@@ -110,7 +110,10 @@ impl Reader {
             "leaseGrant" | "leaseRevoke" | "defragment" | "compact" => Ok(()),
             _ => Err(Fault::expected(
                 object.at("Input.Type")?.map_or(object.json.at, |json| json.at),
-                "a request to etcd: range, txn, leaseGrant, leaseRevoke, defragment or compact",
+                "a supported etcd request type",
+            )
+            .note(
+                "supported types are `range`, `txn`, `leaseGrant`, `leaseRevoke`, `defragment` and `compact`",
             )),
         }
     }
@@ -297,13 +300,14 @@ impl Reader {
             return Err(Fault::expected(text.len(), "at least one operation on a key"));
         }
         if let Err(wrong) = self.history.validate() {
-            return Err(Fault::expected(0, "operations of which each client has one open at a time")
-                .found(wrong.to_string()));
+            return Err(
+                Fault::expected(0, "at most one pending operation per client").found(wrong.to_string())
+            );
         }
         let mut notes = Vec::new();
         notes.extend((on_several > 0).then_some(Note::KeyByKey(on_several)));
         let left_out =
-            [(self.old_reads, "reads of an old revision"), (self.leased.len(), "keys that have a lease")];
+            [(self.old_reads, "reads of an old revision"), (self.leased.len(), "keys with a lease")];
         let left_out = left_out.into_iter().filter(|(count, _)| *count > 0);
         notes.extend(left_out.map(|(count, what)| Note::LeftOut { count, what }));
         notes.extend(revision_back(self.revisions));
@@ -368,7 +372,7 @@ impl<'a> Object<'a> {
     }
 
     fn number(&self, path: &str) -> Read<i64> {
-        self.at(path)?.map_or(Ok(0), |mut json| json.integer("a whole number"))
+        self.at(path)?.map_or(Ok(0), |mut json| json.integer("an integer"))
     }
 
     fn truth(&self, path: &str) -> Read<bool> {
@@ -426,7 +430,7 @@ impl<'a> Object<'a> {
             }
             _ => {
                 let at = self.at("Type")?.map_or(self.json.at, |json| json.at);
-                return Err(Fault::expected(at, "range-operation, put-operation or delete-operation"));
+                return Err(Fault::expected(at, "`range-operation`, `put-operation` or `delete-operation`"));
             }
         })
     }

@@ -130,9 +130,13 @@ impl Gzip {
         let unpacked = self.member.get_mut();
         self.unpacked += unpacked.len();
         if self.unpacked > limit(self.packed) {
-            return Err(Fault::expected(0, "a history that was packed with gzip")
-                .found(format!("{} MB in {} bytes", self.unpacked / 1_000_000, self.packed))
-                .note("if that is right, unpack it yourself: gzip -d FILE"));
+            return Err(Fault::expected(0, "a gzip file with a plausible compression ratio")
+                .found(format!(
+                    "{} MB of data compressed to {} bytes",
+                    self.unpacked / 1_000_000,
+                    self.packed
+                ))
+                .note("if the file is valid, decompress it first with `gzip -d FILE`"));
         }
         out.append(unpacked);
         Ok(())
@@ -141,5 +145,5 @@ impl Gzip {
 
 #[cold]
 fn damaged(why: &dyn std::fmt::Display) -> Fault {
-    Fault::expected(0, "a whole gzip file").found(format!("a damaged one: {why}"))
+    Fault::expected(0, "a valid gzip file").found(format!("corrupt data ({why})"))
 }

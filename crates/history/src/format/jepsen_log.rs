@@ -58,8 +58,8 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> Read<Paired> {
             Line::Noise => runs.hear(content),
             Line::Damaged(_) if runs.is_over() => {}
             Line::Damaged(offset) => {
-                return Err(Fault::expected(start + offset, "a process: an integer or :nemesis")
-                    .note("a line with an event reads: INFO jepsen.util - PROCESS :TYPE :F VALUE"));
+                return Err(Fault::expected(start + offset, "a process (an integer or `:nemesis`)")
+                    .note("event lines have the form `INFO jepsen.util - PROCESS :TYPE :F VALUE`"));
             }
             Line::Event { is_logged: false, .. } if has_logger || runs.is_over() => has_report = true,
             Line::Event { offset, .. } => {
@@ -81,7 +81,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> Read<Paired> {
     if events.len() == 0 && !events.has_faults() {
         return Err(Fault::expected(
             text.len(),
-            "at least one line INFO jepsen.util - PROCESS :TYPE :F VALUE",
+            "at least one line of the form `INFO jepsen.util - PROCESS :TYPE :F VALUE`",
         ));
     }
     if has_report {
@@ -102,15 +102,15 @@ fn event<'a>(text: &'a str, at: usize, names: &Naming) -> Read<Event<'a>> {
     let process = match process {
         ":nemesis" => Process::Nemesis,
         _ if process.parse::<i64>().is_ok() => Process::Client(Cow::Borrowed(process)),
-        _ => return Err(Fault::expected(process_at, "a process: an integer of 64 bits or :nemesis")),
+        _ => return Err(Fault::expected(process_at, "a process (a 64-bit integer or `:nemesis`)")),
     };
     let (kind_at, kind) = columns.next();
     let kind = kind
         .strip_prefix(':')
         .and_then(Kind::named)
-        .ok_or_else(|| columns.fault(kind_at, "an event's type: :invoke, :ok, :fail or :info"))?;
+        .ok_or_else(|| columns.fault(kind_at, "an event type (`:invoke`, `:ok`, `:fail` or `:info`)"))?;
     let (f_at, f) = columns.next();
-    let f = f.strip_prefix(':').ok_or_else(|| columns.fault(f_at, &Verb::expectation()))?;
+    let f = f.strip_prefix(':').ok_or_else(|| columns.fault(f_at, "an operation name such as `:read`"))?;
     let f = names.known(Cow::Borrowed(f));
     let value_at = columns.skip_space();
     let mut event = Event {
@@ -135,7 +135,7 @@ fn event<'a>(text: &'a str, at: usize, names: &Naming) -> Read<Event<'a>> {
     if is_aside(&event.f) || bank::is_transfer(&event.f) {
         return Ok(event);
     }
-    let verb = Verb::named(&event.f).ok_or_else(|| columns.fault(f_at, &Verb::expectation()))?;
+    let verb = Verb::named(&event.f).ok_or_else(|| Verb::unknown(f_at))?;
     let reads_value = match kind {
         Kind::Invoke | Kind::Ok => true,
         // A reason, or the argument again.
@@ -166,7 +166,7 @@ fn event<'a>(text: &'a str, at: usize, names: &Naming) -> Read<Event<'a>> {
         Kind::Info => false,
     };
     if needs_value && value_at == text.len() {
-        return Err(columns.fault(value_at, &format!("the value of this {verb}")));
+        return Err(columns.fault(value_at, &format!("a value for `{verb}`")));
     }
     Ok(event)
 }

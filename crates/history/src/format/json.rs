@@ -117,7 +117,7 @@ impl<'a> Json<'a> {
     fn string_cut(&self) -> Fault {
         match self.peek() {
             Some(b'\n' | b'\r') | None => Fault::expected(self.at, "a closing `\"`"),
-            Some(_) => Fault::expected(self.at, "control characters in a string written as \\u escapes"),
+            Some(_) => Fault::expected(self.at, "a `\\u` escape instead of a raw control character"),
         }
     }
 
@@ -146,7 +146,9 @@ impl<'a> Json<'a> {
     fn escape(&mut self) -> Read<char> {
         let at = self.at;
         self.at += 1;
-        let Some(kind) = self.peek() else { return Err(Fault::expected(self.at, "the rest of an escape")) };
+        let Some(kind) = self.peek() else {
+            return Err(Fault::expected(self.at, "the rest of an escape sequence"));
+        };
         self.at += 1;
         Ok(match kind {
             b'"' => '"',
@@ -159,10 +161,7 @@ impl<'a> Json<'a> {
             b't' => '\t',
             b'u' => self.unicode_escape(at)?,
             _ => {
-                return Err(Fault::expected(
-                    at,
-                    r#"an escape: \" \\ \/ \b \f \n \r \t or \u and four digits"#,
-                ));
+                return Err(Fault::expected(at, r#"an escape sequence (\" \\ \/ \b \f \n \r \t or \uXXXX)"#));
             }
         })
     }
@@ -171,7 +170,7 @@ impl<'a> Json<'a> {
         let first = self.four_digits()?;
         let code = match first {
             0xd800..=0xdbff => {
-                let pair = || Fault::expected(at, "both halves of a surrogate pair, \\ud8xx\\udcxx");
+                let pair = || Fault::expected(at, "a complete surrogate pair (`\\ud8xx\\udcxx`)");
                 if !self.text.as_bytes()[self.at..].starts_with(b"\\u") {
                     return Err(pair());
                 }
@@ -185,7 +184,7 @@ impl<'a> Json<'a> {
             code => code,
         };
         char::from_u32(code)
-            .ok_or_else(|| Fault::expected(at, "both halves of a surrogate pair, \\ud8xx\\udcxx"))
+            .ok_or_else(|| Fault::expected(at, "a complete surrogate pair (`\\ud8xx\\udcxx`)"))
     }
 
     fn four_digits(&mut self) -> Read<u32> {
@@ -289,7 +288,7 @@ impl<'a> Json<'a> {
             return Err(Fault::expected(at, expected));
         }
         let whole = self.whole_number()?.ok_or_else(|| Fault::expected(at, expected))?;
-        whole.parse().map_err(|_| Fault::expected(at, expected).note("it does not fit 64 bits"))
+        whole.parse().map_err(|_| Fault::expected(at, expected).note("the number does not fit in 64 bits"))
     }
 
     /// Reads a word such as `null` if it stands here.

@@ -21,7 +21,7 @@ pub(super) fn reply(
 ) -> Read<Outcome> {
     let answer = || {
         ret.map(|place| Json::new(text, place)).ok_or_else(|| {
-            Fault::expected(end, format!("a field `ret` of this {verb} before the end of the object"))
+            Fault::expected(end, format!("a field `ret` for `{verb}` before the end of the object"))
         })
     };
     let value = |place: usize| Json::new(text, place).value();
@@ -32,8 +32,8 @@ pub(super) fn reply(
             let mut json = answer()?;
             let at = json.at;
             let (length, expected) = match operation {
-                Operation::MultiRead(names) => (names.len(), "an array with one value for each register"),
-                Operation::Transaction(steps) => (steps.len(), "an array with one value for each step"),
+                Operation::MultiRead(names) => (names.len(), "an array with one value per register"),
+                Operation::Transaction(steps) => (steps.len(), "an array with one value per step"),
                 _ => unreachable!("{verb} has no list of values"),
             };
             match json.value()? {
@@ -58,7 +58,7 @@ pub(super) fn reply(
                 return Ok(told);
             }
             let told = answers::truth(&value(at)?, &|word| dialect.outcome(word));
-            told.ok_or_else(|| Fault::expected(at, format!("the answer of a {verb}: true or false")))
+            told.ok_or_else(|| Fault::expected(at, format!("`true` or `false` as the result of `{verb}`")))
         }
         (_, None) => says(Reply::Done),
         (_, Some(place)) if Json::new(text, place).word("null") => says(Reply::Done),
@@ -75,15 +75,16 @@ pub(super) fn reply(
             match (answers::truth(&answer, &|word| dialect.outcome(word)), answer) {
                 (_, answer @ Value::Integer(_)) => says(Reply::Value(answer)),
                 (Some(told), _) => Ok(told),
-                (None, _) => {
-                    Err(Fault::expected(place, format!("the answer of {verb}: true, false or null")))
-                }
+                (None, _) => Err(Fault::expected(
+                    place,
+                    format!("`true`, `false` or `null` as the result of `{verb}`"),
+                )),
             }
         }
         (Answer::NumberOrNothing, Some(place)) => {
             let amount = if let Operation::Increment(amount) = operation { *amount } else { 0 };
             let told = answers::of_counter(&value(place)?, amount, verb.answers_before());
-            told.map(Outcome::Ok).ok_or_else(|| Fault::expected(place, "a whole number or null"))
+            told.map(Outcome::Ok).ok_or_else(|| Fault::expected(place, "an integer or `null`"))
         }
         (Answer::Lock, Some(place)) => {
             let told =
@@ -91,8 +92,11 @@ pub(super) fn reply(
             // Whatever stands behind a release, it only matters that it was refused.
             let told = told.or_else(|| gives_back(operation).then_some(Outcome::Ok(Reply::Done)));
             told.ok_or_else(|| {
-                Fault::expected(place, format!("the answer of {verb}: true, false, a token or null"))
-                    .note("say what the words mean: --names ok=WORD,fail=WORD")
+                Fault::expected(
+                    place,
+                    format!("`true`, `false`, a token or `null` as the result of `{verb}`"),
+                )
+                .note("map other results with `--names ok=WORD,fail=WORD`")
             })
         }
         (Answer::Nothing, Some(place)) => {
@@ -146,6 +150,6 @@ fn truth(mut json: Json<'_>) -> Option<bool> {
 
 #[cold]
 fn refused(verb: Verb, place: usize) -> Fault {
-    Fault::expected(place, format!("null, the answer of {verb}"))
-        .note("an operation that was refused and certainly did not happen has \"outcome\":\"fail\"")
+    Fault::expected(place, format!("`null` as the result of `{verb}`"))
+        .note("if the operation was rejected and had no effect, record it with `\"outcome\":\"fail\"`")
 }

@@ -26,13 +26,13 @@ pub(super) fn operation(
     let arg = fields.at(Field::Arg);
     let argument = || {
         arg.map(|place| Json::new(text, place)).ok_or_else(|| {
-            Fault::expected(end, format!("a field `arg` of this {verb} before the end of the object"))
+            Fault::expected(end, format!("a field `arg` for `{verb}` before the end of the object"))
         })
     };
     let kind = verb.argument();
     if let Some(sign) = verb.sign() {
         let signed = amount(text, arg)?.unwrap_or(1).checked_mul(sign);
-        let out_of_range = || Fault::expected(arg.unwrap_or(end), "an amount that can be turned round");
+        let out_of_range = || Fault::expected(arg.unwrap_or(end), "an amount whose negation fits in 64 bits");
         return signed.map(Operation::Increment).ok_or_else(out_of_range);
     }
     if kind == Argument::Value {
@@ -46,7 +46,7 @@ pub(super) fn operation(
             };
             if !matches!(expected, Value::Integer(_)) {
                 let place = fields.versions[0].or(arg).unwrap_or(end);
-                return Err(Fault::expected(place, "a value and its version, a whole number: [\"a\",0]"));
+                return Err(Fault::expected(place, "a value and an integer version, such as `[\"a\",0]`"));
             }
             Operation::CompareAndSet { expected, new }
         }
@@ -86,24 +86,29 @@ fn named(text: &str, arg: Option<usize>) -> Read<Option<Value>> {
 fn amount(text: &str, arg: Option<usize>) -> Read<Option<i64>> {
     let Some(place) = arg else { return Ok(None) };
     let mut json = Json::new(text, place);
-    if json.word("null") { Ok(None) } else { json.integer("a whole number or null").map(Some) }
+    if json.word("null") { Ok(None) } else { json.integer("an integer or `null`").map(Some) }
 }
 
 /// The registers that are read at once.
 fn names(json: Json<'_>) -> Read<Arc<[Arc<str>]>> {
     let array = Brackets { open: b'[', close: b']', next: "`,` or `]`", start: "the array starts" };
-    registers(json, array, "the registers to read: an array of names", |_, name| Ok(name))
+    registers(json, array, "an array of register names", |_, name| Ok(name))
 }
 
 /// The registers that are written at once, with their new values.
 fn assignments(json: Json<'_>) -> Read<Arc<[Assignment]>> {
     let object = Brackets { open: b'{', close: b'}', next: "`,` or `}`", start: "the object starts" };
-    registers(json, object, "the registers to write and their values: {\"x\":1,\"y\":2}", |json, name| {
-        json.skip_space();
-        json.eat(b':', "`:`")?;
-        json.skip_space();
-        Ok((name, json.value()?))
-    })
+    registers(
+        json,
+        object,
+        "an object of register names and values, such as `{\"x\":1,\"y\":2}`",
+        |json, name| {
+            json.skip_space();
+            json.eat(b':', "`:`")?;
+            json.skip_space();
+            Ok((name, json.value()?))
+        },
+    )
 }
 
 /// What an array or an object stands between, and how its mistakes are told.
@@ -131,7 +136,7 @@ fn registers<'t, T>(
         let at = json.at;
         let name: Arc<str> = json.string(expected)?.into();
         if !known.insert(Arc::clone(&name)) {
-            return Err(Fault::expected(at, "each register once"));
+            return Err(Fault::expected(at, "unique register names"));
         }
         items.push(rest(&mut json, name)?);
         json.skip_space();
@@ -146,26 +151,26 @@ fn registers<'t, T>(
 /// The argument of a compare-and-set.
 fn pair(mut json: Json<'_>) -> Read<(Value, Value)> {
     let at = json.at;
-    let wrong = || Fault::expected(at, "the argument of a cas: [expected,new]");
+    let wrong = || Fault::expected(at, "`[expected,new]` as the argument of `cas`");
     if json.peek() == Some(b'{') {
         return named_pair(json).and_then(|pair| pair.ok_or_else(wrong));
     }
-    json.eat(b'[', "the argument of a cas: [expected,new]")?;
+    json.eat(b'[', "`[expected,new]` as the argument of `cas`")?;
     json.skip_space();
     if json.peek() == Some(b']') {
-        return Err(wrong().found("an array of no values"));
+        return Err(wrong().found("an empty array"));
     }
     let expected = json.value()?;
     json.skip_space();
     if json.peek() == Some(b']') {
-        return Err(wrong().found("an array of one value"));
+        return Err(wrong().found("an array with one value"));
     }
     json.eat(b',', "`,`")?;
     json.skip_space();
     let new = json.value()?;
     json.skip_space();
     if json.peek() != Some(b']') {
-        return Err(wrong().found("an array of more than two values"));
+        return Err(wrong().found("an array with more than two values"));
     }
     Ok((expected, new))
 }

@@ -156,7 +156,8 @@ impl Dialect {
                     continue;
                 }
                 if rank == best[part] {
-                    return Err(Fault::expected(name_at, "each field once").note("the field came before"));
+                    return Err(Fault::expected(name_at, "unique field names")
+                        .note("this field appears more than once"));
                 }
                 let what = NAMES[part].0;
                 // `{"event":"invoke","type":"read"}`: only one of them is the type.
@@ -190,9 +191,9 @@ impl Dialect {
                 *place = Some(at);
             } else if other != Value::Null && other != chosen {
                 let known = NAMES[part as usize].1;
-                return Err(Fault::expected(name_at, format!("one {known}"))
-                    .found("a second one that says something else")
-                    .note(format!("say which counts: --names {known}=NAME")));
+                return Err(Fault::expected(name_at, format!("a single field for `{known}`"))
+                    .found("a second one with a different value")
+                    .note(format!("select the field with `--names {known}=FIELD`")));
             }
         }
         // Where the type is none, its reader says so.
@@ -250,7 +251,7 @@ impl Dialect {
         }
         let type_at = needed(Part::Type)?;
         let kind = kind(text, type_at, &self.naming)
-            .ok_or_else(|| Fault::expected(type_at, "an event's type: invoke, ok, fail or info"))?;
+            .ok_or_else(|| Fault::expected(type_at, "an event type (`invoke`, `ok`, `fail` or `info`)"))?;
         let f = match (f, kind) {
             (Some(f), _) => f,
             (None, Kind::Invoke) => return Err(missing(Part::F)),

@@ -92,9 +92,9 @@ impl Field {
             Self::Key => "key",
             Self::F => "operation",
             Self::Arg | Self::Expected | Self::New => "argument",
-            Self::Ret => "reply",
-            Self::Call => "time of the call",
-            Self::Return => "time of the return",
+            Self::Ret => "result",
+            Self::Call => "call time",
+            Self::Return => "return time",
             Self::Outcome => "outcome",
             Self::Event => "event",
         }
@@ -171,7 +171,8 @@ impl Fields {
                 Name::Known(field) => {
                     fields.is_fault |= field == Field::Event && text[at..].starts_with("\"fault\"");
                     if fields.places[field as usize].replace(at).is_some() {
-                        return Err(Fault::expected(name_at, "each field once").note("the field came before"));
+                        return Err(Fault::expected(name_at, "unique field names")
+                            .note("this field appears more than once"));
                     }
                     match field {
                         Field::F => is_transaction = !dialect.has_naming() && json.word("\"txn\""),
@@ -229,11 +230,12 @@ fn of_this_version(text: &str, at: usize) -> Read<()> {
     if number == "1" {
         return Ok(());
     }
-    Err(Fault::expected(at, "version 1 of this format").note("a newer program may have written it"))
+    Err(Fault::expected(at, "format version 1")
+        .note("the file may have been written by a newer version of Anachron"))
 }
 
 /// What stands where the name of a field should.
-const NAME: &str = "a field name in quotes";
+const NAME: &str = "a quoted field name";
 
 /// The name of a field.
 enum Name<'a> {

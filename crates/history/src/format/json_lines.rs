@@ -221,8 +221,8 @@ impl<'a> Reader<'a> {
         for record in &mut self.history.records {
             let is_grown = grown(&mut record.call).and_then(|()| record.end.as_mut().map_or(Some(()), grown));
             is_grown.ok_or_else(|| {
-                Fault::expected(place, "times of one unit")
-                    .found("times with decimals after much larger ones")
+                Fault::expected(place, "timestamps in a single unit")
+                    .found("fractional timestamps after much larger integer ones")
             })?;
         }
         self.faults.iter_mut().for_each(|fault| _ = grown(&mut fault.at));
@@ -233,16 +233,16 @@ impl<'a> Reader<'a> {
 
     /// Checks that a history without times can be read as transactions, and converts it.
     fn accept_without_clock(&mut self, notes: &mut Vec<Note>) -> Read<()> {
-        const MISSING: &str = "the times `call` and `return`";
+        const MISSING: &str = "`call` and `return` timestamps";
         self.retold.require_no_rewrites(&self.places, MISSING)?;
         let converted = clockless::make_transactional(&mut self.history, &self.places, MISSING)?;
         if converted.is_some()
             && let Some(unread) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
         {
             // Times under unknown names are far more likely than a register test without a clock.
-            return Err(Fault::expected(self.places[0], MISSING)
-                .found("neither")
-                .note(format!("{unread}; if these hold the times, pass `--names call=FIELD,return=FIELD`")));
+            return Err(Fault::expected(self.places[0], MISSING).found("neither").note(format!(
+                "{unread}; if these are the timestamps, pass `--names call=FIELD,return=FIELD`"
+            )));
         }
         notes.extend(converted);
         clockless::erase_times(&mut self.history);
@@ -329,14 +329,13 @@ pub(super) fn spread(history: &mut History) {
 #[cold]
 fn overlap(at: usize, client: &str, earlier: usize) -> Fault {
     let client = quoted(client);
-    Fault::expected(at, format!("a call of client {client} after its operation before has returned"))
-        .found("a call while that one is still open")
-        .note_line("the open operation is", earlier)
+    Fault::expected(at, format!("at most one pending operation for client {client}"))
+        .found("a call before the previous operation returned")
+        .note_line("concurrent operations need different clients; the pending operation is", earlier)
 }
 
 #[cold]
 pub(super) fn nothing_open(at: usize, client: &str) -> Fault {
     let client = quoted(client);
-    Fault::expected(at, format!("a call of client {client} before its return"))
-        .found("a return while nothing of that client is open")
+    Fault::expected(at, format!("a call by client {client} before this return")).found("no pending operation")
 }

@@ -125,7 +125,7 @@ impl<'a> Objects<'a> {
             Layout::Spread => self.json.peek().is_some(),
         };
         if found && self.json.peek() != Some(b'{') {
-            return Err(Fault::expected(self.json.at, "`{`: a JSON object with one operation"));
+            return Err(Fault::expected(self.json.at, "a JSON object"));
         }
         self.count += 1;
         Ok(found)
@@ -134,7 +134,9 @@ impl<'a> Objects<'a> {
     #[inline]
     fn next_line(&mut self) -> Read<bool> {
         if self.count > 0 && !matches!(self.json.peek(), None | Some(b'\n')) {
-            return Err(Fault::expected(self.json.at, "the end of the line").note("one object a line"));
+            return Err(
+                Fault::expected(self.json.at, "the end of the line").note("write one object per line")
+            );
         }
         while self.json.peek() == Some(b'\n') {
             self.json.at += 1;
@@ -150,9 +152,7 @@ impl<'a> Objects<'a> {
             self.json.skip_space();
             return match self.json.peek() {
                 None => Ok(false),
-                Some(_) => {
-                    Err(Fault::expected(self.json.at, "the end of the file, since the array is closed"))
-                }
+                Some(_) => Err(Fault::expected(self.json.at, "the end of the file after the closing `]`")),
             };
         }
         self.json.eat(separator, expected)?;

@@ -94,9 +94,9 @@ pub(super) fn line<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect
         if *dialect.has_clients.get_or_insert(has_client) != has_client {
             let place = fields.at(Field::Client).unwrap_or(end);
             let expected = if has_client {
-                "no client, as the operations before"
+                "no client, because earlier operations have none"
             } else {
-                "a field `client`, as the operations before"
+                "a field `client`, because earlier operations have one"
             };
             return Err(Fault::expected(place, expected));
         }
@@ -111,11 +111,11 @@ pub(super) fn line<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect
     };
     let verb_at = fields.at(Field::F).ok_or_else(|| missing(end, "f"))?;
     let verb = dialect.verb(at(verb_at))?;
-    let verb = verb.ok_or_else(|| Fault::expected(verb_at, Verb::expectation()))?.with(&fields);
+    let verb = verb.ok_or_else(|| Verb::unknown(verb_at))?.with(&fields);
     dialect.has_versions |= verb == Verb::WriteIfVersion;
     let operation = operation(text, verb, &mut fields, end, &mut dialect.step_reader)?;
     let (call, call_at) = match call_time(&fields, event.is_some(), end, dialect)? {
-        Some(place) => (dialect.clock.read(&mut at(place), "the time of the call, an integer")?, place),
+        Some(place) => (dialect.clock.read(&mut at(place), "an integer call time")?, place),
         None => (0, start),
     };
     let asked = Asked { key, verb, operation, call, call_at };
@@ -134,8 +134,8 @@ pub(super) fn line<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect
 fn call_time(fields: &Fields, is_event: bool, end: usize, dialect: &mut Dialect) -> Read<Option<usize>> {
     match (fields.at(Field::Call), dialect.timing) {
         (Some(place), Timing::Clockless) => {
-            Err(Fault::expected(place, "times on every operation or on none")
-                .note("the operations before this one have no times"))
+            Err(Fault::expected(place, "timestamps on every operation or on none")
+                .note("earlier operations have no timestamps"))
         }
         (Some(place), _) => {
             dialect.timing = Timing::Required;
@@ -155,7 +155,7 @@ fn call_time(fields: &Fields, is_event: bool, end: usize, dialect: &mut Dialect)
 
 #[cold]
 fn invalid_time(at: usize, field: &str) -> Fault {
-    Fault::expected(at, format!("the time of the {field}: a number or an RFC 3339 date"))
+    Fault::expected(at, format!("a number or an RFC 3339 date as the {field} time"))
 }
 
 /// The fault that the object at `start` tells of: `{"event":"fault","name":"start-pause n1","at":5}`.
@@ -166,9 +166,9 @@ fn fault(text: &str, start: usize, dialect: &mut Dialect) -> Read<FaultEvent> {
     members(&mut json, |_, field, at| {
         let mut json = Json::new(text, at);
         match &*field {
-            "name" => name = Some(json.string("the name of a fault")?.into_owned()),
+            "name" => name = Some(json.string("a fault name")?.into_owned()),
             "value" => value = json.value()?,
-            "at" => time = Some(dialect.clock.read(&mut json, "the time of the fault, an integer")?),
+            "at" => time = Some(dialect.clock.read(&mut json, "an integer fault time")?),
             _ => {}
         }
         Ok(())
@@ -195,11 +195,12 @@ impl Ending {
         let returned = match fields.at(Field::Return) {
             Some(place) if at(place).word("null") => None,
             Some(place) => {
-                let time =
-                    dialect.clock.read(&mut at(place), "the time of the return, an integer or null")?;
+                let time = dialect.clock.read(&mut at(place), "an integer return time or `null`")?;
                 if time < call {
-                    let fault =
-                        Fault::expected(place, format!("a return that is not before the call at {call}"));
+                    let fault = Fault::expected(
+                        place,
+                        format!("a return time no earlier than the call time ({call})"),
+                    );
                     return Err(fault);
                 }
                 Some(time)
@@ -210,7 +211,7 @@ impl Ending {
                 if let Some(place) = fields.invalid_times[1] {
                     return Err(invalid_time(place, "return"));
                 }
-                return Err(missing(end, "return").note("write \"return\":null if nobody knows the outcome"));
+                return Err(missing(end, "return").note("write `\"return\":null` if the outcome is unknown"));
             }
         };
         let ret = fields.at(Field::Ret);
@@ -230,7 +231,7 @@ impl Ending {
             | (None, None) => Outcome::Unknown,
             (Some(OutcomeWord::Ok), None) => {
                 let place = fields.at(Field::Return).unwrap_or(end);
-                return Err(Fault::expected(place, "the time of the return of an operation that is ok"));
+                return Err(Fault::expected(place, "a return time for a successful operation"));
             }
             (Some(OutcomeWord::Ok), Some(_))
                 if ret.is_none() && verb.answer() == Answer::Truth && fields.told.is_some() =>
@@ -285,8 +286,11 @@ impl Ending {
             // What Go and others write where there is no value.
             Value::Null | Value::Integer(0) => Ok(Outcome::Ok(Reply::Value(Value::Null))),
             Value::Text(empty) if empty.is_empty() => Ok(Outcome::Ok(Reply::Value(Value::Null))),
-            _ => Err(Fault::expected(place, "no value, since another field says that nothing was found")
-                .note("say which counts: --names outcome= for this value")),
+            _ => Err(Fault::expected(
+                place,
+                "no value, because another field indicates that nothing was found",
+            )
+            .note("to use this value and ignore the other field, pass `--names outcome=`")),
         }
     }
 
@@ -297,7 +301,7 @@ impl Ending {
         if json.word("null") {
             return Ok(self.fields.told);
         }
-        let expected = "an outcome: \"ok\", \"fail\" or \"unknown\"";
+        let expected = "an outcome (`ok`, `fail` or `unknown`)";
         let word = if dialect.has_naming() && json.peek() != Some(b'"') {
             json.skip()?;
             json.since(place).into()
@@ -307,9 +311,9 @@ impl Ending {
         let outcome = dialect.outcome(&word).ok_or_else(|| Fault::expected(place, expected))?;
         match self.fields.told {
             Some(told) if (told == OutcomeWord::Ok) != (outcome == OutcomeWord::Ok) => {
-                Err(Fault::expected(place, "one outcome")
-                    .found(format!("{}, and another field that says the opposite", quoted(&word)))
-                    .note("say which counts: --names outcome=NAME"))
+                Err(Fault::expected(place, "a single outcome")
+                    .found(format!("{} and another field that contradicts it", quoted(&word)))
+                    .note("select the outcome field with `--names outcome=FIELD`"))
             }
             _ => Ok(Some(outcome)),
         }
@@ -323,8 +327,8 @@ pub(super) fn name<'a>(text: &'a str, place: usize, what: &str) -> Read<Cow<'a, 
         Some(b'"') => json.string("a string"),
         Some(b'-' | b'0'..=b'9') => {
             let number = json.whole_number()?;
-            number.ok_or_else(|| Fault::expected(place, format!("{what}: an integer or a string")))
+            number.ok_or_else(|| Fault::expected(place, format!("{what} (an integer or a string)")))
         }
-        _ => Err(Fault::expected(place, format!("{what}: an integer or a string"))),
+        _ => Err(Fault::expected(place, format!("{what} (an integer or a string)"))),
     }
 }

@@ -8,7 +8,7 @@ use super::error::{Fault, Read};
 use super::json::Json;
 use super::registers::Registers;
 
-const STEPS: &str = "the steps of a txn: [[\"r\",\"x\",null],[\"w\",\"y\",1],[\"append\",\"z\",2]]";
+const STEPS: &str = "transaction steps such as `[[\"r\",\"x\",null],[\"w\",\"y\",1],[\"append\",\"z\",2]]`";
 
 /// Parses transactions with shared register names and reused buffers.
 #[derive(Default, Debug)]
@@ -33,7 +33,7 @@ impl StepReader {
     /// Reads an array of results.
     pub(super) fn results(&mut self, json: &mut Json<'_>) -> Read<Arc<[Value]>> {
         self.values.clear();
-        json.elements("an array with one value for each step", |json| {
+        json.elements("an array with one value per step", |json| {
             self.values.push(json.value_at(1)?);
             Ok(())
         })?;
@@ -67,7 +67,7 @@ impl StepReader {
         let register = if json.peek() == Some(b'"') {
             self.registers.intern(&json.string(STEPS)?)
         } else {
-            self.registers.intern_integer(json.integer("a register: an integer or a string")?)
+            self.registers.intern_integer(json.integer("a key (an integer or a string)")?)
         };
         json.skip_space();
         let mut value = None;

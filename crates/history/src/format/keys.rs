@@ -69,7 +69,7 @@ pub struct UnknownKeys;
 
 impl fmt::Display for UnknownKeys {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("keys are auto, tuples or none")
+        f.write_str("expected `auto`, `tuples` or `none`")
     }
 }
 
@@ -118,21 +118,22 @@ pub(super) fn have_keys(events: &[Stored], choice: Keys) -> Read<bool> {
         };
         first.get_or_insert(place);
         if let (Some(with), Some(without)) = (with, without) {
-            return Err(Fault::expected(with.value, "a value without a key, as other operations have")
-                .found("a tuple [key value]")
+            return Err(Fault::expected(with.value, "a value without a key, as in other operations")
+                .found("a `[key value]` tuple")
                 .note_line(
-                    "`--keys tuples` or `--keys none` says how to read it; without a key is the call",
+                    "pass `--keys tuples` or `--keys none`; an operation without a key is",
                     without.event,
                 ));
         }
     }
     match (with, without, likely, open) {
         (Some(_), _, _, _) | (None, None, Some(_), _) => Ok(true),
-        (None, None, None, Some(place)) => {
-            Err(Fault::expected(place.value, "a call that tells whether values are [key value]")
-                .found("a value that may be either")
-                .note("say `--keys tuples` if they are, `--keys none` if an object holds such values"))
-        }
+        (None, None, None, Some(place)) => Err(Fault::expected(
+            place.value,
+            "an operation that shows whether values are `[key value]` tuples",
+        )
+        .found("an ambiguous value")
+        .note("pass `--keys tuples` if they are, or `--keys none` if the pairs are ordinary values")),
         _ => Ok(false),
     }
 }
@@ -184,8 +185,8 @@ fn evidence(event: &Stored) -> Evidence {
 /// When a call has no key, or a read's completion none.
 pub(super) fn split(event: &mut Stored, names: &mut Names) -> Read<()> {
     let wrong = |event: &Stored| {
-        Fault::expected(event.place.value, "a value with its key: [key value]")
-            .note("the others have one; `--keys none` reads values as they stand")
+        Fault::expected(event.place.value, "a `[key value]` tuple")
+            .note("other operations have a key; pass `--keys none` to read all values literally")
     };
     let (key, value) = match &event.value {
         Some(Value::List(parts)) => match &**parts {

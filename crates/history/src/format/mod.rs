@@ -130,7 +130,7 @@ pub struct UnknownFormat(String);
 
 impl fmt::Display for UnknownFormat {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "no format is called {}; there are jsonl, jepsen-log and edn", error::quoted(&self.0))
+        write!(f, "unknown format {}; expected `jsonl`, `jepsen-log` or `edn`", error::quoted(&self.0))
     }
 }
 
@@ -213,7 +213,9 @@ pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseEr
         // Sessions are stored one after another, so the part that is missing may hold the writes that the rest has read.
         if parsed.notes.contains(&Note::Plume) {
             let fault = Fault::expected(read.text.len(), "the rest of the compressed file");
-            return Err(fault.note("a history without a clock cannot be checked in part").locate(&read.text));
+            return Err(fault
+                .note("a history without timestamps must be complete to be checked")
+                .locate(&read.text));
         }
         parsed.notes.push(Note::PackedFileCut);
     }
@@ -333,10 +335,9 @@ fn detect(text: &str) -> Read<Format> {
         return Ok(Format::JepsenLog);
     }
     guess.ok_or_else(|| {
-        Fault::expected(
-            at,
-            "a history: JSON Lines (`{\"client\":…`), EDN (`{:process …`, `[{…`), a Jepsen log, a table with a header \
-             or `r(key,value,session,transaction)` lines",
+        Fault::expected(at, "a history in a supported format").note(
+            "supported formats include JSON Lines, EDN, Jepsen logs, tables with a header and \
+             `r(key,value,session,transaction)` lines",
         )
     })
 }

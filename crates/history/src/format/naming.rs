@@ -91,7 +91,7 @@ impl FromStr for Naming {
         for pair in text.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
             let Some((known, file)) = pair.split_once('=') else {
                 return Err(NamingError(format!(
-                    "`{pair}` has no `=`: write KNOWN=NAME, such as f=op or write=SetValue"
+                    "invalid mapping `{pair}`: expected `KNOWN=NAME`, such as `f=op` or `write=SetValue`"
                 )));
             };
             let (known, file) = (known.trim(), file.trim());
@@ -99,15 +99,15 @@ impl FromStr for Naming {
                 naming.fields.push((IGNORE, file.to_owned()));
             } else if let Some(field) = FIELDS.into_iter().find(|field| *field == known) {
                 if naming.field(field).is_some() {
-                    return Err(NamingError(format!("`{field}` has two names")));
+                    return Err(NamingError(format!("field `{field}` is mapped more than once")));
                 }
                 naming.fields.push((field, file.to_owned()));
             } else if OUTCOMES.contains(&known) || Verb::named(known).is_some() {
                 if file.is_empty() {
-                    return Err(NamingError(format!("`{known}=` needs the file's word for it")));
+                    return Err(NamingError(format!("missing name after `{known}=`")));
                 }
                 if let Some((other, _)) = naming.words.iter().find(|(_, name)| name == file) {
-                    return Err(NamingError(format!("`{file}` can't be both {other} and {known}")));
+                    return Err(NamingError(format!("`{file}` is mapped to both `{other}` and `{known}`")));
                 }
                 // A name such as `add-and-get` tells more than `increment`.
                 let finer = Verb::named(known).zip(Verb::spelled(file)).filter(|(known, file)| {
@@ -117,8 +117,8 @@ impl FromStr for Naming {
                 naming.words.push((known, file.to_owned()));
             } else {
                 return Err(NamingError(format!(
-                    "`{known}` is no known name: fields are {}; operations and outcomes, such as write and ok, have \
-                     names as well",
+                    "unknown field, operation or outcome `{known}`\nhint: use an operation such as `write`, \
+                     an outcome such as `ok`, or one of the fields {}",
                     FIELDS.join(", ")
                 )));
             }
@@ -147,11 +147,11 @@ mod tests {
     #[test]
     fn what_is_no_table_is_refused_with_a_hint() {
         for (text, said) in [
-            ("op", "`op` has no `=`"),
-            ("operation=op", "`operation` is no known name: fields are client, key, f"),
-            ("f=a,f=b", "`f` has two names"),
-            ("write=", "needs the file's word"),
-            ("write=set,read=set", "`set` can't be both write and read"),
+            ("op", "expected `KNOWN=NAME`"),
+            ("operation=op", "unknown field, operation or outcome `operation`"),
+            ("f=a,f=b", "`f` is mapped more than once"),
+            ("write=", "missing name after `write=`"),
+            ("write=set,read=set", "`set` is mapped to both `write` and `read`"),
         ] {
             let error = text.parse::<Naming>().expect_err(text).to_string();
             assert!(error.contains(said), "{error}");

@@ -98,64 +98,63 @@ impl fmt::Display for Note {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::IndependentKeys => {
-                f.write_str("values are read as Jepsen's independent keys, [key value]; `--keys none` disables this")
+                f.write_str("values are read as Jepsen `[key value]` tuples; `--keys none` disables this")
             }
             Self::Understood(names) => {
                 let names: Vec<String> =
                     names.iter().map(|(name, known)| format!("{} as {known}", quoted(name))).collect();
-                write!(f, "understood: {}", listed(&names))
+                write!(f, "interpreted {}", listed(&names))
             }
             Self::NotRead(names) => {
                 let names: Vec<String> = names.iter().map(|name| quoted(name)).collect();
-                write!(f, "not read: {}", listed(&names))
+                write!(f, "ignored fields: {}", listed(&names))
             }
-            Self::LastLineCut { line } => write!(f, "line {line}, the last, is cut off and was left out"),
-            Self::LeftOut { count, what } => write!(f, "left out: {count} {what}"),
-            Self::PackedFileCut => f.write_str("the compressed file is truncated; only the part before the cut is read"),
-            Self::Versions => f.write_str("values are read as [version value], and versions are not checked"),
-            Self::OneProcess => f.write_str("no event names its process, so all are assigned to one process"),
+            Self::LastLineCut { line } => write!(f, "ignored the truncated last line (line {line})"),
+            Self::LeftOut { count, what } => write!(f, "ignored {what}: {count}"),
+            Self::PackedFileCut => f.write_str("the compressed file is truncated; only the intact part was read"),
+            Self::Versions => f.write_str("values are read as `[version value]`; versions are not checked"),
+            Self::OneProcess => f.write_str("no event specifies a process, so all are assigned to one process"),
             Self::Runs(runs) => write!(f, "the file contains {runs} test runs, each with separate objects"),
-            Self::Unclosed => f.write_str("the file ends before the bracket that closes the history"),
-            Self::Report => f.write_str("the report after the history repeats operations and was left out"),
-            Self::NoClients => f.write_str("no operation names its client, so each is assigned to a separate client"),
-            Self::Remarks(1) => f.write_str("1 line is not an operation and was left out"),
-            Self::Remarks(lines) => write!(f, "{lines} lines are not operations and were left out"),
+            Self::Unclosed => f.write_str("the file ends before the history's closing bracket"),
+            Self::Report => f.write_str("ignored the analysis after the history, which repeats its operations"),
+            Self::NoClients => f.write_str("no operation specifies a client, so each is assigned to a separate client"),
+            Self::Remarks(1) => f.write_str("ignored 1 line that is not an operation"),
+            Self::Remarks(lines) => write!(f, "ignored {lines} lines that are not operations"),
             Self::NotJudged { operation, answers, example } => {
-                write!(f, "not checked: the results of {operation} ({answers} in all, the first is {example})")
+                write!(f, "the results of `{operation}` are not checked ({answers} in total, starting with {example})")
             }
             Self::Refused(1) => f.write_str("1 lock operation was rejected; the rejection is not checked"),
             Self::Refused(times) => write!(f, "{times} lock operations were rejected; rejections are not checked"),
             Self::OneAndZero => f.write_str("lock results 1 and 0 are read as success and failure"),
             Self::Empty(word) => {
-                write!(f, "{} was returned but never inserted, so it is read as an empty collection", quoted(word))
+                write!(f, "{} was returned but never inserted, so it is read as \"empty\"", quoted(word))
             }
             Self::FailedCas(ids) => write!(
                 f,
-                "{} cas failed without a reason and count as not executed; `--failed-cas observed` treats them as \
-                 having found another value",
-                ids.len()
-            ),
+                "{} `cas` {noun} failed without a reason; such failures are assumed to have no effect \
+                 (`--failed-cas observed` treats them as having observed a different value)",
+                ids.len(), noun = if ids.len() == 1 { "operation" } else { "operations" }),
             Self::KeyByKey(times) => {
-                write!(f, "{times} operations on several keys are checked per key; their atomicity is not checked")
+                write!(f, "{times} multi-key operations are checked per key; their atomicity is not checked")
             }
             Self::RevisionBack { from, to } => write!(
                 f,
-                "the store's revision went back from {from} to {to}, which no linearizable store does; values are \
-                 checked, revisions are not"
+                "the store's revision decreased from {from} to {to}, which a linearizable store does not \
+                 allow; only values are checked, not revisions"
             ),
             Self::PutIfVersion => f.write_str(
-                "a versioned key is checked as a register that holds [value, version]; a put succeeds only if the key \
-                 has the version that it names",
+                "a versioned key is checked as a register of `[value, version]`; a put succeeds only if the \
+                 key has the expected version",
             ),
             Self::Log => f.write_str(
-                "a log with offsets is checked as a register that holds its last entry, [offset, message]; a poll may \
-                 return anything that was sent before it returned",
+                "a log with offsets is checked as a register that stores its last entry, `[offset, \
+                 message]`; a poll may return any message sent before the poll returned",
             ),
             Self::Bank => f.write_str("transfers preserve the sum of all balances, so reads are checked by their total"),
-            Self::Table(columns) => write!(f, "a table with the columns {}", listed(columns)),
-            Self::Plume => f.write_str("lines are read as r(key,value,session,transaction), with initial value 0"),
+            Self::Table(columns) => write!(f, "the file is read as a table with columns {}", listed(columns)),
+            Self::Plume => f.write_str("lines are read as `r(key,value,session,transaction)`, with initial value 0"),
             Self::Dbcop => f.write_str("the file is read as a dbcop history, with sessions numbered from 1"),
-            Self::NoClock => f.write_str("the history has no clock, so real time is unknown and is not checked"),
+            Self::NoClock => f.write_str("the history has no timestamps, so real-time order is not checked"),
             Self::SingleStepTransactions => f.write_str(
                 "operations are checked as single-step transactions, which tests sequential consistency rather than \
                  linearizability",

@@ -188,7 +188,7 @@ pub(super) fn settle(
             history.records.push(record);
         }
     }
-    let what = "messages that were sent, and whose offset nobody was told";
+    let what = "sent messages whose offset is unknown";
     let left_out = (without_offset > 0).then_some(Note::LeftOut { count: without_offset, what });
     std::iter::once(Note::Log).chain(left_out).chain(first_jump).collect()
 }

@@ -38,15 +38,18 @@ pub(super) fn order(events: &[Stored]) -> Read<Order> {
     }
     let mut sorted = Vec::with_capacity(events.len());
     for (number, event) in events.iter().enumerate() {
-        let missing = || Fault::expected(event.place.event, "an event with :index, as the others have");
+        let missing = || Fault::expected(event.place.event, "an event with `:index`, like the other events");
         sorted.push((event.index.ok_or_else(missing)?, number));
     }
     sorted.sort_unstable();
     if let Some(pair) = sorted.windows(2).find(|pair| pair[0].0 == pair[1].0) {
         let place = |at: usize| events[pair[at].1].place.event;
-        return Err(Fault::expected(place(1), "each :index once")
-            .found(format!("a second event with :index {}", pair[1].0))
-            .note_line("two histories in one file have to be cut apart; the first such event is", place(0)));
+        return Err(Fault::expected(place(1), "unique `:index` values")
+            .found(format!("a second event with `:index` {}", pair[1].0))
+            .note_line(
+                "if the file contains two histories, split it; the first event with this index is",
+                place(0),
+            ));
     }
     agree(sorted.iter().map(|&(_, number)| &events[number]))?;
     Ok(Order::Index(ranks(&sorted)))
@@ -57,9 +60,9 @@ fn by_time(events: &[Stored]) -> Read<Order> {
     match contradiction(events.iter()) {
         None => Ok(Order::File),
         Some(Contradiction::WithinProcess { later, earlier }) => {
-            Err(Fault::expected(later, "a process's events in the order of their :time")
-                .found("an event that happened before the process's last one")
-                .note_line("two histories in one file have to be cut apart; the last event is", earlier))
+            Err(Fault::expected(later, "each process's events in `:time` order")
+                .found("an event that is earlier than the process's previous event")
+                .note_line("if the file contains two histories, split it; the previous event is", earlier))
         }
         Some(Contradiction::BetweenOperations { .. }) => {
             let times = events.iter().filter_map(|event| event.time);
@@ -77,9 +80,9 @@ fn agree<'a>(events: impl Iterator<Item = &'a Stored> + Clone) -> Read<()> {
         Some(Contradiction::WithinProcess { later, earlier }) => (later, earlier),
         Some(Contradiction::BetweenOperations { ended, began }) => (ended, began),
     };
-    Err(Fault::expected(later, "one order by :index and by :time")
-        .found("an event that is later by :index and earlier by :time")
-        .note_line("than the one", earlier))
+    Err(Fault::expected(later, "`:index` and `:time` to give the same order")
+        .found("an event with a later `:index` but an earlier `:time` than another")
+        .note_line("the other event is", earlier))
 }
 
 /// The places of events that stand in order with their numbers; equal values have one place.

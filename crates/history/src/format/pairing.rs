@@ -270,7 +270,7 @@ impl Events {
         let process = match event.process {
             // A fault, or a phase of the test.
             Process::Untold if event.f.is_empty() || named.is_none() && event.kind == Kind::Info => {
-                self.remark(Fault::expected(event.at, "an event with its process and what it does"));
+                self.remark(Fault::expected(event.at, "an event with a process and an operation"));
                 return Ok(());
             }
             Process::Client(process) if is_aside(&event.f) => {
@@ -282,7 +282,7 @@ impl Events {
                     consumer.is_subscribed =
                         event.f == "subscribe" || event.f == "crash" && consumer.is_subscribed;
                 }
-                self.remark(Fault::expected(event.f_at, Verb::expectation()));
+                self.remark(Verb::unknown(event.f_at));
                 return Ok(());
             }
             Process::Client(_) if bank::is_transfer(&event.f) => {
@@ -313,8 +313,8 @@ impl Events {
             (named, ..) => named,
         };
         let verb = verb.ok_or_else(|| match &*event.f {
-            "" => Fault::expected(event.at, "a map with :f").found("a map without it"),
-            _ => Fault::expected(event.f_at, Verb::expectation()),
+            "" => Fault::expected(event.at, "a map with `:f`").found("a map without it"),
+            _ => Verb::unknown(event.f_at),
         })?;
         if event.kind == Kind::Invoke {
             *called = Some(verb);
@@ -349,9 +349,9 @@ impl Events {
     /// Pairs the events. Operations that are still open stay unknown.
     pub(super) fn finish(mut self, options: &ReadOptions) -> Read<Paired> {
         if let (Some(untold), Some(told)) = (self.untold, self.told) {
-            return Err(Fault::expected(untold, "an event with its :process")
+            return Err(Fault::expected(untold, "an event with `:process`")
                 .found("an event without it")
-                .note_line("others name theirs, as", told));
+                .note_line("other events specify a process, such as the one", told));
         }
         let is_clockless = !self.has_invocations && !self.waiting.is_empty();
         if self.untold.is_some() && is_clockless {

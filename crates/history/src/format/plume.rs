@@ -105,8 +105,8 @@ impl<'a> Cursor<'a> {
                 )
             })?,
         };
-        let session = self.integer(b',', "a session id (an integer)")?;
-        let transaction = self.integer(b')', "a transaction id (an integer)")?;
+        let session = self.integer(b',', "a session ID (an integer)")?;
+        let transaction = self.integer(b')', "a transaction ID (an integer)")?;
         Ok(Line { is_write, register, value, session, transaction })
     }
 
@@ -146,7 +146,7 @@ impl<'a> Cursor<'a> {
         let punctuation = if end == b',' { "`,`" } else { "`)`" };
         self.json
             .eat(end, punctuation)
-            .map_err(|fault| fault.note("a step has a key, a value, a session and a transaction"))?;
+            .map_err(|fault| fault.note("each line has four fields: key, value, session and transaction"))?;
         Ok(field)
     }
 }
@@ -244,7 +244,7 @@ impl Reader {
             self.history.records.remove(index);
             notes.push(Note::LeftOut {
                 count: 1,
-                what: "transaction that only sets every key to its initial value",
+                what: "transactions that only set every key to its initial value",
             });
         }
         clockless::from_sessions(self.history, notes, Some(INITIAL))

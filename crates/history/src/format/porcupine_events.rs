@@ -45,7 +45,7 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> Read<J
         let start = json.at;
         let event = parts(json)?;
         let (is_return, id, value) =
-            event.ok_or_else(|| Fault::expected(start, "an event with Kind, Value and Id"))?;
+            event.ok_or_else(|| Fault::expected(start, "an event with `Kind`, `Value` and `Id`"))?;
         json.skip()?;
         let mut value = json.moved_to(value);
         let value_at = value.at;

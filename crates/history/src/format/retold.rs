@@ -64,7 +64,7 @@ impl Retold {
         self.ids.iter().chain(&self.puts).chain(logs).min().map_or(Ok(()), |&index| {
             Err(Fault::expected(places[index], missing)
                 .found("none in the file")
-                .note("without a clock, ids, versions and offsets cannot be checked"))
+                .note("without timestamps, IDs, versions and offsets cannot be checked"))
         })
     }
 
@@ -83,7 +83,7 @@ impl Retold {
         }
         if !self.puts.is_empty() {
             if let Some(at) = self.plain_write {
-                return Err(Fault::expected(at, "a put that names a version, as others do"));
+                return Err(Fault::expected(at, "a put with a version, like the other puts"));
             }
             for (index, version) in self.versions {
                 if let Outcome::Ok(Reply::Value(value)) = &mut records[index].outcome {

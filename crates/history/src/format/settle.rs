@@ -243,8 +243,8 @@ impl Settling {
                     usize::try_from(number).ok().and_then(|number| self.tokens.get_mut(number))
                     && (std::mem::replace(seen, true) || number == 0 && self.tokens[1])
                 {
-                    return Err(Fault::expected(at, "a token that is greater than those before it")
-                        .note("if 1 means granted and 0 refused, say so: --names ok=1,fail=0"));
+                    return Err(Fault::expected(at, "a fencing token greater than the earlier ones")
+                        .note("if 1 means success and 0 means failure, pass `--names ok=1,fail=0`"));
                 }
                 outcome
             }
@@ -261,8 +261,8 @@ impl Settling {
     fn tells_grants(&mut self, at: usize) -> Read<()> {
         self.tells_grants = true;
         if self.has_silent_grants {
-            return Err(Fault::expected(at, "an acquire that answers nothing, as one before it")
-                .note("the file as a whole tells which were granted"));
+            return Err(Fault::expected(at, "an acquire without a result, like an earlier one")
+                .note("this cannot be checked as a stream; save the history to a file and check the file"));
         }
         Ok(())
     }

@@ -156,18 +156,20 @@ impl LineReader {
         match json.peek() {
             None => return Ok(Heard::Nothing),
             Some(b'{') => {}
-            Some(_) => return Err(Fault::expected(json.at, "`{`: a JSON object with one operation")),
+            Some(_) => return Err(Fault::expected(json.at, "a JSON object")),
         }
         if !self.has_times && json_events::is_event(text, json.clone(), self.dialect.naming()) == Some(true) {
-            return Err(Fault::expected(json.at, "a line with an operation")
-                .found("an event")
-                .note("events are read as a file"));
+            return Err(Fault::expected(json.at, "one operation per line")
+                .found("a Jepsen-style event")
+                .note(
+                    "events cannot be checked as a stream; save the history to a file and check the file",
+                ));
         }
         let (start, clock) = (json.at, self.dialect.clock);
         let mut heard = line(text, &mut json, &mut self.dialect);
         if self.dialect.clock.scale() != clock.scale() {
             if self.has_times {
-                return Err(Fault::expected(start, "times with decimals from the first line on"));
+                return Err(Fault::expected(start, "fractional timestamps to be used from the first line"));
             }
             json.at = start;
             heard = line(text, &mut json, &mut self.dialect);
@@ -227,7 +229,9 @@ impl LineReader {
             {
                 Err(Fault::expected(at, "an element that was not already interpreted as \"empty\"")
                     .found(element.to_string())
-                    .note("write the lines to a file and check that"))
+                    .note(
+                        "this cannot be checked as a stream; save the history to a file and check the file",
+                    ))
             }
             (
                 Operation::Dequeue | Operation::Pop | Operation::ExtractMin,
@@ -253,9 +257,9 @@ impl LineReader {
         call: i64,
     ) -> Read<Heard> {
         if let Some(open) = self.open.get(&client) {
-            return Err(Fault::expected(0, "a call after the client's operation before has returned")
-                .found("a call while that one is still open")
-                .note(format!("it was called in line {}", open.mark)));
+            return Err(Fault::expected(0, "at most one pending operation per client")
+                .found("a call before the previous operation returned")
+                .note(format!("the pending operation was called on line {}", open.mark)));
         }
         let mark = self.lines;
         let open = Open { mark, key: key.clone(), verb, operation: operation.clone(), call };
@@ -267,9 +271,9 @@ impl LineReader {
 /// Refuses what is judged as an operation of another object, which only the whole history tells.
 fn alone(verb: Verb, at: usize) -> Read<()> {
     if verb.needs_whole_history() {
-        return Err(Fault::expected(at, "an operation that can be judged while others follow")
-            .found(format!("a {verb}"))
-            .note("write the lines to a file and check that"));
+        return Err(Fault::expected(at, "an operation that supports streaming")
+            .found(format!("`{verb}`"))
+            .note("this cannot be checked as a stream; save the history to a file and check the file"));
     }
     Ok(())
 }
@@ -278,6 +282,6 @@ fn ends(json: &mut Json<'_>) -> Read<()> {
     json.skip_space();
     match json.peek() {
         None => Ok(()),
-        Some(_) => Err(Fault::expected(json.at, "the end of the line").note("one object a line")),
+        Some(_) => Err(Fault::expected(json.at, "the end of the line").note("write one object per line")),
     }
 }

@@ -78,7 +78,7 @@ impl<'a> Table<'a> {
         let names =
             self.header.columns.iter().map(|column| column.name.clone()).filter(|name| !name.is_empty());
         let count = self.header.title_lines;
-        let what = if count == 1 { "line above the header" } else { "lines above the header" };
+        let what = "lines above the header";
         std::iter::once(Note::Table(names.collect()))
             .chain((count > 0).then_some(Note::LeftOut { count, what }))
     }
@@ -98,7 +98,7 @@ impl<'a> Table<'a> {
             let expected = expected
                 .replace(" before the end of the object", "")
                 .replace(" before the end of the event", "");
-            expected.replace("a field `", "a column `").replace("each field once", "each column once")
+            expected.replace("a field `", "a column `").replace("unique field names", "unique column names")
         };
         fault.or_found(found).reworded(reword).moved(|at| self.source(at).0)
     }
@@ -171,10 +171,10 @@ impl Header {
             if used > columns {
                 return Err(Fault::expected(
                     cells[columns].at,
-                    format!("at most {columns} cells, one for each column"),
+                    format!("at most {columns} cells, one per column"),
                 )
                 .found(format!("{used} cells"))
-                .note("put quotes around a cell that contains the separator"));
+                .note("quote any cell that contains the separator"));
             }
             let is_header =
                 used > 2 && self.columns.iter().zip(&cells).all(|(column, cell)| column.name == cell.text);
@@ -265,9 +265,9 @@ fn reject_row(row: &str, at: usize) -> Read<()> {
         let is_prose = separator.0 == b' ' && !cells.iter().any(|cell| is_number(cell));
         if cells.len() > 3 && has_operation && !is_prose {
             let names = likely_names(&cells).join(&char::from(separator.0).to_string());
-            return Err(Fault::expected(at, "a header that names the columns of the table")
-                .found("a row")
-                .note(format!("add a first line such as: {names}")));
+            return Err(Fault::expected(at, "a header row with column names")
+                .found("a data row")
+                .note(format!("add a first line such as `{names}`")));
         }
     }
     Ok(())

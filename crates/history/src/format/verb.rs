@@ -4,6 +4,7 @@ use std::fmt;
 
 use anachron_vocabulary::{End, Operation, Value};
 
+use super::error::Fault;
 use super::json_fields::Fields;
 use super::lookalikes::simplified;
 
@@ -221,17 +222,11 @@ impl Verb {
         entry.expect("every verb has names").1[0]
     }
 
-    /// What was expected where no known name stands.
-    pub(super) fn expectation() -> String {
-        let names: Vec<String> = NAMES
-            .iter()
-            .map(|(_, names)| match names {
-                [name] => (*name).to_owned(),
-                [name, others @ ..] => format!("{name} (or {})", others.join(" or ")),
-                [] => unreachable!("every verb has names"),
-            })
-            .collect();
-        format!("an operation that a model knows: {}", names.join(", "))
+    /// Returns the error for an unknown operation name at offset `at`.
+    #[cold]
+    pub(super) fn unknown(at: usize) -> Fault {
+        Fault::expected(at, "a known operation")
+            .note("map it to a supported operation, for example `--names write=upsert`")
     }
 
     /// The same verb where fields besides its argument say more: a write that names a version.

@@ -98,7 +98,7 @@ pub(super) fn settle(history: &mut History, puts: &[usize]) -> Vec<Note> {
         let client = ClientId(history.clients.number(&name));
         history.records.push(Record { client, ..refusal });
     }
-    let what = "reads of a value that came back, without its version";
+    let what = "unversioned reads of a value that was written more than once";
     let left_out = (without_version > 0).then_some(Note::LeftOut { count: without_version, what });
     std::iter::once(Note::PutIfVersion).chain(left_out).collect()
 }

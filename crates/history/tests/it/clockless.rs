@@ -114,15 +114,18 @@ fn partly_missing_times_and_malformed_sessions_are_rejected() {
     let (timed, untimed) =
         (NATIVE.lines().next().expect("a line"), r#"{"client":2,"f":"txn","arg":[["r",3,8]]}"#);
     assert_rejected(&format!("{timed}\n{untimed}"), "a field `call`");
-    assert_rejected(&format!("{untimed}\n{timed}"), "times on every operation or on none");
+    assert_rejected(&format!("{untimed}\n{timed}"), "timestamps on every operation or on none");
     assert_rejected(&format!("{untimed}\n{}", untimed.replace("]]", "]],\"ret\":[8]")), "or in none");
-    assert_rejected(&edn(&["0 ok txn [[:w 1 1]]", "1 invoke txn [[:r 1 nil]]"]), "an :invoke of process `0`");
+    assert_rejected(
+        &edn(&["0 ok txn [[:w 1 1]]", "1 invoke txn [[:r 1 nil]]"]),
+        "an `:invoke` by process `0`",
+    );
     assert_rejected("w(1,2,0,0)\nr(1,two,0,1)", "line 2, column 5: expected a value");
     assert_rejected("w(1,2,0,0)\nr(1,2,0)", "line 2, column 8: expected `,`");
     assert_rejected("w(1,2,0,0)\nx(1,2,0,1)", "line 2, column 1");
     assert_rejected("[[\n{\"events\":[[\"r\",1,0]]}]]", "line 2, column 1: expected a transaction with");
     assert_rejected(
         r#"[[{"events":[{"Scan":{"variable":1}}],"committed":true}]]"#,
-        "column 14: expected an event",
+        "column 14: expected a read or write event",
     );
 }

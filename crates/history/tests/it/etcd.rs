@@ -118,7 +118,7 @@ fn what_a_register_can_not_follow_is_left_out_with_a_note() {
     let parsed = read(&text);
     assert_eq!(parsed.history.records.len(), 1);
     let notes: Vec<String> = parsed.notes.iter().map(Note::to_string).collect();
-    assert_eq!(notes, ["left out: 1 reads of an old revision", "left out: 1 keys that have a lease"]);
+    assert_eq!(notes, ["ignored reads of an old revision: 1", "ignored keys with a lease: 1"]);
 }
 
 /// Each line as `client key f arg ret`.

@@ -67,5 +67,5 @@ fn formats_have_names() {
         assert_eq!(format.to_string().parse::<Format>(), Ok(format));
     }
     let error = "xml".parse::<Format>().expect_err("no such format").to_string();
-    assert_eq!(error, "no format is called `xml`; there are jsonl, jepsen-log and edn");
+    assert_eq!(error, "unknown format `xml`; expected `jsonl`, `jepsen-log` or `edn`");
 }

@@ -108,7 +108,7 @@ fn crowds_of_keys_fields_elements_and_processes() {
     let edn = format!("{{{} :process 0 :type :invoke :f :read}}", keys.join(" "));
     assert!(timed("keys of an event", &edn).is_ok());
     let edn = format!("{{{} :k7 1 :process 0 :type :invoke :f :read}}", keys.join(" "));
-    assert_eq!(timed("a key twice in a crowd", &edn).expect_err("a key twice").expected, "each key once");
+    assert_eq!(timed("a key twice in a crowd", &edn).expect_err("a key twice").expected, "unique map keys");
 
     let mut edn = String::new();
     for kind in [":type :invoke", ":type :ok"] {

@@ -218,7 +218,7 @@ fn transactions_are_read_step_by_step() {
     ];
     reads(&edn(&events), &expected, &[]);
     reads(&log(&events), &expected, &[]);
-    refuses(&edn(&["0 invoke txn [[:swap 5 1]]"]), "the steps of a transaction");
+    refuses(&edn(&["0 invoke txn [[:swap 5 1]]"]), "transaction steps");
 }
 
 #[test]
@@ -237,10 +237,10 @@ fn index_and_time_decide_the_order() {
     reads(&text([":index -1", ":index -1", ":index -1", ":index -1"]), &read_first, &[]);
     refuses(
         &text([":index 0, :time 30", ":index 1, :time 40", ":index 2, :time 10", ":index 3, :time 20"]),
-        "by :time",
+        "`:time` to give the same order",
     );
-    refuses(&text([":index 2", ":index 3", ":index 0", ":x 1"]), "an event with :index");
-    refuses(&text([":time 40", ":time 30", ":time 10", ":time 20"]), "in the order of their :time");
+    refuses(&text([":index 2", ":index 3", ":index 0", ":x 1"]), "an event with `:index`");
+    refuses(&text([":time 40", ":time 30", ":time 10", ":time 20"]), "in `:time` order");
     // Events of one time are concurrent.
     let equal = text([":time 30", ":time 40", ":time 10", ":time 20"])
         + &event(":time 20", "2 invoke read nil")
@@ -319,7 +319,7 @@ fn vectors_are_events_and_a_process_may_be_missing() {
     reads("[[3 :invoke :write 1] [3 :ok :write 1] (4 :invoke :read) (4 :ok :read 1)]", &expected, &[]);
     let untold = "[{:type :invoke, :f :write, :value 1} {:type :ok, :f :write, :value 1}";
     reads(&format!("{untold}]"), &["0 : write 1"], &[Note::OneProcess]);
-    refuses(&format!("{untold} {{:process 1, :type :invoke, :f :read}}]"), "an event with its :process");
+    refuses(&format!("{untold} {{:process 1, :type :invoke, :f :read}}]"), "an event with `:process`");
 }
 
 #[test]

@@ -77,10 +77,10 @@ fn a_mistake_is_named_with_its_place() {
     for (text, said) in [
         (r#"{"process":0,"type":"invoke","value":4}"#, "expected a field `f` before the end of the event"),
         (r#"{"type":"invoke","process":3}"#, "expected a field `f`"),
-        (r#"{"process":0,"type":"invoke","f":"teleport"}"#, "an operation that a model knows"),
+        (r#"{"process":0,"type":"invoke","f":"teleport"}"#, "a known operation"),
         (
             r#"[{"process":0,"type":"ok","f":"read","value":1},{"process":1,"type":"invoke","f":"read"}]"#,
-            "expected an :invoke of process `0` before its :ok",
+            "expected an `:invoke` by process `0` before its `:ok`",
         ),
     ] {
         let error = parse(text.as_bytes(), None).expect_err(said).to_string();

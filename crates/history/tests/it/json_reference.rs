@@ -275,7 +275,7 @@ fn agree(text: &str) {
         (Err(_), None) => {}
         // `serde_json` keeps the last of two fields of one name, wherever they stand.
         (Err(error), Some(_))
-            if error.expected == "each field once" || error.expected == "each register once" => {}
+            if error.expected == "unique field names" || error.expected == "unique register names" => {}
         (ours, reference) => panic!("{text}\nours: {ours:?}\nreference: {reference:?}"),
     }
 }

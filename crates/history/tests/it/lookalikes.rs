@@ -108,17 +108,18 @@ fn what_says_two_things_is_refused_by_name() {
     for (more, said) in [
         (
             r#""Key":"y""#,
-            "expected one key, found `Key` as well (if it is something else, say so: --names key=key)",
+            "expected a single field for the key, found a second one, `Key` (if `Key` means something else, \
+             pass `--names key=key` to ignore it)",
         ),
-        (r#""object":"users""#, "expected one key, found `object` as well"),
-        (r#""value":2"#, "expected one argument, found `value` as well"),
-        (r#""status":"leader""#, "expected the outcome in `status`, found `\"leader\"`"),
-        (r#""status":503"#, "say so: --names outcome="),
+        (r#""object":"users""#, "for the key, found a second one, `object`"),
+        (r#""value":2"#, "for the argument, found a second one, `value`"),
+        (r#""status":"leader""#, "expected a valid outcome in `status`, found `\"leader\"`"),
+        (r#""status":503"#, "pass `--names outcome=`"),
         (
             r#""ok":true,"error":"timeout""#,
-            "expected one outcome, found `\"ok\":true` and `\"error\":\"timeout\"`",
+            "expected a single outcome, found `\"ok\":true` and `\"error\":\"timeout\"`",
         ),
-        (r#""outcome":"ok","success":false"#, "expected one outcome"),
+        (r#""outcome":"ok","success":false"#, "expected a single outcome"),
     ] {
         let error = refusal(&line(more));
         assert!(error.contains(said), "{more}: {error}");
@@ -166,7 +167,7 @@ fn porcupines_events_are_paired_by_their_numbers() {
     assert_eq!(native(text), expected);
     assert_eq!(native(&format!("[{}]", text.trim().replace('\n', ",\n"))), expected);
     let error = refusal(&text.replace("\"get\"", "\"gte\""));
-    assert!(error.starts_with("line 3, column 1: expected an operation that a model knows"), "{error}");
+    assert!(error.starts_with("line 3, column 1: expected a known operation"), "{error}");
 }
 
 /// Porcupine doesn't ask who a client is, so many programs leave 0 there, or nothing.
@@ -206,7 +207,7 @@ fn times_with_decimals_and_dates_keep_their_order() {
     let dates = line(0, r#""1970-01-01T00:00:01Z""#, r#""1970-01-01T00:00:01.5Z""#);
     assert_eq!(times(&dates), [(1_000_000_000, Some(1_500_000_000))]);
     let mixed = [line(0, "5", "6"), line(1, r#""1970-01-01T00:00:01Z""#, "null")].join("\n");
-    assert!(refusal(&mixed).contains("the times before are numbers"));
+    assert!(refusal(&mixed).contains("earlier timestamps are numbers"));
 }
 
 #[test]

@@ -70,7 +70,7 @@ fn a_put_replaces_the_version_that_it_names() {
     assert_eq!(told(&read(&events).history), expected);
     let mixed = lines(&[r#""f":"put-if-version","arg":["a",0],"ret":true"#, r#""f":"put","arg":"b""#]);
     let error = parse(mixed.as_bytes(), None).expect_err("which version?").to_string();
-    assert!(error.starts_with("line 2") && error.contains("a put that names a version"), "{error}");
+    assert!(error.starts_with("line 2") && error.contains("a put with a version"), "{error}");
 }
 
 #[test]

@@ -217,7 +217,7 @@ fn a_line_may_say_its_version() {
     let parsed = parse(line("1").as_bytes(), None).expect("it is this version");
     assert_eq!((parsed.history.records.len(), parsed.notes.len()), (1, 0), "{:?}", parsed.notes);
     let refused = parse(line("2").as_bytes(), None).expect_err("its fields may mean something else");
-    assert!(refused.to_string().contains("version 1 of this format"), "{refused}");
+    assert!(refused.to_string().contains("format version 1"), "{refused}");
     // Another program's `v` is no version.
     assert!(parse(line("\"x\"").as_bytes(), None).is_ok());
     let last = "{\"client\":0,\"f\":\"read\",\"ret\":1,\"call\":1,\"return\":2,\"v\":2}";

@@ -71,7 +71,7 @@ fn a_refused_acquire_is_never_a_grant() {
     let strange = lines(&[r#""f":"acquire","ret":"perhaps""#]);
     let error = parse(strange.as_bytes(), None).expect_err("what does it mean?").to_string();
     assert!(
-        error.contains("the answer of acquire") && error.contains("--names ok=WORD,fail=WORD"),
+        error.contains("the result of `acquire`") && error.contains("--names ok=WORD,fail=WORD"),
         "{error}"
     );
 }

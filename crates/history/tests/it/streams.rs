@@ -62,9 +62,9 @@ fn a_stream_tells_what_its_file_tells() {
 fn what_does_not_fit_together_is_refused_with_its_line() {
     let call = r#"{"event":"call","client":0,"f":"write","arg":1,"call":10}"#;
     for (second, words) in [
-        (r#"{"event":"return","client":1,"return":20}"#, "expected a call of client `1` before its return"),
-        (r#"{"event":"call","client":0,"f":"read","call":11}"#, "is still open"),
-        (r#"{"event":"return","client":0,"return":9}"#, "a return that is not before the call at 10"),
+        (r#"{"event":"return","client":1,"return":20}"#, "expected a call by client `1` before this return"),
+        (r#"{"event":"call","client":0,"f":"read","call":11}"#, "before the previous operation returned"),
+        (r#"{"event":"return","client":0,"return":9}"#, "a return time no earlier than the call time (10)"),
         (r#"{"event":"return","client":0}"#, "a field `return`"),
         ("oops", "a JSON object"),
     ] {

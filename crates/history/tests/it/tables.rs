@@ -42,7 +42,7 @@ fn a_table_without_names_is_refused_with_names_that_fit() {
     ] {
         let error = parse(rows.as_bytes(), None).expect_err("no names");
         let note = error.note.expect("a way out");
-        let names = note.rsplit_once(": ").expect("names").1;
+        let names = note.split('`').nth(1).expect("names");
         let table = format!("{names}\n{rows}");
         let parsed = parse(table.as_bytes(), None).unwrap_or_else(|error| panic!("{error}\n{table}"));
         assert_eq!(told(&parsed.history), expected, "{table}");

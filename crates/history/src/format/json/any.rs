@@ -26,7 +26,7 @@ impl Json<'_> {
                 Ok(())
             }
             Some(b'[' | b'{') if depth == NESTING_LIMIT => {
-                Err(Fault::expected(at, format!("values nested at most {NESTING_LIMIT} deep")))
+                Err(Fault::expected(at, format!("at most {NESTING_LIMIT} levels of nesting")))
             }
             Some(b'[') => self.array(out, depth),
             Some(b'{') => self.object(out, depth),
@@ -82,7 +82,7 @@ impl Json<'_> {
         loop {
             self.skip_space();
             let at = self.at;
-            let name = self.string("a field name in quotes")?;
+            let name = self.string("a quoted field name")?;
             self.skip_space();
             self.eat(b':', "`:`")?;
             self.skip_space();
@@ -107,8 +107,9 @@ impl Json<'_> {
         }
         self.at += 1;
         if let Some(out) = out {
-            canonical::sort_entries(out, &mut entries, ",")
-                .map_err(|at| Fault::expected(at, "each field once").note("the field came before"))?;
+            canonical::sort_entries(out, &mut entries, ",").map_err(|at| {
+                Fault::expected(at, "unique field names").note("this field appears more than once")
+            })?;
             out.push('}');
         }
         Ok(())
@@ -131,7 +132,7 @@ pub(super) fn number_text<'a>(number: &Number<'a>, at: usize) -> Read<Cow<'a, st
         Ok(value) if value.is_finite() => {
             Ok(Cow::Owned(whole_number(number.text).unwrap_or_else(|| canonical::float(value))))
         }
-        _ => Err(Fault::expected(at, "a number that fits a 64-bit float")),
+        _ => Err(Fault::expected(at, "a number within the range of a 64-bit float")),
     }
 }
 

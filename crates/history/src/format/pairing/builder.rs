@@ -80,7 +80,7 @@ impl Pairing {
         is_clockless: bool,
         bank: Option<(&Transfers, bool)>,
     ) -> Read<()> {
-        const MISSING: &str = "an :invoke before each completion";
+        const MISSING: &str = "an `:invoke` before each completion";
         let Paired { history, faults, notes, initial_hint } = paired;
         *history = self.history;
         if !self.bare_cas.is_empty() {
@@ -152,10 +152,10 @@ impl Pairing {
             if let Some((_, open, called)) = known.open {
                 return Err(Fault::expected(
                     place.event,
-                    format!("the completion of the {open} of process {}", name()),
+                    format!("process {} to complete its pending `{open}`", name()),
                 )
-                .found(format!("an :invoke of a {verb} by the same process"))
-                .note_line(format!("the open {open} was called"), called));
+                .found(format!("another invocation, of `{verb}`"))
+                .note_line(format!("the pending `{open}` was invoked"), called));
             }
             known.open = Some((self.history.records.len(), verb, place.event));
             let operation = operation(verb, value, place, &self.workload)?;
@@ -173,20 +173,22 @@ impl Pairing {
             return Ok(());
         }
         let Some((index, open, called)) = known.open.take() else {
-            let fault =
-                Fault::expected(place.event, format!("an :invoke of process {} before its {kind}", name()))
-                    .found(format!("{kind} of a {verb}"));
+            let fault = Fault::expected(
+                place.event,
+                format!("an `:invoke` by process {} before its `{kind}`", name()),
+            )
+            .found(format!("`{kind}` for `{verb}`"));
             return Err(match known.ended {
-                Some(ended) => fault.note_line("its last operation ended", ended),
+                Some(ended) => fault.note_line("the process's previous operation completed", ended),
                 None => fault.note("the process has no operation before this line"),
             });
         };
         known.ended = Some(place.event);
         if verb != open {
-            let expected = format!("the completion of the {open} of process {}", name());
+            let expected = format!("process {} to complete its pending `{open}`", name());
             return Err(Fault::expected(place.event, expected)
-                .found(format!("{kind} of a {verb}"))
-                .note_line(format!("the open {open} was called"), called));
+                .found(format!("`{kind}` for `{verb}`"))
+                .note_line(format!("the pending `{open}` was invoked"), called));
         }
         self.spans[index].end = place.event;
         if consumer.was_rebalanced {
@@ -195,9 +197,9 @@ impl Pairing {
         let record = &mut self.history.records[index];
         let open_key = self.history.keys.name(record.key.0);
         if let Some(key) = key.map(|key| objects.name(Some(key))).filter(|key| key != open_key) {
-            return Err(Fault::expected(place.event, format!("the key of the call, {}", quoted(open_key)))
+            return Err(Fault::expected(place.event, format!("the invocation's key, {}", quoted(open_key)))
                 .found(quoted(&key))
-                .note_line("the call is", called));
+                .note_line("the invocation is", called));
         }
         record.end = Some(now);
         record.outcome = match kind {

@@ -53,7 +53,7 @@ impl Evidence {
     pub(super) fn add(&mut self, cell: &Cell<'_>) -> Read<()> {
         let text = &*cell.text;
         if is_rounded(text) {
-            return Err(Fault::expected(cell.at, "a timestamp with all of its digits")
+            return Err(Fault::expected(cell.at, "a timestamp with full precision")
                 .found(format!("`{text}`, which a spreadsheet has rounded"))
                 .note("export the original data again with this column formatted as text"));
         }
