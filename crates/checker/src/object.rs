@@ -86,7 +86,7 @@ impl fmt::Display for ObjectState {
             }
             Self::Count(count) => count.fmt(f),
             Self::HeldBy(owner, 1) => write!(f, "held by {owner}"),
-            Self::HeldBy(owner, times) => write!(f, "held by {owner}, taken {times} times"),
+            Self::HeldBy(owner, times) => write!(f, "held by {owner}, hold count {times}"),
         }
     }
 }

@@ -15,6 +15,7 @@ use std::fmt;
 use anachron_history::History;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
+use crate::explain::words::list;
 use crate::object::{Object, elements};
 use crate::{Budget, Judgement, Model, PartVerdict, combine};
 
@@ -110,19 +111,16 @@ impl fmt::Display for WrongOperation {
         match problem {
             Problem::Unknown => write!(
                 f,
-                "operation {} is `{name}`, which the model {model} does not know; it knows {}",
+                "the `{model}` model does not support `{name}` (operation {})\nhint: supported operations \
+                 are {}",
                 id.0,
-                model.operations().join(", ")
+                list(&model.operations().iter().map(|name| format!("`{name}`")).collect::<Vec<_>>())
             ),
             Problem::Reply => {
-                write!(f, "operation {} is `{name}`, and its reply is not one that `{name}` can get", id.0)
+                write!(f, "invalid result for `{name}` (operation {})", id.0)
             }
             Problem::Argument => {
-                write!(
-                    f,
-                    "operation {} is `{name}`, and its argument is not one that `{name}` can have",
-                    id.0
-                )
+                write!(f, "invalid argument for `{name}` (operation {})", id.0)
             }
         }
     }

@@ -105,34 +105,48 @@ pub enum Flaw {
 impl fmt::Display for Flaw {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoSuchOperation(id) => write!(f, "the history has no operation {}", id.0),
-            Self::OtherObject(id) => write!(f, "operation {} belongs to another object", id.0),
-            Self::Twice(id) => write!(f, "operation {} is there twice", id.0),
-            Self::DidNotHappen(id) => write!(f, "operation {} failed, so it did not happen", id.0),
-            Self::Missing(id) => write!(f, "operation {} is ok but is not in the order", id.0),
+            Self::NoSuchOperation(id) => write!(f, "operation {} does not exist in the history", id.0),
+            Self::OtherObject(id) => write!(f, "operation {} belongs to a different object", id.0),
+            Self::Twice(id) => write!(f, "operation {} is listed twice", id.0),
+            Self::DidNotHappen(id) => {
+                write!(f, "operation {} is listed, but it failed and had no effect", id.0)
+            }
+            Self::Missing(id) => {
+                write!(f, "operation {} succeeded but is missing from the linearization", id.0)
+            }
             Self::RealTime(first, second) => write!(
                 f,
-                "operation {} stands before operation {}, which had returned before it was called",
+                "operation {} is ordered before operation {}, which violates real-time order",
                 first.0, second.0
             ),
-            Self::Refused(id) => write!(f, "operation {} is not legal at its place in the order", id.0),
+            Self::Refused(id) => {
+                write!(f, "operation {} is invalid at its position in the linearization", id.0)
+            }
             Self::NotOk(id) => {
-                write!(f, "operation {} is kept in a form that its outcome does not allow", id.0)
+                write!(f, "the `kept` form of operation {} is inconsistent with its outcome", id.0)
             }
             Self::Needed(id) => {
-                write!(f, "operation {} is left out of the core, but something kept could notice it", id.0)
+                write!(
+                    f,
+                    "operation {} is omitted from the counterexample but could affect an operation in it",
+                    id.0
+                )
             }
             Self::NoWindow => f.write_str(
-                "a core that may start in any state must hold more than can happen between its first and its last \
-                 operation; this one does not",
+                "the counterexample claims to hold from any state, but the omitted operations in its \
+                 interval could account for its results",
             ),
-            Self::Excused => f.write_str("operations that the core leaves out may make up for what it saw"),
+            Self::Excused => {
+                f.write_str("operations omitted from the counterexample could account for its results")
+            }
             Self::Linearizable(order) => {
                 let order: Vec<String> = order.iter().map(|id| id.0.to_string()).collect();
-                write!(f, "the core has a legal order: {}", order.join(", "))
+                write!(f, "the counterexample is linearizable in the order {}", order.join(", "))
             }
-            Self::TooBig => f.write_str("the core is too big to be re-checked"),
-            Self::OtherInitial(value) => write!(f, "there is no core for the initial value {value}"),
+            Self::TooBig => f.write_str("the counterexample is too large to verify"),
+            Self::OtherInitial(value) => {
+                write!(f, "the certificate has no counterexample for the initial value {value}")
+            }
             Self::Undecided => f.write_str("an undecided verdict has no certificate"),
         }
     }

@@ -1,48 +1,48 @@
 //! Old names.
 
 /// Streams that are checked while they grow.
-#[deprecated(since = "0.1.0", note = "is `stream`")]
+#[deprecated(since = "0.1.0", note = "renamed to `stream`")]
 #[doc(hidden)]
 pub mod online {
     pub use crate::stream::*;
 }
 
 /// What checks certificates.
-#[deprecated(since = "0.1.0", note = "is `proof`")]
+#[deprecated(since = "0.1.0", note = "renamed to `proof`")]
 #[doc(hidden)]
 pub mod verify {
     pub use crate::proof::*;
 }
 
 /// The method that reached a verdict.
-#[deprecated(since = "0.1.0", note = "is `Method`")]
+#[deprecated(since = "0.1.0", note = "renamed to `Method`")]
 #[doc(hidden)]
 pub type Road = crate::Method;
 
 impl crate::Start {
     /// Together with all operations that the core leaves out.
-    #[deprecated(since = "0.1.0", note = "is `WithOthers`")]
+    #[deprecated(since = "0.1.0", note = "renamed to `WithOthers`")]
     #[doc(hidden)]
     #[allow(non_upper_case_globals)] // it was a variant
     pub const Amid: Self = Self::WithOthers;
 }
 
 /// Something about how often an element is in a collection.
-#[deprecated(since = "0.1.0", note = "is `CountFact`")]
+#[deprecated(since = "0.1.0", note = "replaced by `CountFact`")]
 #[doc(hidden)]
 pub type CopyFact = crate::explain::CountFact;
 
 /// Something about the grants and releases of a lock with fencing tokens.
-#[deprecated(since = "0.1.0", note = "is `CountFact`")]
+#[deprecated(since = "0.1.0", note = "replaced by `CountFact`")]
 #[doc(hidden)]
 pub type GrantFact = crate::explain::CountFact;
 
 /// Something about what a counter adds up to.
-#[deprecated(since = "0.1.0", note = "is `CountFact`")]
+#[deprecated(since = "0.1.0", note = "replaced by `CountFact`")]
 #[doc(hidden)]
 pub type SumFact = crate::explain::CountFact;
 
 /// Something about operations that took a register away from a value.
-#[deprecated(since = "0.1.0", note = "is `CountFact`")]
+#[deprecated(since = "0.1.0", note = "replaced by `CountFact`")]
 #[doc(hidden)]
 pub type TakerFact = crate::explain::CountFact;

@@ -174,11 +174,15 @@ pub enum Refused {
 impl fmt::Display for Refused {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Wrong(Problem::Unknown) => f.write_str("an operation that the model does not know"),
-            Self::Wrong(Problem::Reply) => f.write_str("a reply that such an operation can't get"),
-            Self::Wrong(Problem::Argument) => f.write_str("an argument that such an operation can't have"),
+            Self::Wrong(Problem::Unknown) => f.write_str("the model does not support this operation"),
+            Self::Wrong(Problem::Reply) => f.write_str("invalid result for this operation"),
+            Self::Wrong(Problem::Argument) => f.write_str("invalid argument for this operation"),
             Self::Late(watermark) => {
-                write!(f, "an operation called before {watermark}, up to which all is judged")
+                write!(
+                    f,
+                    "the operation was called before time {watermark}, up to which the history has already \
+                     been checked"
+                )
             }
         }
     }

@@ -34,32 +34,32 @@ const VERSION: u64 = 1;
 
 /// The format, for people.
 pub const FORMAT: &str = "\
-A certificate is one JSON object:
-  v           the version of the format, 1
+A certificate is a JSON object with these fields:
+  v           format version, 1
   kind        \"certificate\"
-  model       what the objects are: \"register\", \"queue\", ...
-  initial     what every object holds before the first operation
-  any_initial true if each object may have held any value instead
-  operations  how many operations the history has
-  history     32 hexadecimal digits: a hash of the history's operations
+  model       data type of the objects: \"register\", \"queue\", ...
+  initial     initial value of every object
+  any_initial true if the initial values are unknown
+  operations  number of operations in the history
+  history     hash of the history's operations, as 32 hexadecimal digits
   verdict     \"linearizable\", \"not-linearizable\" or \"undecided\"
-  objects     one entry an object:
-    key       its name, \"\" where there is only one
+  objects     one entry per object:
+    key       object name, or \"\" if there is only one object
     verdict   as above
-    order     if linearizable: the operations in an order that the object could
-              have carried out, by their places in the history, counted from 0
-    core      if not: operations that have no such order, whatever the others
-              did; each with `id`, its place, and `kept`, its form: \"as-it-was\",
-              \"as-write\" (what it found does not count) or \"as-unknown\" (it may
-              have happened, or not)
-    start     with a core: \"initial\"; \"any\" if it may start in any state; or
-              \"with-others\" if each of the others may take effect between its
-              call and its return, any number of times, and it does not help
-    initial   with `any_initial`: the value from which the order starts, or for
-              which the core holds
-    others    with `any_initial` and a core: `initial`, `core` and `start` for each
-              other value that makes a difference
-An object that is undecided has no proof; a verdict that is undecided has none.";
+    order     if linearizable: a linearization, as zero-based indices of
+              operations in the history
+    core      if not linearizable: the counterexample. Each operation has an
+              `id` (its index) and `kept`, which is \"as-it-was\" (unchanged),
+              \"as-write\" (the value that it observed is ignored) or
+              \"as-unknown\" (it may or may not have taken effect)
+    start     what the counterexample assumes: \"initial\" (the initial state),
+              \"any\" (any state) or \"with-others\" (each omitted operation may
+              take effect any number of times between its call and its return)
+    initial   with `any_initial`: the initial value that the linearization or
+              counterexample assumes
+    others    with `any_initial` and a counterexample: `initial`, `core` and
+              `start` for each other relevant initial value
+An undecided object has no `order` or `core`, and cannot be verified.";
 
 /// A verdict, and what proves it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -172,26 +172,28 @@ impl Certificate {
     /// Why this is no certificate.
     pub fn read(bytes: &[u8]) -> Result<Self, String> {
         let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-        let json: Json = serde_json::from_slice(bytes).map_err(|error| format!("not JSON: {error}"))?;
+        let json: Json = serde_json::from_slice(bytes).map_err(|error| format!("invalid JSON: {error}"))?;
         if json["kind"] != "certificate" {
-            return Err("not a certificate: it has no `\"kind\":\"certificate\"`".to_owned());
+            return Err("not a certificate: missing `\"kind\":\"certificate\"`".to_owned());
         }
         if json["v"] != VERSION {
             return Err(format!(
-                "a certificate of version {}; this program reads version {VERSION}",
+                "unsupported certificate version {} (this build reads version {VERSION})",
                 json["v"]
             ));
         }
         let model = text(&json, "model")?;
-        let model = Model::from_name(model).ok_or_else(|| format!("there is no model {model:?}"))?;
-        let initial = json.get("initial").ok_or("it does not say what objects hold at first (`initial`)")?;
+        let model = Model::from_name(model).ok_or_else(|| format!("unknown model {model:?}"))?;
+        let initial = json.get("initial").ok_or("missing field `initial`")?;
         let digest = text(&json, "history")?;
-        let objects = json["objects"].as_array().ok_or("it has no list of `objects`")?;
+        let objects = json["objects"].as_array().ok_or("field `objects` is missing or is not an array")?;
         let options = CheckOptions::new(model).initial(value(initial, "initial")?);
         Ok(Self {
             options: if json["any_initial"] == true { options.any_initial() } else { options },
-            operations: json["operations"].as_u64().ok_or("it has no number of `operations`")?,
-            history: digest.parse().map_err(|_| format!("{digest:?} is no hash of a history"))?,
+            operations: json["operations"]
+                .as_u64()
+                .ok_or("field `operations` is missing or is not a count")?,
+            history: digest.parse().map_err(|_| format!("invalid history hash {digest:?}"))?,
             verdict: decision(&json)?,
             objects: objects.iter().map(read_object).collect::<Result<_, _>>()?,
         })
@@ -203,7 +205,7 @@ impl Certificate {
     /// Why it does not prove its verdict.
     pub fn prove(&self, history: &History) -> Result<Proven, String> {
         if history.records.len() as u64 != self.operations || digest(history) != self.history {
-            return Err("it was made for another history".to_owned());
+            return Err("the certificate is for a different history".to_owned());
         }
         let parts = partition(history, &self.options).map_err(|wrong| wrong.to_string())?;
         let mut missing: SortedMap<&str, Key> =
@@ -213,7 +215,7 @@ impl Certificate {
         for (name, proof) in &self.objects {
             let key = missing
                 .remove(name.as_str())
-                .ok_or_else(|| format!("the history has no object {name:?}, or it is there twice"))?;
+                .ok_or_else(|| format!("object {name:?} is not in the history or is listed twice"))?;
             let found = match proof {
                 Proof::Order { order, initial } => {
                     let options = self.options.clone();
@@ -247,19 +249,19 @@ impl Certificate {
         match self.verdict {
             Decision::NotLinearizable if !proven.cores.is_empty() => proven.open = None,
             Decision::NotLinearizable if proven.open.is_none() => {
-                return Err("it claims a violation and has no core".to_owned());
+                return Err("the certificate claims a violation but has no counterexample".to_owned());
             }
             Decision::Linearizable => {
                 if let Some((name, _)) = proven.cores.first() {
                     return Err(format!("{} is not linearizable", called(name)));
                 }
                 if let Some((name, _)) = missing.first_key_value() {
-                    return Err(format!("it has no order for {}", called(name)));
+                    return Err(format!("the certificate has no linearization for {}", called(name)));
                 }
             }
             Decision::NotLinearizable => {}
             Decision::Undecided => {
-                proven.open.get_or_insert_with(|| "an undecided verdict has no proof".to_owned());
+                proven.open.get_or_insert_with(|| "an undecided verdict cannot be verified".to_owned());
             }
         }
         Ok(proven)
@@ -326,10 +328,13 @@ fn read_object(json: &Json) -> Result<(String, Proof), String> {
     let key = text(json, "key")?.to_owned();
     let id = |json: &Json| {
         let place = json.as_u64().and_then(|place| u32::try_from(place).ok());
-        place.map(OperationId).ok_or_else(|| format!("object {key:?}: {json} is no place of an operation"))
+        place.map(OperationId).ok_or_else(|| format!("object {key:?}: invalid operation index {json}"))
     };
     let list = |json: &Json, field: &str| {
-        json[field].as_array().cloned().ok_or_else(|| format!("object {key:?} has no list `{field}`"))
+        json[field]
+            .as_array()
+            .cloned()
+            .ok_or_else(|| format!("object {key:?}: field `{field}` is missing or is not an array"))
     };
     let initial = |json: &Json| json.get("initial").map(|initial| value(initial, "initial")).transpose();
     let proof = match decision(json)? {
@@ -341,7 +346,7 @@ fn read_object(json: &Json) -> Result<(String, Proof), String> {
             let operation = |json: &Json| {
                 let form = text(json, "kept")?;
                 let kept = named(&FORMS, form)
-                    .ok_or_else(|| format!("object {key:?}: there is no form {form:?}"))?;
+                    .ok_or_else(|| format!("object {key:?}: unknown `kept` value {form:?}"))?;
                 Ok(CoreOperation { id: id(&json["id"])?, kept })
             };
             let core = |json: &Json| {
@@ -349,7 +354,7 @@ fn read_object(json: &Json) -> Result<(String, Proof), String> {
                 let core = Core {
                     operations: list(json, "core")?.iter().map(operation).collect::<Result<_, String>>()?,
                     start: named(&STARTS, start)
-                        .ok_or_else(|| format!("object {key:?}: there is no start {start:?}"))?,
+                        .ok_or_else(|| format!("object {key:?}: unknown `start` value {start:?}"))?,
                     ..Core::default()
                 };
                 Ok((initial(json)?, core))
@@ -368,7 +373,7 @@ fn value(json: &Json, field: &str) -> Result<Value, String> {
 }
 
 fn text<'j>(json: &'j Json, field: &str) -> Result<&'j str, String> {
-    json[field].as_str().ok_or_else(|| format!("it has no text `{field}`"))
+    json[field].as_str().ok_or_else(|| format!("field `{field}` is missing or is not a string"))
 }
 
 fn decision(json: &Json) -> Result<Decision, String> {
@@ -376,7 +381,7 @@ fn decision(json: &Json) -> Result<Decision, String> {
     [Decision::Linearizable, Decision::NotLinearizable, Decision::Undecided]
         .into_iter()
         .find(|decision| decision.name() == claimed)
-        .ok_or_else(|| format!("there is no verdict {claimed:?}"))
+        .ok_or_else(|| format!("unknown verdict {claimed:?}"))
 }
 
 #[cfg(test)]

@@ -244,30 +244,30 @@ impl fmt::Display for Described<'_> {
             links.iter().try_for_each(|link| write!(f, "\n  {}", Step { link: *link, history }))
         };
         let view = |f: &mut fmt::Formatter<'_>, client: Option<ClientId>| match client {
-            Some(client) => write!(f, " in the view of {}", history.client_name(client)),
+            Some(client) => write!(f, " from the perspective of {}", history.client_name(client)),
             None => Ok(()),
         };
         match evidence {
             Evidence::Judgement(judgement) => match judgement.violation() {
                 Some((_, core)) => {
                     let ids: Vec<OperationId> = core.operations.iter().map(|kept| kept.id).collect();
-                    f.write_str("these operations fit no order: ")?;
+                    f.write_str("these operations have no valid order: ")?;
                     list(f, &ids)
                 }
-                None => f.write_str("an order for each object"),
+                None => f.write_str("a linearization for each object"),
             },
             Evidence::Order(order) => {
-                f.write_str("in this order: ")?;
+                f.write_str("valid order: ")?;
                 list(f, order)
             }
             Evidence::Orders(orders) => orders.iter().enumerate().try_for_each(|(index, (key, order))| {
                 let start = if index == 0 { "" } else { "\n" };
-                write!(f, "{start}{} in this order: ", history.key_name(*key))?;
+                write!(f, "{start}valid order for {}: ", history.key_name(*key))?;
                 list(f, order)
             }),
             Evidence::Views(views) => views.iter().enumerate().try_for_each(|(index, view)| {
                 let start = if index == 0 { "" } else { "\n" };
-                write!(f, "{start}{} may have seen: ", history.client_name(view.client))?;
+                write!(f, "{start}valid order as seen by {}: ", history.client_name(view.client))?;
                 list(f, &view.order)
             }),
             Evidence::Versions(versions) => versions.iter().enumerate().try_for_each(|(index, version)| {
@@ -277,43 +277,45 @@ impl fmt::Display for Described<'_> {
                 if let Some(client) = version.client {
                     write!(f, "for {}, ", history.client_name(client))?;
                 }
-                write!(f, "{} was written in this order: ", history.key_name(version.key))?;
+                write!(f, "write order of {}: ", history.key_name(version.key))?;
                 list(f, &version.order)
             }),
-            Evidence::EveryReadFits => f.write_str("every read fits"),
-            Evidence::ThinAir { read } => write!(f, "nobody wrote what it saw: {}", named(read)),
+            Evidence::EveryReadFits => f.write_str("every read returns a permitted value"),
+            Evidence::ThinAir { read } => {
+                write!(f, "read of a value that was never written: {}", named(read))
+            }
             Evidence::Cycle { client, links } => {
-                f.write_str("each before the next, round in a circle")?;
+                f.write_str("cyclic ordering constraints")?;
                 view(f, *client)?;
                 path(f, links)
             }
             Evidence::InitialOverwritten { client, links } => {
-                f.write_str("a read of the initial value after a write")?;
+                f.write_str("read of the initial value after a write")?;
                 view(f, *client)?;
                 path(f, links)
             }
             Evidence::Overwritten { by, links } => {
-                write!(f, "a read of what was overwritten by {}", named(by))?;
+                write!(f, "read of a value overwritten by {}", named(by))?;
                 path(f, links)
             }
             Evidence::FromTheFuture { read, write } => {
-                write!(f, "{} had returned before {} began", named(read), named(write))
+                write!(f, "{} returned before {} started", named(read), named(write))
             }
             Evidence::Stale { read, write, by } => {
-                write!(f, "{} saw {}", named(read), Start { point: *write, history })?;
-                write!(f, ", but {} began after that and was over before the read began", named(by))
+                write!(f, "{} observed {}", named(read), Start { point: *write, history })?;
+                write!(f, ", but {} started after that and returned before the read started", named(by))
             }
             Evidence::Behind { read, write, between } => {
-                write!(f, "{} saw {}", named(read), Start { point: *write, history })?;
-                f.write_str(", and between the two came ")?;
+                write!(f, "{} observed {}", named(read), Start { point: *write, history })?;
+                f.write_str(", but these writes came in between: ")?;
                 list(f, between)
             }
             Evidence::Clash(ids) => {
-                f.write_str("these operations fit no order: ")?;
+                f.write_str("these operations have no valid order: ")?;
                 list(f, ids)
             }
             Evidence::NoOrder { configurations } => {
-                write!(f, "every order was tried ({configurations} configurations)")
+                write!(f, "an exhaustive search of {configurations} states found no valid order")
             }
         }
     }
@@ -348,7 +350,7 @@ impl fmt::Display for Named<'_> {
         match &record.outcome {
             Outcome::Ok(Reply::Value(value)) => write!(f, " {value}")?,
             Outcome::Ok(Reply::Answer(swapped)) => {
-                f.write_str(if *swapped { " (done)" } else { " (refused)" })?;
+                f.write_str(if *swapped { " (succeeded)" } else { " (failed)" })?;
             }
             Outcome::Ok(Reply::Done) | Outcome::Failed | Outcome::Unknown => {}
         }
@@ -384,19 +386,24 @@ impl fmt::Display for Step<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { link, history } = *self;
         let named = |id| Named { id, history };
-        write!(f, "{} before ", Start { point: link.from, history })?;
+        write!(f, "{} precedes ", Start { point: link.from, history })?;
         write!(f, "{}: ", Start { point: link.to, history })?;
         match link.why {
-            Why::Initial => f.write_str("it was there at the start"),
-            Why::Session => f.write_str("the same client, one after the other"),
-            Why::ReadsFrom => f.write_str("it read what was written"),
-            Why::Causal => f.write_str("what the writers had done and seen before"),
+            Why::Initial => f.write_str("the initial value precedes all writes"),
+            Why::Session => f.write_str("session order"),
+            Why::ReadsFrom => f.write_str("reads-from"),
+            Why::Causal => f.write_str("causal order"),
             Why::Overwritten { read } => {
-                write!(f, "{} comes after the first and saw the second", named(read))
+                write!(f, "{} follows the first write but observed the second", named(read))
             }
-            Why::NotYet => f.write_str("it saw what the other overwrote"),
+            Why::NotYet => f.write_str("the write overwrote the value read"),
             Why::NotOlder { read, met } => {
-                write!(f, "{} saw the second after {} had met the first", named(read), named(met))
+                write!(
+                    f,
+                    "{} observed the second write after {} had made the first visible to the session",
+                    named(read),
+                    named(met)
+                )
             }
         }
     }

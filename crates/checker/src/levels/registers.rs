@@ -36,7 +36,7 @@ impl fmt::Display for Undefined {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::OtherObjects(model) => {
-                write!(f, "it is about registers, not about objects of model {model}")
+                write!(f, "applies only to registers, not to the `{model}` model")
             }
             Self::NotARegister(id) => write!(f, "operation {} is neither a read nor a write", id.0),
             Self::WrittenTwice(first, second) => {

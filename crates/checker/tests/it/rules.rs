@@ -77,7 +77,8 @@ fn an_operation_of_another_model_is_named_with_those_that_are_known() {
     assert_eq!((error.id.0, error.problem), (1, Problem::Unknown));
     assert_eq!(
         error.to_string(),
-        "operation 1 is `acquire`, which the model register does not know; it knows read, write"
+        "the `register` model does not support `acquire` (operation 1)\nhint: supported operations are \
+         `read` and `write`"
     );
     for model in Model::ALL {
         assert_eq!(Model::from_name(model.name()), Some(model));

@@ -182,7 +182,7 @@ fn a_certificate_is_for_one_history() {
     let certificate = Certificate::new(&history, &options, &judgement);
     let mut other = history.clone();
     other.records[0].call.0 -= 1;
-    assert_eq!(certificate.prove(&other).unwrap_err(), "it was made for another history");
+    assert_eq!(certificate.prove(&other).unwrap_err(), "the certificate is for a different history");
 }
 
 #[test]
@@ -208,13 +208,13 @@ fn what_was_not_decided_is_not_proven() {
 fn what_is_no_certificate_is_refused_with_a_reason() {
     let deep = "[".repeat(100_000);
     for (text, why) in [
-        ("", "not JSON"),
-        (deep.as_str(), "not JSON"),
+        ("", "invalid JSON"),
+        (deep.as_str(), "invalid JSON"),
         ("[]", "not a certificate"),
-        ("{\"kind\":\"certificate\"}", "a certificate of version null"),
-        ("{\"kind\":\"certificate\",\"v\":2}", "this program reads version 1"),
-        ("{\"kind\":\"certificate\",\"v\":1}", "it has no text `model`"),
-        ("{\"kind\":\"certificate\",\"v\":1,\"model\":\"zebra\"}", "there is no model \"zebra\""),
+        ("{\"kind\":\"certificate\"}", "unsupported certificate version null"),
+        ("{\"kind\":\"certificate\",\"v\":2}", "this build reads version 1"),
+        ("{\"kind\":\"certificate\",\"v\":1}", "field `model` is missing"),
+        ("{\"kind\":\"certificate\",\"v\":1,\"model\":\"zebra\"}", "unknown model \"zebra\""),
     ] {
         let said = Certificate::read(text.as_bytes()).unwrap_err();
         assert!(said.contains(why), "{said}");
