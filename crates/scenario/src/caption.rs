@@ -43,7 +43,7 @@ pub(crate) fn pieces(text: &str, cast: Cast<'_>) -> Vec<Found> {
         }
         let (end, blank) = match end {
             Some(end) => (end + 1, blank(inner, cast)),
-            None => (text.len(), Err("this placeholder has no `}`".to_owned())),
+            None => (text.len(), Err("unterminated placeholder\nhint: close it with `}`".to_owned())),
         };
         if done < open {
             found.push((done..open, Ok(Piece::Text(text[done..open].to_owned()))));
@@ -77,14 +77,14 @@ fn blank(inner: &str, cast: Cast<'_>) -> Result<Blank, String> {
     let (name, number) = words.next().and_then(|first| first.split_once('#')).unwrap_or_default();
     let Some(client) = cast.clients.iter().position(|client| client.name == name) else {
         let near = suggestion_or_all(name, cast.clients.iter().map(|client| &*client.name));
-        return Err(format!("there is no client `{}`{near}", shortened(name)));
+        return Err(format!("unknown client `{}`{near}", shortened(name)));
     };
     let known = match &cast.clients[client].workload {
         Workload::Script(operations) => operations.len(),
         Workload::Generated(generated) => generated.operations as usize,
     };
     let number = number.parse().ok().filter(|number| (1..=known).contains(number)).ok_or_else(|| {
-        format!("expected the number of an operation of {name}, from 1 to {known}: `{{{name}#1}}`")
+        format!("invalid operation number for client `{name}`\nhint: use a number from 1 to {known}, as in `{{{name}#1}}`")
     })?;
     let fact = match (words.next(), words.next()) {
         (None, _) => OperationFact::Answer,
@@ -94,7 +94,7 @@ fn blank(inner: &str, cast: Cast<'_>) -> Result<Blank, String> {
         (Some(word), _) => {
             let known = listed(OperationFact::WORDS.map(|(word, _)| word));
             return Err(format!(
-                "expected `{{{name}#{number}}}` alone or with {known}, found `{}`",
+                "unknown placeholder attribute `{}`\nhint: `{name}#{number}` can be followed by {known}",
                 shortened(word)
             ));
         }
@@ -106,6 +106,6 @@ fn node(name: &str, cast: Cast<'_>) -> Result<NodeId, String> {
     let place = cast.nodes.iter().position(|node| node == name);
     place.map(NodeId::from_index).ok_or_else(|| {
         let known = cast.nodes.iter().map(|node| &**node).chain(["leader"]);
-        format!("there is no node `{}`{}", shortened(name), suggestion_or_all(name, known))
+        format!("unknown node `{}`{}", shortened(name), suggestion_or_all(name, known))
     })
 }

@@ -17,13 +17,15 @@ use std::fmt;
 
 use serde_json::{Map, Value as Json};
 
+use crate::canonical::{canonical_json, canonicalize_path};
+use crate::json::{shortened, strip_comments};
 use crate::nearest::listed;
 
 /// A field and the value that it gets.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
     /// The way to the field, as errors write it: `clients[0].timeout`. An item of a list goes by its number or by its `name`,
-    /// `*` is every item, and `strategy` at the top is that of every variant. Or the name of one of the scenario's lists of
+    /// `*` is every item, and a leading `strategy`, `seed` or `expect` applies to every variant. Or the name of one of the scenario's lists of
     /// settings; then `value` names the setting.
     pub path: String,
     /// The value.
@@ -42,7 +44,8 @@ impl Change {
     /// # Errors
     /// Why there can be no such field.
     pub fn text_of(&self, scenario: &str) -> Result<String, String> {
-        let mut top: Json = serde_json::from_str(scenario).map_err(|error| error.to_string())?;
+        let mut top: Json =
+            serde_json::from_str(&strip_comments(scenario)).map_err(|error| error.to_string())?;
         self.apply(&mut top)?;
         Ok(top.to_string())
     }
@@ -57,7 +60,10 @@ impl Change {
         let chosen = self.value.as_str().and_then(|name| settings.get(name)).and_then(Json::as_object);
         let Some(changes) = chosen else {
             let known = listed(settings.keys().map(String::as_str));
-            return Err(format!("there is no setting {} in `{}`; expected {known}", self.value, self.path));
+            return Err(format!(
+                "unknown setting {} for `{}`\nhint: expected {known}",
+                self.value, self.path
+            ));
         };
         changes.iter().try_for_each(|(path, value)| {
             Self { path: path.clone(), value: value.clone() }.apply_alone(scenario)
@@ -68,11 +74,14 @@ impl Change {
         let dotted = self.path.replace('[', ".").replace(']', "");
         let mut segments: Vec<&str> = dotted.split('.').collect();
         if segments.iter().any(|segment| segment.is_empty()) {
-            return Err(format!("`{}` is no path such as cluster.network.latency", self.path));
+            return Err(format!(
+                "invalid path `{}`\nhint: separate field names with dots, as in `cluster.network.latency`",
+                shortened(&self.path)
+            ));
         }
-        if segments[0] == "strategy" {
-            segments.splice(0..0, ["variants", "*"]);
-        }
+        canonicalize_path(&mut segments);
+        *scenario = serde_json::from_str(&canonical_json(&scenario.to_string()))
+            .map_err(|error| error.to_string())?;
         set(scenario, &segments, &self.value)
     }
 }
@@ -110,13 +119,13 @@ fn set(within: &mut Json, segments: &[&str], value: &Json) -> Result<(), String>
             }
             let names: Vec<&str> = items.iter().filter_map(|item| item.get("name")?.as_str()).collect();
             let known = match (names.is_empty(), items.len()) {
-                (false, _) => format!("expected {}, or *", listed(names)),
-                (true, 0) => "this list is empty".to_owned(),
-                (true, items) => format!("expected a number below {items}, or *"),
+                (false, _) => format!("expected {}, or `*` for all", listed(names)),
+                (true, 0) => "the array is empty".to_owned(),
+                (true, items) => format!("expected an index below {items}, or `*` for all"),
             };
-            Err(format!("there is no item `{segment}`; {known}"))
+            Err(format!("array element `{}` not found\nhint: {known}", shortened(segment)))
         }
-        other => Err(format!("there is no field `{segment}` in {other}")),
+        other => Err(format!("cannot set field `{}`: {other} is not an object", shortened(segment))),
     }
 }
 
@@ -155,18 +164,21 @@ mod tests {
         let with = |value: &str| Change::new("pace", value).text_of(story);
         assert!(with("slow").is_ok_and(|text| text.starts_with(r#"{"a":10,"b":20,"#)));
         assert!(with("fast").is_ok_and(|text| text.starts_with(r#"{"a":0,"b":2,"#)));
-        let why = r#"there is no setting "odd" in `pace`; expected `slow` or `fast`"#;
+        let why = "unknown setting \"odd\" for `pace`\nhint: expected `slow` or `fast`";
         assert_eq!(with("odd"), Err(why.to_owned()));
     }
 
     #[test]
     fn a_path_that_leads_nowhere_says_what_there_is() {
         for (path, why) in [
-            ("variants.c.seed", "there is no item `c`; expected `a` or `b`, or *"),
-            ("variants.9.seed", "there is no item `9`; expected `a` or `b`, or *"),
-            ("cluster.latency.mean", "there is no field `mean` in \"1ms\""),
-            ("cluster..nodes", "`cluster..nodes` is no path such as cluster.network.latency"),
-            ("", "`` is no path such as cluster.network.latency"),
+            ("variants.c.seed", "array element `c` not found\nhint: expected `a` or `b`, or `*` for all"),
+            ("variants.9.seed", "array element `9` not found\nhint: expected `a` or `b`, or `*` for all"),
+            ("cluster.latency.mean", "cannot set field `mean`: \"1ms\" is not an object"),
+            (
+                "cluster..nodes",
+                "invalid path `cluster..nodes`\nhint: separate field names with dots, as in `cluster.network.latency`",
+            ),
+            ("", "invalid path ``\nhint: separate field names with dots, as in `cluster.network.latency`"),
         ] {
             assert_eq!(changed(path, "1"), Err(why.to_owned()));
         }

@@ -13,7 +13,7 @@ pub struct ScenarioError {
     pub column: usize,
     /// Where in the scenario: `variants[1].strategy.name`; `.` for the whole.
     pub path: String,
-    /// What is wrong and what was expected.
+    /// The problem, followed by any advice on lines that start with `hint: `.
     pub message: String,
     /// The text of the line.
     pub source_line: String,
@@ -29,7 +29,9 @@ impl ScenarioError {
         for field in below {
             path.push_field(field);
         }
-        let offset = crate::json::parse(text).map_or(0, |top| top.locate(&path));
+        let Ok(mut tree) = crate::json::parse(text) else { return Self::at(text, 0, &path, message) };
+        crate::canonical::canonicalize(&mut tree);
+        let (offset, path) = tree.find(&path);
         Self::at(text, offset, &path, message)
     }
 
@@ -41,19 +43,10 @@ impl ScenarioError {
     }
 }
 
-/// `LINE:COLUMN PATH: MESSAGE`, then the line with a mark under the place.
+/// Formats the error as `LINE:COLUMN PATH: MESSAGE`.
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}:{} {}: {}", self.line, self.column, self.path, self.message)?;
-        // A long line is shown around the place only.
-        let before: Vec<char> = self.source_line.chars().take(self.column - 1).collect();
-        let shown_before: String = before.iter().skip(before.len().saturating_sub(60)).collect();
-        let after: String = self.source_line.chars().skip(self.column - 1).take(40).collect();
-        let pad: String = shown_before.chars().map(|c| if c == '\t' { '\t' } else { ' ' }).collect();
-        let number = self.line.to_string();
-        let margin = " ".repeat(number.len());
-        writeln!(f, "{number} | {shown_before}{after}")?;
-        write!(f, "{margin} | {pad}^")
+        write!(f, "{}:{} {}: {}", self.line, self.column, self.path, self.message)
     }
 }
 

@@ -1,20 +1,26 @@
-//! The experiment on paper: what a scenario file says, checked and with every name resolved.
+//! The scenario file format: parsing, validation and serialization.
 //!
-//! Why it exists: a story (a cluster, what clients do, what goes wrong) is written once and run under several
-//! strategies, so that an anomaly and its cure stand side by side. The file is JSON, meant to be written by a
-//! teacher, and described for editors by `scenarios/schema.json`.
+//! A scenario describes a cluster, its clients, the faults to inject and one or more strategies to run. The file is JSON with
+//! optional comments and trailing commas; `scenarios/schema.json` describes it for editors.
 //!
-//! What it promises:
-//! - [`Scenario::parse`] accepts a text or says everything that is wrong with it: line, column, path, what was
-//!   expected. It never panics, whatever the text.
-//! - A [`Scenario`] is complete and consistent: names are resolved to numbers, defaults are filled in, times are in
-//!   order and within the run. Whoever lowers it into a simulator asks no further questions.
-//! - [`Scenario::to_json`] writes a scenario back as a file that reads as the same scenario.
-//! - Quantities are exact: durations in integer nanoseconds, probabilities as integer ratios.
+//! ```
+//! let scenario = anachron_scenario::Scenario::parse(
+//!     r#"{"strategy": "raft", "clients": [{"name": "A", "operations": [{"f": "write", "arg": 1}]}]}"#,
+//! )?;
+//! assert_eq!(scenario.cluster.nodes, ["n1", "n2", "n3"]);
+//! # Ok::<(), anachron_scenario::ScenarioErrors>(())
+//! ```
 //!
-//! What it leaves out on purpose: the simulator, the strategies and their options (kept as raw JSON, judged by
-//! whoever knows the strategy), and the judge. It knows words only.
+//! - [`Scenario::parse`] reports each error with its line, column and path. It does not panic on any input.
+//! - A [`Scenario`] is complete and consistent: names are resolved, defaults are applied, and all times are in order and within
+//!   the run.
+//! - [`Scenario::to_json`] produces a file that parses to the same scenario.
+//! - Quantities are exact: durations are integer nanoseconds, and probabilities are ratios of integers.
+//!
+//! This crate does not depend on the simulator, the strategies or the checker. Strategy options are kept as raw JSON and validated
+//! when the strategy is built.
 
+mod canonical;
 mod caption;
 mod change;
 mod cluster;
@@ -35,9 +41,11 @@ mod variant;
 mod writing;
 mod written;
 
+pub use canonical::canonical_json;
 pub use change::Change;
 pub use cluster::{Cluster, LinkChange, Network};
 pub use error::{ScenarioError, ScenarioErrors};
+pub use json::strip_comments;
 pub use model::Model;
 pub use nearest::nearest;
 pub use quantity::{Fraction, parse_duration};

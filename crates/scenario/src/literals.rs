@@ -22,7 +22,8 @@ const BETWEEN: [&str; 6] = ["again", "back", "only", "still", "then", "="];
 /// What the captions of a story say outright though a run has to say it, each with its place in `text`, from which the
 /// story was read. Empty for a good story.
 pub(crate) fn literals(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
-    let Ok(tree) = json::parse(text) else { return Vec::new() };
+    let Ok(mut tree) = json::parse(text) else { return Vec::new() };
+    crate::canonical::canonicalize(&mut tree);
     let known = Known::new(&tree, scenario);
     let mut captions = vec![(Path::default().field("story"), &scenario.story)];
     captions.push((Path::default().field("notice"), &scenario.notice));
@@ -33,7 +34,7 @@ pub(crate) fn literals(text: &str, scenario: &Scenario) -> Vec<ScenarioError> {
     let cast = scenario.cast();
     let mut found = Vec::new();
     for (path, caption) in captions {
-        let start = tree.locate(&path);
+        let (start, path) = tree.find(&path);
         for (range, _) in
             pieces(caption, cast).iter().filter(|(_, piece)| matches!(piece, Ok(Piece::Text(_))))
         {
@@ -82,20 +83,21 @@ impl Known {
             if let Some(nanoseconds) = time(bare, words.get(index + 1).map(|next| &text[next.clone()])) {
                 if !self.durations.contains(&nanoseconds) {
                     let said = format!(
-                        "nothing in this file is set to {}: if a run has to say it, write `{{A#1 when}}` or \
-                         `{{A#1 took}}` (A's first operation)",
+                        "the text mentions {}, which is not a time set in this file\n\
+                         hint: for a time that depends on the run, use a placeholder such as `{{A#1 when}}` or `{{A#1 took}}`",
                         anachron_vocabulary::VirtualDuration(nanoseconds)
                     );
                     found.push((range.clone(), said));
                 }
                 due = false;
             } else if is_clock(word) {
-                let said =
-                    "a stamp is the run's: write `{A#1 stamp}` (of the value that A's first operation wrote)";
+                let said = "the text hard-codes a timestamp that depends on the run\n\
+                     hint: use a placeholder such as `{A#1 stamp}`, the timestamp of client A's first operation";
                 found.push((range.clone(), said.to_owned()));
             } else if due && self.is_value(word) {
                 let said = format!(
-                    "what is answered is the run's: write `{{A#1}}` (A's first operation), not `{bare}`"
+                    "the text hard-codes the result `{bare}`, which depends on the run\n\
+                     hint: use a placeholder such as `{{A#1}}`, the result of client A's first operation"
                 );
                 found.push((range.clone(), said));
             }

@@ -1,5 +1,7 @@
 //! "Did you mean …?"
 
+use crate::json::shortened;
+
 /// The candidate that a mistyped word most likely stood for, if one is near enough.
 ///
 /// Near means an edit distance of at most a third of the word's length; case does not count. So a short word such as
@@ -52,18 +54,25 @@ pub(crate) fn listed<'a>(words: impl IntoIterator<Item = &'a str>) -> String {
     }
 }
 
-/// `; did you mean `x`?`, or nothing.
+/// Returns a `did you mean` hint to append to a message, or an empty string.
 pub(crate) fn suggestion<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> String {
-    nearest(word, candidates).map_or_else(String::new, |near| format!("; did you mean `{near}`?"))
+    nearest(word, candidates).map_or_else(String::new, |near| format!("\nhint: did you mean `{near}`?"))
 }
 
-/// `; did you mean `x`?`, or else all candidates, if they are few: ``; known here: `a`, `b` and `c` ``.
+/// Like [`suggestion`], but lists all candidates if none is similar and there are only a few.
 pub(crate) fn suggestion_or_all<'a>(word: &str, candidates: impl Iterator<Item = &'a str> + Clone) -> String {
     let near = suggestion(word, candidates.clone());
     if !near.is_empty() || !(1..=9).contains(&candidates.clone().count()) {
         return near;
     }
-    format!("; known here: {}", listed(candidates).replace(" or ", " and "))
+    format!("\nhint: expected {}", listed(candidates))
+}
+
+/// Returns the message for a field that is not one of `known`.
+pub(crate) fn unknown_field(name: &str, known: &[&str]) -> String {
+    let similar = suggestion(name, known.iter().copied());
+    let known = listed(known.iter().copied()).replace(" or ", " and ");
+    format!("unknown field `{}`{similar}\nhint: valid fields are {known}", shortened(name))
 }
 
 #[cfg(test)]

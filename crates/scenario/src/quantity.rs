@@ -7,6 +7,8 @@ use std::str::FromStr;
 use anachron_vocabulary::{Ratio, VirtualDuration};
 use serde::de::{self, Deserialize, Deserializer, Visitor};
 
+use crate::json::shortened;
+
 /// A length of time that is not negative: `"25ms"`, `"1.5s"`, `"200us"`, `"10ns"`, `"2min"`, `"3h"`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct DurationText(pub(crate) VirtualDuration);
@@ -75,14 +77,14 @@ fn nanoseconds(text: &str) -> Result<u64, String> {
     let Some((number, unit)) =
         UNITS.iter().find_map(|&(unit, scale)| text.strip_suffix(unit).map(|number| (number, scale)))
     else {
-        return Err(format!("`{text}` has no unit; expected {A_DURATION}"));
+        return Err(format!("duration `{}` has no unit (ns, us, ms, s, min or h)", shortened(text)));
     };
     let (whole, decimals) = number.split_once('.').unwrap_or((number, "0"));
     let digits = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
     if !digits(whole) || !digits(decimals) {
-        return Err(format!("`{text}` is not {A_DURATION}"));
+        return Err(format!("expected {A_DURATION}, found `{}`", shortened(text)));
     }
-    let too_long = || format!("`{text}` is longer than a run can last (292 years)");
+    let too_long = || format!("duration `{}` is longer than the maximum of 292 years", shortened(text));
     let decimals = decimals.trim_end_matches('0');
     let scaled = |part: &str, unit: u64| -> Option<u64> {
         part.parse::<u64>().ok()?.checked_mul(unit).filter(|&n| n <= i64::MAX.unsigned_abs())
@@ -90,7 +92,7 @@ fn nanoseconds(text: &str) -> Result<u64, String> {
     let mut total = scaled(whole, unit).ok_or_else(too_long)?;
     if !decimals.is_empty() {
         let places = u32::try_from(decimals.len()).unwrap_or(u32::MAX);
-        let finer = || format!("`{text}` is finer than a nanosecond, the smallest step of time");
+        let finer = || format!("duration `{}` is finer than the resolution of 1ns", shortened(text));
         let divisor = 10_u64.checked_pow(places).ok_or_else(finer)?;
         let product = u128::from(decimals.parse::<u64>().map_err(|_| finer())?) * u128::from(unit);
         if product % u128::from(divisor) != 0 {
@@ -106,7 +108,7 @@ impl FromStr for DurationText {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
         if text.starts_with('-') {
-            return Err(format!("`{text}` is negative; expected {A_DURATION}"));
+            return Err(format!("duration `{}` must not be negative", shortened(text)));
         }
         nanoseconds(text).map(|n| Self(VirtualDuration(n)))
     }
@@ -128,7 +130,8 @@ impl FromStr for SignedDurationText {
             Some(rest) => (true, rest),
             None => (false, text.strip_prefix('+').unwrap_or(text)),
         };
-        let n = i64::try_from(nanoseconds(unsigned)?).map_err(|_| format!("`{text}` is too long"))?;
+        let n = i64::try_from(nanoseconds(unsigned)?)
+            .map_err(|_| format!("duration `{}` is out of range", shortened(text)))?;
         Ok(Self(if negative { -n } else { n }))
     }
 }
@@ -143,7 +146,8 @@ impl FromStr for RatioText {
 impl FromStr for Fraction {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("`{text}` is not a positive number such as \"3/2\" or \"1.5\"");
+        let wrong =
+            || format!("expected a positive number such as \"3/2\" or \"1.5\", found `{}`", shortened(text));
         let digits = |part: &str| -> Result<u32, String> {
             if part.is_empty() || !part.bytes().all(|b| b.is_ascii_digit()) {
                 return Err(wrong());
@@ -197,9 +201,9 @@ macro_rules! quantity {
 }
 
 quantity!(DurationText, A_DURATION);
-quantity!(SignedDurationText, "a duration with or without a sign, such as \"25ms\" or \"-25ms\"");
-quantity!(RatioText, "a probability as a ratio in quotes, such as \"1/100\"");
-quantity!(Fraction, "a positive number in quotes, such as \"3/2\" or \"1.5\"");
+quantity!(SignedDurationText, "a signed duration such as \"25ms\" or \"-25ms\"");
+quantity!(RatioText, "a probability written as a string, such as \"1/100\"");
+quantity!(Fraction, "a positive number written as a string, such as \"3/2\" or \"1.5\"");
 
 #[cfg(test)]
 mod tests {

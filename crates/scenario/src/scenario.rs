@@ -119,15 +119,15 @@ impl Scenario {
             course: false,
             theme: None,
             lesson: None,
-            story: "Clients ask, and nodes answer.".to_owned(),
-            notice: "See what comes of it.".to_owned(),
+            story: "Clients send requests to the cluster.".to_owned(),
+            notice: "The checker decides whether the history is linearizable.".to_owned(),
             why: None,
             rule: None,
             cure: None,
             in_practice: Vec::new(),
             question: None,
             answer: None,
-            source: "A program".to_owned(),
+            source: "Created with the Rust API".to_owned(),
             model,
             initial: model.default_initial(),
             own_initial: BTreeMap::new(),
@@ -144,13 +144,23 @@ impl Scenario {
         }
     }
 
-    /// Reads a scenario file's text.
+    /// Parses and validates a scenario file.
+    ///
+    /// Omitted `story`, `notice` and `source` texts are empty. An omitted `id` is `scenario`, and an omitted `title` is the ID.
+    /// A variant without `expect` is expected to be linearizable.
     ///
     /// # Errors
-    /// Everything that is wrong with it. A text that is no JSON, or whose fields are not those of a scenario, gives
-    /// one error; a scenario that makes no sense gives all of its errors.
+    /// Returns all errors in the file, except that parsing stops at a syntax error.
     pub fn parse(text: &str) -> Result<Self, ScenarioErrors> {
-        crate::resolve::parse(text)
+        Self::parse_named(text, crate::resolve::DEFAULT_ID)
+    }
+
+    /// Like [`parse`](Self::parse), but derives an omitted `id` from `name`, usually the file name without its extension.
+    ///
+    /// # Errors
+    /// The same as for [`parse`](Self::parse).
+    pub fn parse_named(text: &str, name: &str) -> Result<Self, ScenarioErrors> {
+        crate::resolve::parse(text, name)
     }
 
     /// The scenario as a file: laid out for people, with defaults left out. [`parse`](Self::parse) reads the same scenario

@@ -3,7 +3,7 @@
 //! Stricter than `serde_json`: an object is never given as a list of its values, `null` never stands for a missing
 //! field, and a word from a closed list is a string. An error keeps the innermost place at which it arose.
 
-use std::fmt;
+use std::{fmt, slice};
 
 use serde::de::value::StrDeserializer;
 use serde::de::{
@@ -12,7 +12,8 @@ use serde::de::{
 };
 
 use super::{Kind, Member, Node, shortened};
-use crate::nearest::{listed, suggestion};
+use crate::canonical::documented_name;
+use crate::nearest::{listed, nearest, suggestion, unknown_field};
 use crate::path::{Path, Segment};
 
 /// Decodes a value of type `T`.
@@ -23,6 +24,7 @@ pub(crate) fn decode<T: DeserializeOwned>(node: &Node) -> Result<T, DecodeError>
 /// Why a tree is not a value of the type, and where.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct DecodeError {
+    pub(super) problem: Problem,
     message: String,
     /// True while "found …" is still to be added; the innermost node knows it.
     wants_found: bool,
@@ -30,20 +32,32 @@ pub(crate) struct DecodeError {
     innermost_first: Vec<Segment>,
 }
 
+/// The category of a [`DecodeError`], which determines how decoding can continue.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Problem {
+    /// `intended` is the known field with the most similar name.
+    UnknownField {
+        intended: Option<&'static str>,
+    },
+    MissingField(&'static str),
+    InvalidValue,
+}
+
 impl DecodeError {
     fn new(message: String) -> Self {
-        Self { message, wants_found: false, offset: None, innermost_first: Vec::new() }
+        let problem = Problem::InvalidValue;
+        Self { problem, message, wants_found: false, offset: None, innermost_first: Vec::new() }
     }
 
     fn wrong(expected: &dyn Expected) -> Self {
         let expected = match expected.to_string().as_str() {
-            "a boolean" => "true or false".to_owned(),
-            "u8" | "u16" => "a whole number from 0 to 65535".to_owned(),
-            "u32" => format!("a whole number from 0 to {}", u32::MAX),
-            "u64" | "usize" => format!("a whole number from 0 to {}", u64::MAX),
-            "i32" => format!("a whole number from {} to {}", i32::MIN, i32::MAX),
-            "i64" => "a whole number of at most 64 bits".to_owned(),
-            "a sequence" => "a list".to_owned(),
+            "a boolean" => "`true` or `false`".to_owned(),
+            "u8" | "u16" => "an integer from 0 to 65535".to_owned(),
+            "u32" => format!("an integer from 0 to {}", u32::MAX),
+            "u64" | "usize" => format!("an integer from 0 to {}", u64::MAX),
+            "i32" => format!("an integer from {} to {}", i32::MIN, i32::MAX),
+            "i64" => "a 64-bit integer".to_owned(),
+            "a sequence" => "an array".to_owned(),
             "a map" => "an object".to_owned(),
             other => other.to_owned(),
         };
@@ -95,12 +109,17 @@ impl de::Error for DecodeError {
     }
 
     fn unknown_field(field: &str, expected: &'static [&'static str]) -> Self {
-        let near = suggestion(field, expected.iter().copied());
-        let allowed = listed(expected.iter().copied());
-        let separator = if near.is_empty() { "; the" } else { " The" };
-        let message =
-            format!("unknown field `{}`{near}{separator} fields here are {allowed}", shortened(field));
-        Self::new(message)
+        let documented: Vec<&str> = expected.iter().map(|stored| documented_name(stored)).collect();
+        let stored = |name: &str| expected.iter().copied().find(|stored| documented_name(stored) == name);
+        // An alias reaches the decoder only if the object also has the field under its stored name.
+        let message = match stored(field) {
+            Some(stored) => {
+                format!("`{field}` and `{stored}` are two names for the same field\nhint: remove `{stored}`")
+            }
+            None => unknown_field(field, &documented),
+        };
+        let intended = nearest(field, documented).and_then(stored);
+        Self { problem: Problem::UnknownField { intended }, ..Self::new(message) }
     }
 
     fn unknown_variant(variant: &str, expected: &'static [&'static str]) -> Self {
@@ -110,7 +129,7 @@ impl de::Error for DecodeError {
     }
 
     fn missing_field(field: &'static str) -> Self {
-        Self::new(format!("the field `{field}` is missing"))
+        Self { problem: Problem::MissingField(field), ..Self::new(format!("missing field `{field}`")) }
     }
 }
 
@@ -127,8 +146,8 @@ impl<'de> de::Deserializer<'de> for &Node {
                 (None, None) => visitor.visit_f64(number.as_f64().expect("a number of JSON")),
             },
             Kind::String(text) => visitor.visit_str(text),
-            Kind::Array(items) => visitor.visit_seq(Items { items, next: 0 }),
-            Kind::Object(members) => visitor.visit_map(Members { members, next: 0 }),
+            Kind::Array(items) => visitor.visit_seq(Items { items: items.iter(), next: 0 }),
+            Kind::Object(members) => visitor.visit_map(Members { members: members.iter(), current: None }),
         };
         result.map_err(|error| error.at(self))
     }
@@ -155,8 +174,9 @@ impl<'de> de::Deserializer<'de> for &Node {
         if matches!(self.kind, Kind::Object(_)) {
             return self.deserialize_any(visitor);
         }
-        let fields = listed(fields.iter().copied());
-        let message = format!("expected an object with fields such as {fields}, found {}", self.describe());
+        let fields = listed(fields.iter().map(|field| documented_name(field)));
+        let message =
+            format!("expected an object, found {}\nhint: its fields can be {fields}", self.describe());
         Err(DecodeError::new(message).at(self))
     }
 
@@ -190,7 +210,7 @@ impl<'de> de::Deserializer<'de> for &Node {
 
 /// A list, item by item.
 struct Items<'a> {
-    items: &'a [Node],
+    items: slice::Iter<'a, Node>,
     next: usize,
 }
 
@@ -202,36 +222,32 @@ impl<'de> SeqAccess<'de> for Items<'_> {
         seed: T,
     ) -> Result<Option<T::Value>, DecodeError> {
         let index = self.next;
-        let Some(item) = self.items.get(index) else { return Ok(None) };
+        let Some(item) = self.items.find(|item| !item.rejected) else { return Ok(None) };
         self.next += 1;
         seed.deserialize(item).map(Some).map_err(|error| error.at(item).inside(Segment::Index(index)))
-    }
-
-    fn size_hint(&self) -> Option<usize> {
-        Some(self.items.len() - self.next)
     }
 }
 
 /// An object, field by field. Invariant: `next_value` follows each `next_key` that gave one.
 struct Members<'a> {
-    members: &'a [Member],
-    next: usize,
+    members: slice::Iter<'a, Member>,
+    current: Option<&'a Member>,
 }
 
 impl<'de> MapAccess<'de> for Members<'_> {
     type Error = DecodeError;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, DecodeError> {
-        let Some(member) = self.members.get(self.next) else { return Ok(None) };
-        self.next += 1;
-        let key = Node { start: member.key_start, kind: Kind::String(member.key.clone()) };
+        self.current = self.members.find(|member| !member.value.rejected);
+        let Some(member) = self.current else { return Ok(None) };
+        let key = Node::new(member.key_start, Kind::String(member.key.clone()));
         seed.deserialize(&key)
             .map(Some)
             .map_err(|error| error.at(&key).inside(Segment::Field(member.key.clone())))
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, DecodeError> {
-        let member = &self.members[self.next - 1];
+        let member = self.current.expect("serde reads a key before its value");
         seed.deserialize(&member.value)
             .map_err(|error| error.at(&member.value).inside(Segment::Field(member.key.clone())))
     }
@@ -261,11 +277,11 @@ impl<'de> VariantAccess<'de> for NoContent {
     }
 
     fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, _: T) -> Result<T::Value, DecodeError> {
-        Err(DecodeError::new("expected an object, found a single word".into()))
+        Err(DecodeError::new("expected an object, found a string".into()))
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, _: usize, _: V) -> Result<V::Value, DecodeError> {
-        Err(DecodeError::new("expected a list, found a single word".into()))
+        Err(DecodeError::new("expected an array, found a string".into()))
     }
 
     fn struct_variant<V: Visitor<'de>>(
@@ -273,6 +289,6 @@ impl<'de> VariantAccess<'de> for NoContent {
         _: &'static [&'static str],
         _: V,
     ) -> Result<V::Value, DecodeError> {
-        Err(DecodeError::new("expected an object, found a single word".into()))
+        Err(DecodeError::new("expected an object, found a string".into()))
     }
 }

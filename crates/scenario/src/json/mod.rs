@@ -6,14 +6,19 @@
 //! every position, equal fields are an error, and the decoder ([`decode()`]) is an ordinary `serde::Deserializer`, so
 //! that the format's types still derive `Deserialize`.
 //!
-//! Follows RFC 8259. What it leaves out on purpose: nesting deeper than [`MAX_DEPTH`], and streaming.
+//! Follows RFC 8259, plus comments and trailing commas. What it leaves out on purpose: nesting deeper than [`MAX_DEPTH`], and streaming.
 
+mod comments;
 mod decode;
 mod parse;
+mod recover;
 
+pub use comments::strip_comments;
 pub(crate) use decode::{DecodeError, decode};
 pub(crate) use parse::parse;
+pub(crate) use recover::decode_all;
 
+use crate::canonical::documented_name;
 use crate::path::{Path, Segment};
 
 /// How deep lists and objects may nest. Deeper input is refused before it can exhaust the stack.
@@ -26,6 +31,8 @@ pub(crate) struct Node {
     pub(crate) start: usize,
     /// What it is.
     pub(crate) kind: Kind,
+    /// Whether the value failed to decode. The decoder skips rejected values, and paths do not count them.
+    pub(crate) rejected: bool,
 }
 
 /// What a value is.
@@ -46,32 +53,133 @@ pub(crate) struct Member {
     /// Byte offset of the key's opening quote.
     pub(crate) key_start: usize,
     pub(crate) value: Node,
+    pub(crate) origin: Origin,
+}
+
+/// How a field relates to the source text.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Origin {
+    /// It appears in the text under its own name.
+    Written,
+    /// It appears in the text under this name.
+    Renamed(String),
+    /// It was added when a shorthand was expanded.
+    Implicit,
+}
+
+impl Member {
+    /// Creates a field that does not appear in the source text.
+    pub(crate) fn implicit(key: &str, value: Node) -> Self {
+        Self { key: key.to_owned(), key_start: value.start, value, origin: Origin::Implicit }
+    }
 }
 
 impl Node {
-    /// The value of a field, if this is an object that has it.
-    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
-        let Kind::Object(members) = &self.kind else { return None };
-        members.iter().find(|member| member.key == name).map(|member| &member.value)
+    pub(crate) fn new(start: usize, kind: Kind) -> Self {
+        Self { start, kind, rejected: false }
     }
 
-    /// Byte offset of the value at `path`; of its closest enclosing value, if there is nothing at the path.
-    pub(crate) fn locate(&self, path: &Path) -> usize {
-        let mut here = self;
-        for segment in path.segments() {
-            let next = match (segment, &here.kind) {
-                (Segment::Field(name), Kind::Object(members)) => {
-                    members.iter().find(|member| member.key == *name).map(|member| &member.value)
-                }
-                (Segment::Index(index), Kind::Array(items)) => items.get(*index),
-                _ => None,
-            };
-            match next {
-                Some(node) => here = node,
-                None => break,
+    pub(crate) fn as_str(&self) -> Option<&str> {
+        if let Kind::String(text) = &self.kind { Some(text) } else { None }
+    }
+
+    fn members(&self) -> &[Member] {
+        if let Kind::Object(members) = &self.kind { members } else { &[] }
+    }
+
+    fn items(&self) -> &[Self] {
+        if let Kind::Array(items) = &self.kind { items } else { &[] }
+    }
+
+    /// Returns the elements of an array or the values of an object, including rejected ones.
+    pub(crate) fn children(&self) -> impl Iterator<Item = &Self> {
+        self.items().iter().chain(self.members().iter().map(|member| &member.value))
+    }
+
+    /// Returns the child that `segment` selects, and its position among [`children`](Self::children).
+    fn child(&self, segment: &Segment) -> Option<(usize, &Self)> {
+        match segment {
+            Segment::Field(name) => {
+                let position = self.members().iter().position(|member| member.key == *name)?;
+                Some((position, &self.members()[position].value))
+            }
+            Segment::Index(index) => {
+                self.items().iter().enumerate().filter(|(_, item)| !item.rejected).nth(*index)
             }
         }
-        here.start
+    }
+
+    fn child_mut(&mut self, segment: &Segment) -> Option<&mut Self> {
+        let (position, _) = self.child(segment)?;
+        match &mut self.kind {
+            Kind::Array(items) => items.get_mut(position),
+            Kind::Object(members) => members.get_mut(position).map(|member| &mut member.value),
+            _ => None,
+        }
+    }
+
+    /// Returns the value at `path`.
+    pub(crate) fn get(&self, path: &Path) -> Option<&Self> {
+        path.segments().iter().try_fold(self, |node, segment| Some(node.child(segment)?.1))
+    }
+
+    /// Returns whether the value at `path` was rejected.
+    pub(crate) fn is_rejected(&self, path: &Path) -> bool {
+        self.get(path).is_some_and(|node| node.rejected)
+    }
+
+    pub(crate) fn has_rejected_child(&self) -> bool {
+        self.children().any(|child| child.rejected)
+    }
+
+    /// Returns whether this value or any value inside it was rejected.
+    pub(crate) fn has_rejections(&self) -> bool {
+        self.rejected || self.children().any(Self::has_rejections)
+    }
+
+    /// Returns whether any field was renamed or added after parsing.
+    pub(crate) fn is_rewritten(&self) -> bool {
+        self.members().iter().any(|member| member.origin != Origin::Written)
+            || self.children().any(Self::is_rewritten)
+    }
+
+    /// Returns whether `name` is a field that appears in the source text.
+    pub(crate) fn has_explicit_field(&self, name: &str) -> bool {
+        self.members().iter().any(|member| member.key == name && member.origin != Origin::Implicit)
+    }
+
+    /// The value of a field, if this is an object that has it.
+    pub(crate) fn field(&self, name: &str) -> Option<&Self> {
+        self.members().iter().find(|member| member.key == name).map(|member| &member.value)
+    }
+
+    /// Returns the byte offset of the value at `path`, and the path as the source text spells it.
+    ///
+    /// If there is no such value, the offset is that of the closest enclosing one.
+    pub(crate) fn find(&self, path: &Path) -> (usize, Path) {
+        let (mut here, mut written) = (self, Path::default());
+        let (mut exists, mut is_implicit) = (true, false);
+        for segment in path.segments() {
+            let child = here.child(segment).filter(|_| exists);
+            match (segment, child) {
+                (Segment::Field(name), None) => written.push_field(documented_name(name)),
+                (Segment::Index(index), None) => written.push_index(*index),
+                (Segment::Field(name), Some((position, _))) => {
+                    let origin = &here.members()[position].origin;
+                    is_implicit = *origin == Origin::Implicit;
+                    match origin {
+                        Origin::Written => written.push_field(name),
+                        Origin::Renamed(name) => written.push_field(name),
+                        Origin::Implicit => {}
+                    }
+                }
+                (Segment::Index(_), Some(_)) if is_implicit => {}
+                (Segment::Index(_), Some((position, _))) => written.push_index(position),
+            }
+            exists = child.is_some();
+            here = child.map_or(here, |(_, node)| node);
+        }
+        (here.start, written)
     }
 
     /// True if this text stands somewhere in the value; names of fields don't count.
@@ -90,8 +198,8 @@ impl Node {
             Kind::Null => "null".into(),
             Kind::Boolean(value) => value.to_string(),
             Kind::Number(number) => format!("the number {number}"),
-            Kind::String(text) => format!("the text {:?}", shortened(text)),
-            Kind::Array(_) => "a list".into(),
+            Kind::String(text) => format!("the string \"{}\"", shortened(text)),
+            Kind::Array(_) => "an array".into(),
             Kind::Object(_) => "an object".into(),
         }
     }
@@ -120,10 +228,17 @@ pub(crate) fn offset_in_string(text: &str, start: usize, at: usize) -> usize {
     place
 }
 
-/// At most 40 characters of a text that somebody else wrote.
+/// Prepares untrusted text for a message: truncates it to 40 characters and escapes control characters.
 pub(crate) fn shortened(text: &str) -> String {
-    match text.char_indices().nth(40) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_owned(),
+    let mut shown = String::new();
+    let mut characters = text.chars();
+    for character in characters.by_ref().take(40) {
+        if character.is_control() {
+            shown.extend(character.escape_debug());
+        } else {
+            shown.push(character);
+        }
     }
+    shown.extend(characters.next().map(|_| '…'));
+    shown
 }

@@ -1,6 +1,6 @@
 //! Text to a tree with positions.
 
-use super::{Kind, MAX_DEPTH, Member, Node, shortened};
+use super::{Kind, MAX_DEPTH, Member, Node, Origin, shortened, strip_comments};
 use crate::path::Path;
 
 /// Why a text is not JSON, and where.
@@ -11,23 +11,29 @@ pub(crate) struct SyntaxError {
     pub(crate) message: String,
 }
 
+const QUOTES: &str = "\nhint: enclose strings in double quotes";
+
 /// Parses a whole text.
 pub(crate) fn parse(text: &str) -> Result<Node, SyntaxError> {
-    let mut parser = Parser { text, position: 0, path: Path::default() };
+    let mut parser = Parser { source: text, text: &strip_comments(text), position: 0, path: Path::default() };
     parser.skip_space();
     if parser.peek().is_none() {
-        return Err(parser.error("the text is empty; a scenario is a JSON object"));
+        return Err(
+            parser.error("the file is empty\nhint: run `anachron new <SCENARIO>` to create a scenario")
+        );
     }
     let node = parser.value(0)?;
     parser.skip_space();
     match parser.peek() {
         None => Ok(node),
-        Some(_) => Err(parser.unexpected("nothing after the end of the scenario's object")),
+        Some(_) => Err(parser.unexpected("the end of the file")),
     }
 }
 
 /// Invariant: `position` lies on a character boundary of `text`; `path` names the value being read.
 struct Parser<'a> {
+    source: &'a str,
+    /// The source with its comments blanked out.
     text: &'a str,
     position: usize,
     path: Path,
@@ -57,14 +63,21 @@ impl Parser<'_> {
         let rest = &self.text[self.position..];
         let word: String = rest.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
         let (found, hint) = match rest.chars().next() {
-            None => ("the end of the text".to_owned(), ""),
-            Some('/' | '#') => ("the start of a comment".to_owned(), " (JSON has no comments)"),
-            Some('\'') => ("`'`".to_owned(), " (JSON strings take double quotes)"),
-            Some('\u{feff}') => ("a byte order mark".to_owned(), " (save the file as UTF-8 without one)"),
-            Some(_) if ["NaN", "Infinity"].contains(&&*word) => (format!("`{word}`"), " (no number in JSON)"),
+            None => ("the end of the file".to_owned(), ""),
+            Some(_) if rest.starts_with("/*") => {
+                return self.error("unterminated comment\nhint: close it with `*/`");
+            }
+            Some('#') => ("`#`".to_owned(), "\nhint: comments start with `//`"),
+            Some('\'') => ("`'`".to_owned(), QUOTES),
+            Some('\u{feff}') => {
+                ("a byte order mark".to_owned(), "\nhint: save the file as UTF-8 without a byte order mark")
+            }
+            Some(_) if ["NaN", "Infinity"].contains(&&*word) => {
+                (format!("`{word}`"), "\nhint: JSON numbers must be finite")
+            }
             Some(_) if !word.is_empty() => (
                 format!("`{}`", shortened(&word)),
-                if word.starts_with(char::is_alphabetic) { " (text takes double quotes)" } else { "" },
+                if word.starts_with(char::is_alphabetic) { QUOTES } else { "" },
             ),
             Some(other) if other.is_control() => (format!("`{}`", other.escape_debug()), ""),
             Some(other) => (format!("`{other}`"), ""),
@@ -74,7 +87,9 @@ impl Parser<'_> {
 
     fn value(&mut self, depth: usize) -> Result<Node, SyntaxError> {
         if depth > MAX_DEPTH {
-            return Err(self.error(format!("more than {MAX_DEPTH} lists and objects inside each other")));
+            return Err(
+                self.error(format!("arrays and objects are nested more than {MAX_DEPTH} levels deep"))
+            );
         }
         let start = self.position;
         let kind = match self.peek() {
@@ -94,7 +109,7 @@ impl Parser<'_> {
                 kind
             }
         };
-        Ok(Node { start, kind })
+        Ok(Node::new(start, kind))
     }
 
     fn object(&mut self, depth: usize) -> Result<Kind, SyntaxError> {
@@ -105,9 +120,6 @@ impl Parser<'_> {
             self.skip_space();
             match self.peek() {
                 Some('}') if members.is_empty() => break,
-                Some('}') => {
-                    return Err(self.error("expected another field after the comma, found `}` (JSON allows no comma behind the last field)"));
-                }
                 Some('"') => {}
                 None => return Err(self.unclosed("object", opened)),
                 _ => return Err(self.unexpected("a field name in double quotes")),
@@ -116,11 +128,11 @@ impl Parser<'_> {
             let key = self.string()?;
             self.path.push_field(&key);
             if let Some(first) = members.iter().find(|member| member.key == key) {
-                let (line, column) = crate::error::line_and_column(self.text, first.key_start);
+                let (line, column) = crate::error::line_and_column(self.source, first.key_start);
                 return Err(self.error_at(
                     key_start,
                     format!(
-                        "the field `{}` is here twice; the first is at line {line}, column {column}",
+                        "duplicate field `{}`\nhint: it first appears at line {line}, column {column}",
                         shortened(&key)
                     ),
                 ));
@@ -133,7 +145,7 @@ impl Parser<'_> {
             self.skip_space();
             let value = self.value(depth + 1)?;
             self.path.pop();
-            members.push(Member { key, key_start, value });
+            members.push(Member { key, key_start, value, origin: Origin::Written });
             self.skip_space();
             match self.peek() {
                 Some(',') => self.position += 1,
@@ -154,10 +166,7 @@ impl Parser<'_> {
             self.skip_space();
             match self.peek() {
                 Some(']') if items.is_empty() => break,
-                Some(']') => {
-                    return Err(self.error("expected another value after the comma, found `]` (JSON allows no comma behind the last value)"));
-                }
-                None => return Err(self.unclosed("list", opened)),
+                None => return Err(self.unclosed("array", opened)),
                 _ => {}
             }
             self.path.push_index(items.len());
@@ -167,7 +176,7 @@ impl Parser<'_> {
             match self.peek() {
                 Some(',') => self.position += 1,
                 Some(']') => break,
-                None => return Err(self.unclosed("list", opened)),
+                None => return Err(self.unclosed("array", opened)),
                 _ => return Err(self.unexpected("`,` or `]`")),
             }
         }
@@ -176,8 +185,8 @@ impl Parser<'_> {
     }
 
     fn unclosed(&self, what: &str, opened: usize) -> SyntaxError {
-        let (line, column) = crate::error::line_and_column(self.text, opened);
-        self.error(format!("the text ends inside the {what} that begins at line {line}, column {column}"))
+        let (line, column) = crate::error::line_and_column(self.source, opened);
+        self.error(format!("unexpected end of file\nhint: the {what} that starts at line {line}, column {column} is not closed"))
     }
 
     /// Finds the closing quote, then lets `serde_json` decode the escapes.
@@ -188,7 +197,8 @@ impl Parser<'_> {
         loop {
             match bytes.get(end) {
                 None | Some(b'\n' | b'\r') => {
-                    return Err(self.error_at(start, "this text has no closing double quote on its line"));
+                    return Err(self
+                        .error_at(start, "unterminated string\nhint: close it with `\"` on the same line"));
                 }
                 Some(b'\\') => end += 2,
                 Some(b'"') => break,
@@ -197,11 +207,10 @@ impl Parser<'_> {
         }
         // A backslash may have skipped into the middle of a character; such an escape is wrong anyway.
         let Some(literal) = self.text.get(start..=end) else {
-            return Err(self.error_at(start, "this text has an escape that JSON does not know"));
+            return Err(self.error_at(start, "invalid escape sequence in string"));
         };
-        let decoded = serde_json::from_str(literal).map_err(|_| {
-            self.error_at(start, "this text has a control character or an escape that JSON does not know")
-        })?;
+        let decoded = serde_json::from_str(literal)
+            .map_err(|_| self.error_at(start, "invalid escape sequence or control character in string"))?;
         self.position = end + 1;
         Ok(decoded)
     }
@@ -217,10 +226,10 @@ impl Parser<'_> {
                 Ok(Kind::Number(whole(&number).unwrap_or(number)))
             }
             Err(error) if error.to_string().contains("out of range") => {
-                Err(self.error(format!("the number {} is too large", shortened(literal))))
+                Err(self.error(format!("number `{}` is out of range", shortened(literal))))
             }
             Err(_) => Err(self.error(format!(
-                "`{}` is no number of JSON (quantities with a unit take double quotes: \"25ms\", \"1/100\")",
+                "invalid number `{}`\nhint: write durations and probabilities as strings, such as \"25ms\" or \"1/100\"",
                 shortened(literal)
             ))),
         }
@@ -249,29 +258,30 @@ mod tests {
     #[test]
     fn what_is_not_json_is_refused_where_it_stands() {
         let cases = [
-            ("", "1:1 . the text is empty"),
-            ("{\n  \"a\": 1,\n}", "3:1 . expected another field after the comma, found `}`"),
-            ("{\"a\": [1, ]}", "1:11 a expected another value after the comma"),
+            ("", "1:1 . the file is empty"),
+            ("{\n  \"a\": 1,\n,}", "3:1 . expected a field name in double quotes, found `,`"),
+            ("{\"a\": [1, ,]}", "1:11 a[1] expected a value, found `,`"),
             ("{\"a\": 1 \"b\": 2}", "1:9 . expected `,` or `}`, found `\"`"),
-            ("{\"a\": {\"b\": NaN}}", "1:13 a.b expected a value, found `NaN` (no number in JSON)"),
-            ("{\"a\": 25ms}", "1:7 a `25ms` is no number of JSON"),
-            ("{\"a\": 1e999}", "1:7 a the number 1e999 is too large"),
-            ("{\"a\": 01}", "1:7 a `01` is no number"),
-            ("{\"é\": 'x'}", "1:7 é expected a value, found `'` (JSON strings take double quotes)"),
-            ("// hello\n{}", "1:1 . expected a value, found the start of a comment"),
+            ("{\"a\": {\"b\": NaN}}", "1:13 a.b expected a value, found `NaN`\nhint: JSON numbers"),
+            ("{\"a\": 25ms}", "1:7 a invalid number `25ms`"),
+            ("{\"a\": 1e999}", "1:7 a number `1e999` is out of range"),
+            ("{\"a\": 01}", "1:7 a invalid number `01`"),
+            ("{\"é\": 'x'}", "1:7 é expected a value, found `'`\nhint: enclose strings in double quotes"),
+            ("# hello\n{}", "1:1 . expected a value, found `#`\nhint: comments start with `//`"),
+            ("/* é */ {/* hello\n}", "1:10 . unterminated comment"),
             (
                 "{\"a\": [1, {\"b\": 2",
-                "1:18 a[1] the text ends inside the object that begins at line 1, column 11",
+                "1:18 a[1] unexpected end of file\nhint: the object that starts at line 1, column 11",
             ),
-            ("{\"a\": \"b\n\"}", "1:7 a this text has no closing double quote"),
-            ("{\"a\": \"\\q\"}", "1:7 a this text has a control character or an escape"),
-            ("{\"a\": \"\\", "1:7 a this text has no closing double quote"),
-            ("{\"a\": \"\\é\"}", "1:7 a this text has"),
+            ("{\"a\": \"b\n\"}", "1:7 a unterminated string"),
+            ("{\"a\": \"\\q\"}", "1:7 a invalid escape sequence"),
+            ("{\"a\": \"\\", "1:7 a unterminated string"),
+            ("{\"a\": \"\\é\"}", "1:7 a invalid escape sequence"),
             (
                 "{\"a\": 1, \"b\": {\"c\": 1, \"c\": 2}}",
-                "1:24 b.c the field `c` is here twice; the first is at line 1, column 16",
+                "1:24 b.c duplicate field `c`\nhint: it first appears at line 1, column 16",
             ),
-            ("{} {}", "1:4 . expected nothing after the end"),
+            ("{} {}", "1:4 . expected the end of the file"),
             ("{a: 1}", "1:2 . expected a field name in double quotes, found `a`"),
             ("{\"a\": nul}", "1:7 a expected a value, found `nul`"),
             ("{\"a\": nullé}", "1:7 a expected a value, found `nullé`"),

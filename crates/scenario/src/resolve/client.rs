@@ -44,7 +44,7 @@ impl Keys {
             let path = path.index(index);
             check.plain_name(&path, name);
             if keys.number(name).index() < index {
-                check.error(&path, format!("the key `{}` is named twice", shortened(name)));
+                check.error(&path, format!("duplicate key `{}`", shortened(name)));
             }
         }
         keys
@@ -67,7 +67,7 @@ impl Keys {
     pub(super) fn find(&self, name: &str) -> Result<Key, String> {
         self.numbers.get(name).copied().ok_or_else(|| {
             let near = suggestion_or_all(name, self.names.iter().map(String::as_str));
-            format!("no client names a key `{}`{near}", shortened(name))
+            format!("no client uses the key `{}`{near}", shortened(name))
         })
     }
 
@@ -99,7 +99,7 @@ pub(crate) fn resolve(
         let task = match (entry.operations, entry.workload) {
             (Some(operations), None) => {
                 if entry.count.is_some() {
-                    let message = "a script is for one client; expected `workload` beside `count`";
+                    let message = "`count` cannot be combined with `operations`\nhint: use `workload` for a group of clients";
                     check.form(&path.field("count"), message);
                 }
                 script(check, &path.field("operations"), names, keys, duration, operations)
@@ -108,7 +108,7 @@ pub(crate) fn resolve(
                 Workload::Generated(workload(check, &path.field("workload"), keys, duration, generated))
             }
             (None, None) => {
-                check.form(&path, "this client does nothing; expected `operations` or `workload`");
+                check.form(&path, "the client has no operations\nhint: add `operations` or `workload`");
                 Workload::Script(Vec::new())
             }
             (Some(_), Some(_)) => {
@@ -118,10 +118,7 @@ pub(crate) fn resolve(
         };
         if matches!(&task, Workload::Script(operations) if operations.len() < streams && !operations.is_empty())
         {
-            check.error(
-                &path.field("streams"),
-                "expected no more streams than operations: they take them in turn",
-            );
+            check.error(&path.field("streams"), "the client has more streams than operations");
         }
         let common = ClientPlan { name: String::new(), workload: task, choice: node, timeout, retry };
         let all = names.clients_of_entry(clients.len(), count.saturating_mul(streams));
@@ -167,7 +164,7 @@ pub(crate) fn node_choice(
                 if near.is_empty() {
                     names.node(check, path, name).map_or(NodeChoice::Nearest, NodeChoice::Fixed)
                 } else {
-                    check.error(path, format!("there is no node `{}`{near}", shortened(name)));
+                    check.error(path, format!("unknown node `{}`{near}", shortened(name)));
                     NodeChoice::Nearest
                 }
             }
@@ -178,10 +175,16 @@ pub(crate) fn node_choice(
 fn retry(check: &mut Check<'_>, path: &Path, model: Model, written: &written::Retry) -> Retry {
     let attempts = written.attempts.unwrap_or(DEFAULT_ATTEMPTS);
     if attempts == 0 {
-        check.form(&path.field("attempts"), "expected at least 1: the first attempt counts");
+        check.form(
+            &path.field("attempts"),
+            "`attempts` must be at least 1, because it includes the first attempt",
+        );
     }
     if attempts > MOST_ATTEMPTS {
-        check.form(&path.field("attempts"), format!("expected {MOST_ATTEMPTS} at most, found {attempts}"));
+        check.form(
+            &path.field("attempts"),
+            format!("expected at most {MOST_ATTEMPTS} attempts, found {attempts}"),
+        );
     }
     let backoff = written.backoff.clone().map_or(DEFAULT_BACKOFF, |LatencyText(backoff)| backoff);
     latency::check(check, &path.field("backoff"), &backoff);
@@ -193,7 +196,7 @@ fn retry(check: &mut Check<'_>, path: &Path, model: Model, written: &written::Re
     let deadline = positive("deadline", written.deadline);
     let ask_again_for_lock = positive("ask_again_for_lock", written.ask_again_for_lock);
     if ask_again_for_lock.is_some() && model != Model::Mutex {
-        let message = format!("only a client of a `mutex` asks for a lock; the model is `{model}`");
+        let message = format!("a lock retry interval requires the `mutex` model, but the model is `{model}`");
         check.error(&path.field("ask_again_for_lock"), message);
     }
     Retry {
@@ -224,14 +227,17 @@ fn script(
         if at < before {
             check.error(
                 &path.field("at"),
-                format!("expected a time not before {before}, the time of the operation before, found {at}"),
+                format!("this operation at {at} is earlier than the previous one at {before}\nhint: list each client's operations in chronological order"),
             );
         }
         check.before_end(&path.field("at"), at, duration);
         let key = written.key.as_deref().unwrap_or(keys.model.default_key());
         check.plain_name(&path.field("key"), key);
         if keys.model == Model::Transactions && written.key.is_some() {
-            check.form(&path.field("key"), "the steps of a transaction name its registers; leave `key` out");
+            check.form(
+                &path.field("key"),
+                "a transaction specifies its keys in its steps\nhint: remove `key`",
+            );
         }
         let key = keys.number(key);
         let operation = if keys.model == Model::Transactions && written.f.0 == OperationKind::Transaction {
@@ -255,13 +261,18 @@ fn operation(
 ) -> Operation {
     if !model.operations().contains(&kind) {
         let known = listed(model.operations().iter().map(|kind| kind.name()));
-        check.form(&path.field("f"), format!("a `{model}` knows no `{kind}`; expected {known}"));
+        check.form(
+            &path.field("f"),
+            format!(
+                "the `{model}` model does not support `{kind}`\nhint: use {known}, or set a different `model`"
+            ),
+        );
         return Operation::Read;
     }
     let argument_path = path.field("arg");
     let mut wrong = |what: &str| {
         let path = if *argument == Argument::Missing { path } else { &argument_path };
-        check.form(path, format!("`{kind}` needs {what}"));
+        check.form(path, format!("`{kind}` {what}"));
         Operation::Read
     };
     match kind {
@@ -269,30 +280,30 @@ fn operation(
             Argument::Pair(expected, new) => {
                 Operation::CompareAndSet { expected: expected.clone(), new: new.clone() }
             }
-            _ => wrong("`arg`, a list of two: [expected, new]"),
+            _ => wrong("requires an array of the form [expected, new] as its `arg`"),
         },
         OperationKind::Write => match argument {
             Argument::One(value) => Operation::Write(value.clone()),
-            _ => wrong("`arg`, the one value to write"),
+            _ => wrong("requires a single value as its `arg`"),
         },
         OperationKind::Append => match argument {
             Argument::One(tail @ Value::Text(_)) => Operation::Append(tail.clone()),
             Argument::One(tail) if *tail != Value::Null && model != Model::KeyValue => {
                 Operation::Append(tail.clone())
             }
-            _ if model == Model::KeyValue => wrong("`arg`, the text to add"),
-            _ => wrong("`arg`, a text or a number to add"),
+            _ if model == Model::KeyValue => wrong("requires a string as its `arg`"),
+            _ => wrong("requires a string or an integer as its `arg`"),
         },
         OperationKind::Increment => match argument {
             Argument::One(Value::Integer(amount)) => Operation::Increment(*amount),
-            _ => wrong("`arg`, the whole number to add"),
+            _ => wrong("requires an integer as its `arg`"),
         },
         OperationKind::Claim | OperationKind::Resign => match argument {
             Argument::One(candidate) if *candidate != Value::Null && kind == OperationKind::Claim => {
                 Operation::Claim(candidate.clone())
             }
             Argument::One(candidate) if *candidate != Value::Null => Operation::Resign(candidate.clone()),
-            _ => wrong("`arg`, the candidate: a text or a number"),
+            _ => wrong("requires a candidate (a string or an integer) as its `arg`"),
         },
         OperationKind::Enqueue | OperationKind::Add | OperationKind::Remove | OperationKind::Contains => {
             match argument {
@@ -302,10 +313,10 @@ fn operation(
                     OperationKind::Remove => Operation::Remove(element.clone()),
                     _ => Operation::Contains(element.clone()),
                 },
-                _ => wrong("`arg`, the element: a text or a number"),
+                _ => wrong("requires an element (a string or an integer) as its `arg`"),
             }
         }
-        OperationKind::Transaction => wrong("the model `transactions`"),
+        OperationKind::Transaction => wrong("requires the `transactions` model"),
         OperationKind::Read
         | OperationKind::Delete
         | OperationKind::Acquire
@@ -317,7 +328,7 @@ fn operation(
             (Argument::Missing, OperationKind::Acquire | OperationKind::Lock) => Operation::Acquire,
             (Argument::Missing, OperationKind::Release) => Operation::Release,
             (Argument::Missing, _) => Operation::Dequeue,
-            _ => wrong("no `arg`"),
+            _ => wrong("does not take an `arg`"),
         },
     }
 }
@@ -340,15 +351,19 @@ fn workload(
         _ if mutex => {
             for (given, field) in [(written.mix.is_some(), "mix"), (written.values.is_some(), "values")] {
                 if given {
-                    let message =
-                        "a client of a `mutex` takes the lock and gives it back; there is nothing to choose";
+                    let message = format!(
+                        "`{field}` cannot be used with the `mutex` model, whose clients alternate `acquire` and `release`"
+                    );
                     check.form(&path.field(field), message);
                 }
             }
             vec![(1, OperationKind::Lock)]
         }
         Some(_) if keys.model == Model::Transactions => {
-            check.form(&path.field("mix"), "a transaction is drawn step by step; there is nothing to choose");
+            check.form(
+                &path.field("mix"),
+                "`mix` cannot be used with the `transactions` model, which generates random steps",
+            );
             vec![(1, OperationKind::Transaction)]
         }
         None => keys
@@ -377,31 +392,15 @@ fn mix(
     model: Model,
     written: &written::Mix,
 ) -> Vec<(u32, OperationKind)> {
-    let weights = [
-        (OperationKind::Read, written.read),
-        (OperationKind::Write, written.write),
-        (OperationKind::CompareAndSet, written.cas),
-        (OperationKind::Append, written.append),
-        (OperationKind::Delete, written.delete),
-        (OperationKind::Enqueue, written.enqueue),
-        (OperationKind::Dequeue, written.dequeue),
-        (OperationKind::Add, written.add),
-        (OperationKind::Remove, written.remove),
-        (OperationKind::Contains, written.contains),
-        (OperationKind::Increment, written.increment),
-        (OperationKind::Claim, written.claim),
-        (OperationKind::Resign, written.resign),
-    ];
     let mut mix = Vec::new();
-    for (kind, weight) in weights {
-        let Some(weight) = weight else { continue };
+    for (weight, kind) in written.weights() {
         if !model.operations().contains(&kind) {
             let known = listed(model.operations().iter().map(|kind| kind.name()));
-            check.form(&path.field(kind.name()), format!("a `{model}` knows no `{kind}`; expected {known}"));
+            check.form(&path.field(kind.name()), format!("the `{model}` model does not support `{kind}`\nhint: use {known}, or set a different `model`"));
         }
         if weight > 0 && !drawable(model, kind) {
             let message = format!(
-                "`{kind}` adds text to a `{model}`, and drawn values are numbers; write it into `operations`"
+                "cannot generate `{kind}` for the `{model}` model: it requires strings, but generated values are integers\nhint: list these operations in `operations` instead"
             );
             check.form(&path.field(kind.name()), message);
         }
@@ -420,7 +419,7 @@ pub(crate) fn drawable(model: Model, kind: OperationKind) -> bool {
 fn positive_total(check: &mut Check<'_>, path: &Path, weights: impl Iterator<Item = u32>) {
     let total: u64 = weights.map(u64::from).sum();
     if total == 0 {
-        check.error(path, "expected at least one weight above zero");
+        check.error(path, "at least one weight must be greater than zero");
     } else if u32::try_from(total).is_err() {
         check.error(path, format!("the weights add up to more than {}", u32::MAX));
     }
@@ -466,7 +465,8 @@ fn weighted_keys(
         Some(KeyChoice::Law(KeyWeights::Zipf)) => zipf(names.len()),
         Some(KeyChoice::Weights(weights)) => {
             if weights.len() != names.len() {
-                let message = format!("expected one weight a key, {}; found {}", names.len(), weights.len());
+                let message =
+                    format!("expected one weight per key ({}), found {}", names.len(), weights.len());
                 check.error(&weights_path, message);
             }
             positive_total(check, &weights_path, weights.iter().copied());
@@ -481,7 +481,7 @@ fn weighted_keys(
         let path = if spelt_out { list_path.index(index) } else { list_path.clone() };
         check.plain_name(&path, name);
         if !seen.insert(name) {
-            check.error(&path, format!("the key `{}` is named twice", shortened(name)));
+            check.error(&path, format!("duplicate key `{}`", shortened(name)));
         }
         weighted.push((weight, keys.number(name)));
     }

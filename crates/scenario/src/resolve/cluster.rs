@@ -15,6 +15,10 @@ use crate::regions::Regions;
 use crate::written::{self, LatencyText};
 use crate::{Cluster, LinkChange, Network};
 
+/// The error for `from` and `to` fields that select nothing.
+pub(super) const NO_LINK: &str =
+    "no link connects `from` to `to`\nhint: a link connects two different nodes, or a client and a node";
+
 /// How many links one entry of the file may change.
 const MOST_LINKS: usize = 100_000;
 
@@ -74,7 +78,7 @@ fn network(
     let living: usize = network.regions.members.values().map(Vec::len).sum();
     if !network.regions.round_trips.is_empty() && living.saturating_mul(names.all_nodes().len()) > MOST_LINKS
     {
-        let message = format!("there may be {MOST_LINKS} links at most between regions");
+        let message = format!("too many links between regions (the limit is {MOST_LINKS})");
         check.error(&path.field("round_trips"), message);
     } else {
         network.connect_regions();
@@ -92,26 +96,25 @@ fn network(
         if change == LinkChange::default() {
             check.form(
                 &path,
-                "this link changes nothing; expected `latency`, `drop`, `duplicate`, `reorder` or `fifo`",
+                "the link override has no settings\nhint: add `latency`, `drop`, `duplicate`, `reorder` or `fifo`",
             );
         }
         let from = names.endpoints(check, &path.field("from"), each(&path.field("from"), &link.from));
         let to = names.endpoints(check, &path.field("to"), each(&path.field("to"), &link.to));
         if from.len().saturating_mul(to.len()) > MOST_LINKS {
-            let message = format!("this is more than {MOST_LINKS} links; set them for the whole network");
+            let message = format!(
+                "the override matches more than {MOST_LINKS} links\nhint: apply these settings to `cluster.network` instead"
+            );
             check.error(&path, message);
             continue;
         }
         let pairs = pairs(&from, &to, link.both_ways);
         if pairs.is_empty() && !from.is_empty() && !to.is_empty() {
-            check.error(
-                &path,
-                "there is no link here: a link has two different ends, and one of them is a node",
-            );
+            check.error(&path, NO_LINK);
         }
         let node_only = |pair: &(Endpoint, Endpoint)| matches!(pair, (Endpoint::Node(_), Endpoint::Node(_)));
         if change.duplicate.is_some_and(|ratio| ratio != Ratio::ZERO) && !pairs.iter().all(node_only) {
-            check.error(&path.field("duplicate"), "links with clients never duplicate");
+            check.error(&path.field("duplicate"), "client links cannot duplicate messages");
         }
         for pair in pairs {
             let changed = change.of(network.link(pair.0, pair.1));

@@ -45,14 +45,11 @@ fn one<'c>(
     node: &'c Node,
 ) -> Option<ScheduledFault> {
     let Kind::Object(members) = &node.kind else {
-        check.form(
-            path,
-            format!("expected an object with `at` and what goes wrong, found {}", node.describe()),
-        );
+        check.form(path, format!("expected an object with `at` and a fault type, found {}", node.describe()));
         return None;
     };
     if node.field("at").is_none() {
-        check.form(path, "the field `at` is missing");
+        check.form(path, "missing field `at`");
     }
     let writes = acknowledged(check, path, node);
     let begins = if writes.is_some() { Distribution::ZERO } else { beginning(check, path, node, duration) };
@@ -62,21 +59,26 @@ fn one<'c>(
         check.not_blank(&label_path, label);
     }
     let mut found = Vec::new();
+    let mut has_unknown_field = false;
     for member in members.iter().filter(|member| !COMMON.contains(&&*member.key)) {
         let Some((kind, read)) = Fault::KINDS.iter().find(|(kind, _)| *kind == member.key) else {
             let known: Vec<&str> = COMMON.into_iter().chain(kinds()).collect();
             check.unknown_field(path, member, &known);
+            has_unknown_field = true;
             continue;
         };
         let (fault, end) = action(check, &path.field(kind), names, &member.value, *read);
         found.push((*kind, fault, end, &member.value));
     }
+    if found.is_empty() && has_unknown_field {
+        return None;
+    }
     if found.len() != 1 {
         let message = if found.is_empty() {
-            format!("this fault does nothing; expected {}", listed(kinds()))
+            format!("missing fault type\nhint: add one of {}", listed(kinds()))
         } else {
             let names = listed(found.iter().map(|(kind, ..)| *kind)).replace(" or ", " and ");
-            format!("expected one action a fault, found {names}; write a fault for each")
+            format!("expected one fault type, found {names}\nhint: write a separate fault for each")
         };
         check.form(path, message);
         return None;
@@ -91,7 +93,7 @@ fn one<'c>(
     };
     match (until, &begins) {
         (Some(_), _) if writes.is_some() => {
-            check.error(&end_path, "nobody knows yet when this fault begins; expected `lasting`, its length");
+            check.error(&end_path, "a fault that starts on a condition cannot have a fixed end time\nhint: use `lasting` instead");
         }
         (Some(until), Distribution::Constant(at)) => {
             check.ends_after(&end_path, VirtualTime(at.0), until, duration);
@@ -99,7 +101,7 @@ fn one<'c>(
         (Some(_), _) => {
             check.error(
                 &end_path,
-                "this fault begins at a time that is drawn; expected `lasting`, its length",
+                "a fault that starts at a random time cannot have a fixed end time\nhint: use `lasting` instead",
             );
         }
         (None, _) => {}
@@ -107,14 +109,18 @@ fn one<'c>(
     if node.field("until").is_some() {
         if let Some(field) = end {
             let example = format!("\"{kind}\": {{\"nodes\": …, \"{field}\": \"80ms\"}}");
-            check.form(&path.field("until"), format!("a {kind} ends with a {field}; expected {example}"));
+            check.form(
+                &path.field("until"),
+                format!("`until` cannot be used with `{kind}`\nhint: use `lasting`, or `{example}`"),
+            );
         } else if fault.is_momentary() {
-            check.form(&path.field("until"), format!("a `{kind}` has no end; leave `until` out"));
+            check.form(&path.field("until"), format!("`{kind}` is instantaneous\nhint: remove `until`"));
         }
     }
     let lasting = length(check, path, node);
     if lasting.is_some() && (until.is_some() || fault.is_momentary()) {
-        let message = "this fault's end is known already; leave `lasting` out";
+        let reason = if until.is_some() { "already has an end time" } else { "is instantaneous" };
+        let message = format!("the fault {reason}\nhint: remove `lasting`");
         check.error(&path.field("lasting"), message);
     }
     let label = label.unwrap_or_else(|| fault.label(&|end| names.name(end)));
@@ -143,7 +149,7 @@ fn acknowledged(check: &mut Check<'_>, path: &Path, node: &Node) -> Option<u32> 
     let path = path.field("at");
     let Condition { acknowledged } = decoded(check, &path, at)?;
     if acknowledged == 0 {
-        check.form(&path.field("acknowledged"), "expected a number of writes above zero");
+        check.form(&path.field("acknowledged"), "the number of writes must be at least 1");
     }
     Some(acknowledged.max(1))
 }
@@ -185,7 +191,7 @@ fn length(check: &mut Check<'_>, path: &Path, node: &Node) -> Option<Distributio
     let LatencyText(lasting) = decoded(check, &path, node.field("lasting")?)?;
     latency::check(check, &path, &lasting);
     if lasting == Distribution::ZERO {
-        check.error(&path, "expected a duration above zero");
+        check.error(&path, "the duration must be greater than zero");
     }
     Some(lasting)
 }
@@ -209,7 +215,7 @@ fn action<'c>(
     let nodes = names.all_nodes();
     if nodes.len() > MOST_THAT_MAY_LEAD {
         let message =
-            format!("expected a cluster of {MOST_THAT_MAY_LEAD} nodes at most for a fault at the leader");
+            format!("a fault can target `leader` only in a cluster of at most {MOST_THAT_MAY_LEAD} nodes");
         check.error(path, message);
         return (Fault::Together(Vec::new()), None);
     }
@@ -257,7 +263,7 @@ fn crash_once(check: &mut Check<'_>, faults: &[(Path, ScheduledFault)]) {
             let first = (earlier.at, other) < (later.at, index);
             let still_down = earlier.until.is_none_or(|until| later.at < until);
             if first && still_down && nodes.iter().any(|node| down.contains(node)) {
-                check.error(path, format!("a node crashes here that is down since {}", earlier.at));
+                check.error(path, format!("cannot crash a node that has been down since {}", earlier.at));
             }
         }
     }

@@ -8,7 +8,7 @@ use anachron_world::{Distribution, Fields, UnsyncedTail};
 use serde::de::DeserializeOwned;
 
 use super::check::Check;
-use super::cluster::any_link;
+use super::cluster::{NO_LINK, any_link};
 use super::latency;
 use super::names::{Names, each};
 use crate::json::{self, Kind, Node};
@@ -55,7 +55,7 @@ impl<'a, 'c> Object<'a, 'c> {
     pub(crate) fn expected(&mut self, field: &'static str) -> Option<&'c Node> {
         let found = self.unread(field);
         if found.is_none() {
-            self.check.form(&self.path, format!("the field `{field}` is missing"));
+            self.check.form(&self.path, format!("missing field `{field}`"));
         }
         found
     }
@@ -102,7 +102,7 @@ impl Fields for Object<'_, '_> {
     fn step(&mut self, field: &'static str) -> i64 {
         let Some(SignedDurationText(step)) = self.required(field) else { return 1 };
         if step == 0 {
-            self.wrong(field, "a step of zero changes nothing");
+            self.wrong(field, "a clock step must not be zero");
         }
         step
     }
@@ -154,8 +154,7 @@ impl Fields for Object<'_, '_> {
     fn links(&mut self) -> Vec<(Vec<Endpoint>, Vec<Endpoint>)> {
         let (from, to) = (self.ends_of("from"), self.ends_of("to"));
         if !any_link(&from, &to) && !from.is_empty() && !to.is_empty() {
-            let message = "there is no link here: a link has two different ends, and one of them is a node";
-            self.check.error(&self.path, message);
+            self.check.error(&self.path, NO_LINK);
         }
         let mut links = vec![(from.clone(), to.clone())];
         if self.flag("both_ways") {
@@ -169,7 +168,7 @@ impl Fields for Object<'_, '_> {
             return Vec::new();
         };
         if written.len() < 2 {
-            let message = "expected at least two groups: what is in one group stays together";
+            let message = "a partition requires at least two groups";
             self.check.form(&self.path, message);
         }
         let mut groups: Vec<Vec<Endpoint>> = Vec::new();
@@ -180,7 +179,7 @@ impl Fields for Object<'_, '_> {
             let members = group.len();
             group.retain(|member| !groups.iter().any(|earlier| earlier.contains(member)));
             if group.len() < members {
-                self.check.error(&path, "a member of this group is in an earlier group too");
+                self.check.error(&path, "this group overlaps an earlier group of the partition");
             }
             groups.push(group);
         }

@@ -9,7 +9,7 @@ use crate::path::Path;
 pub(crate) fn check(check: &mut Check<'_>, path: &Path, latency: &Distribution) {
     match latency {
         Distribution::Uniform { low, high } if low > high => {
-            let message = format!("`low` ({low}) is above `high` ({high})");
+            let message = format!("`low` ({low}) is greater than `high` ({high})");
             check.error(&path.field("uniform").field("low"), message);
         }
         Distribution::Pareto { minimum, .. } => {
@@ -22,14 +22,17 @@ pub(crate) fn check(check: &mut Check<'_>, path: &Path, latency: &Distribution) 
             let path = path.field("mixture");
             let total: u64 = parts.iter().map(|(weight, _)| u64::from(*weight)).sum();
             if total == 0 {
-                check.error(&path, "expected at least one distribution with a weight above zero");
+                check.error(&path, "expected at least one distribution with a weight greater than zero");
             } else if u32::try_from(total).is_err() {
                 check.error(&path, format!("the weights add up to more than {}", u32::MAX));
             }
             for (index, (_, part)) in parts.iter().enumerate() {
                 let path = path.index(index).field("latency");
                 if holds_mixture(part) {
-                    check.error(&path, "a mixture holds no other mixture; multiply the weights instead");
+                    check.error(
+                        &path,
+                        "mixtures cannot be nested\nhint: flatten them by multiplying the weights",
+                    );
                 }
                 self::check(check, &path, part);
             }

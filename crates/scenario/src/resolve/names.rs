@@ -70,9 +70,6 @@ impl Names {
 
     /// Numbers the clients; a group of them gets numbered names and can be named as a whole.
     pub(crate) fn add_clients(&mut self, check: &mut Check<'_>, path: &Path, written: &[written::Client]) {
-        if written.is_empty() {
-            check.form(path, "expected at least one client");
-        }
         for (index, client) in written.iter().enumerate() {
             let path = path.index(index);
             let room = MOST_CLIENTS - self.clients_by_number.len().min(MOST_CLIENTS);
@@ -84,8 +81,9 @@ impl Names {
             if !is_one && !(1..=room).contains(&count.saturating_mul(streams)) {
                 let is_count = client.streams.is_none() || !(1..=room).contains(&count);
                 let (field, found) = if is_count { ("count", count) } else { ("streams", streams) };
-                let message =
-                    format!("expected at least 1, and {MOST_CLIENTS} clients in all; found {found}");
+                let message = format!(
+                    "invalid `{field}`: {found}\nhint: it must be at least 1, and a scenario can have at most {MOST_CLIENTS} clients"
+                );
                 check.error(&path.field(field), message);
                 continue;
             }
@@ -140,9 +138,9 @@ impl Names {
     pub(crate) fn add(&mut self, check: &mut Check<'_>, path: &Path, name: &str, members: Vec<Endpoint>) {
         check.plain_name(path, name);
         if RESERVED.contains(&name) {
-            check.error(path, format!("`{name}` has a meaning of its own here; choose another name"));
+            check.error(path, format!("`{name}` is a reserved name\nhint: choose another name"));
         } else if self.members.contains_key(name) {
-            check.error(path, format!("the name `{}` is taken already", shortened(name)));
+            check.error(path, format!("the name `{}` is already in use", shortened(name)));
         } else {
             self.members.insert(name.to_owned(), members);
         }
@@ -155,7 +153,7 @@ impl Names {
         if ids.is_empty() {
             let known = self.members.iter().filter(|(_, ids)| ids.iter().any(|id| client_of(*id).is_some()));
             let near = suggestion_or_all(name, known.map(|(name, _)| &**name));
-            check.error(path, format!("there is no client `{}`{near}", shortened(name)));
+            check.error(path, format!("unknown client `{}`{near}", shortened(name)));
         }
         ids
     }
@@ -192,7 +190,7 @@ impl Names {
         }
         let known = self.members.iter().filter(|(_, ids)| matches!(ids[..], [Endpoint::Node(_)]));
         let near = suggestion_or_all(name, known.map(|(name, _)| &**name));
-        check.error(path, format!("there is no node `{}`{near}", shortened(name)));
+        check.error(path, format!("unknown node `{}`{near}", shortened(name)));
         None
     }
 
@@ -208,7 +206,7 @@ impl Names {
             }
             for node in found {
                 if !seen.insert(node) {
-                    check.error(&path, format!("`{}` is named twice", shortened(name)));
+                    check.error(&path, format!("`{}` is listed twice", shortened(name)));
                     break;
                 }
                 nodes.push(node);
@@ -234,12 +232,12 @@ impl Names {
             any = true;
             let Some(members) = self.members.get(name) else {
                 let near = suggestion_or_all(name, self.members.keys().map(|name| &**name));
-                check.error(&path, format!("there is no node or client `{}`{near}", shortened(name)));
+                check.error(&path, format!("unknown node or client `{}`{near}", shortened(name)));
                 continue;
             };
             for member in members {
                 if !seen.insert(*member) {
-                    check.error(&path, format!("`{}` is named twice", shortened(name)));
+                    check.error(&path, format!("`{}` is listed twice", shortened(name)));
                     break;
                 }
                 endpoints.push(*member);

@@ -30,7 +30,7 @@ pub(crate) fn resolve(
         [("max_down", most.saturating_sub(1) / 2), ("max_crashed", most)].map(|(field, default)| {
             let limit = fields.optional(field).unwrap_or(default);
             if limit > most {
-                let message = format!("expected at most {most}, the number of nodes, found {limit}");
+                let message = format!("`{field}` is {limit}, but the cluster size is {most}");
                 fields.check.error(&path.field(field), message);
             }
             limit
@@ -104,7 +104,7 @@ fn kinds<'c>(
         check.unknown_field(path, member, &known);
     }
     if members.is_empty() {
-        check.form(path, "expected at least one kind of fault");
+        check.form(path, "expected at least one fault type");
     }
     found
 }

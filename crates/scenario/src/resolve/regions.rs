@@ -28,7 +28,7 @@ pub(crate) fn resolve(
         let place = place.field(name);
         let mut members = names.endpoints(check, &place, each(&place, who));
         if let Some(twice) = members.iter().find(|end| placed.contains(*end)) {
-            check.error(&place, format!("`{}` lives in another region already", names.name(*twice)));
+            check.error(&place, format!("`{}` is already in another region", names.name(*twice)));
         }
         placed.extend(members.iter().copied());
         members.sort_unstable();
@@ -41,7 +41,13 @@ pub(crate) fn resolve(
         && check.count() == before
         && let Some(homeless) = names.everybody().find(|end| !placed.contains(end))
     {
-        check.error(&place, format!("`{}` lives in no region", names.name(homeless)));
+        check.error(
+            &place,
+            format!(
+                "`{}` is not in any region\nhint: assign every node and client to a region",
+                names.name(homeless)
+            ),
+        );
     }
     round_trips(check, &path.field("network"), &mut regions, &written.network);
     regions
@@ -52,7 +58,7 @@ fn round_trips(check: &mut Check<'_>, path: &Path, regions: &mut Regions, writte
     if let Some(LatencyText(jitter)) = &written.jitter {
         latency::check(check, &path.field("jitter"), jitter);
         if written.round_trips.is_none() {
-            check.error(&path.field("jitter"), "jitter is that of `round_trips`, and there are none");
+            check.error(&path.field("jitter"), "`jitter` requires `round_trips`");
         }
         regions.jitter = Some(jitter.clone());
     }
@@ -61,7 +67,7 @@ fn round_trips(check: &mut Check<'_>, path: &Path, regions: &mut Regions, writte
     if regions.members.len() < 2 {
         check.error(
             &place,
-            "round trips are between regions; say in `cluster.regions` who lives in which, two at least",
+            "`round_trips` requires at least two regions\nhint: define them in `cluster.regions`",
         );
     }
     regions.round_trips = match trips {
@@ -77,7 +83,7 @@ fn round_trips(check: &mut Check<'_>, path: &Path, regions: &mut Regions, writte
     }
     let missing = pairs(regions).into_iter().find(|pair| !regions.round_trips.contains_key(pair));
     if let Some((one, other)) = missing {
-        check.error(&place, format!("the round trip between `{one}` and `{other}` is missing"));
+        check.error(&place, format!("missing round-trip time between `{one}` and `{other}`"));
     }
 }
 
@@ -94,12 +100,12 @@ fn published(check: &mut Check<'_>, place: &Path, regions: &Regions, name: &str)
     let tables = PublishedTable::all();
     let Some(table) = tables.iter().find(|table| table.name == name) else {
         let near = suggestion_or_all(name, tables.iter().map(|table| &*table.name));
-        check.error(place, format!("there is no published table `{}`{near}", shortened(name)));
+        check.error(place, format!("unknown round-trip table `{}`{near}", shortened(name)));
         return Trips::new();
     };
     for region in regions.members.keys().filter(|region| !table.regions.contains_key(*region)) {
         let near = suggestion_or_all(region, table.regions.keys().map(|region| &**region));
-        check.error(place, format!("{name} has no region `{}`{near}", shortened(region)));
+        check.error(place, format!("table `{name}` has no region `{}`{near}", shortened(region)));
     }
     let trip = |pair: (String, String)| table.round_trip(&pair.0, &pair.1).map(|trip| (pair, trip));
     pairs(regions).into_iter().filter_map(trip).collect()
@@ -110,7 +116,7 @@ fn own(check: &mut Check<'_>, place: &Path, regions: &Regions, table: &written::
     let mut known = |path: &Path, name: &String| {
         if !regions.members.contains_key(name) {
             let near = suggestion_or_all(name, regions.members.keys().map(|region| &**region));
-            check.error(path, format!("there is no region `{}`{near}", shortened(name)));
+            check.error(path, format!("unknown region `{}`{near}", shortened(name)));
         }
     };
     let mut found = Vec::new();
@@ -125,10 +131,13 @@ fn own(check: &mut Check<'_>, place: &Path, regions: &Regions, table: &written::
     }
     for (place, pair, trip) in found {
         if pair.0 == pair.1 {
-            let why = "within a region, the usual latency of the network holds";
+            let why = "a round-trip time requires two different regions\nhint: `cluster.network.latency` applies within a region";
             check.error(&place, why);
         } else if trips.contains_key(&pair) {
-            check.error(&place, "this round trip is there already, the other way round");
+            check.error(
+                &place,
+                "duplicate round-trip time\nhint: specify each pair of regions once, in either direction",
+            );
         }
         trips.insert(pair, trip);
     }

@@ -11,7 +11,10 @@ pub(crate) fn check(check: &mut Check<'_>, path: &Path, written: &Map<String, Js
         let path = path.field(list);
         name(check, &path, list);
         if check.top(list).is_some() || list == "strategy" {
-            check.error(&path, format!("`{list}` is a field of the story; choose another name"));
+            check.error(
+                &path,
+                format!("`{list}` is already the name of a scenario field\nhint: choose another name"),
+            );
         }
         let Some(settings) = fields(check, &path, settings) else { continue };
         for (setting, changes) in settings {
@@ -26,14 +29,14 @@ pub(crate) fn check(check: &mut Check<'_>, path: &Path, written: &Map<String, Js
 fn name(check: &mut Check<'_>, path: &Path, list: &str) {
     check.plain_name(path, list);
     if list.contains('.') {
-        check.error(path, "a list's name has no dot: it would look like a path");
+        check.error(path, "the name of a group of settings must not contain `.`");
     }
 }
 
 fn fields<'j>(check: &mut Check<'_>, path: &Path, json: &'j Json) -> Option<&'j Map<String, Json>> {
     let found = json.as_object().filter(|fields| !fields.is_empty());
     if found.is_none() {
-        check.form(path, "expected an object with one field at least");
+        check.form(path, "expected an object with at least one field");
     }
     found
 }

@@ -7,8 +7,8 @@ use super::client::Keys;
 use crate::path::Path;
 use crate::written::Argument;
 
-const FORMS: &str = "[\"r\", register], [\"w\", register, value], [\"append\", register, value], [\"add\", register, number] \
-                     or [\"if\", register, \"=\", value] (or \"!=\", \"<\", \">=\")";
+const FORMS: &str = "[\"r\", key], [\"w\", key, value], [\"append\", key, value], [\"add\", key, number] \
+                     or [\"if\", key, \"=\", value], which can also compare with \"!=\", \"<\" or \">=\"";
 
 /// What a client is going to do. Each register gets a number of its own.
 pub(super) fn planned(check: &mut Check<'_>, path: &Path, keys: &mut Keys, argument: &Argument) -> Operation {
@@ -16,7 +16,7 @@ pub(super) fn planned(check: &mut Check<'_>, path: &Path, keys: &mut Keys, argum
         Argument::Steps(steps) => steps.as_slice(),
         other => {
             let path = if *other == Argument::Missing { path.clone() } else { path.field("arg") };
-            check.form(&path, "`txn` needs `arg`, a list of steps: [[\"r\", \"x\"], [\"w\", \"y\", 1]]");
+            check.form(&path, "`txn` requires an array of steps as its `arg`\nhint: for example, [[\"r\", \"x\"], [\"w\", \"y\", 1]]");
             &[]
         }
     };
@@ -24,7 +24,7 @@ pub(super) fn planned(check: &mut Check<'_>, path: &Path, keys: &mut Keys, argum
     for (index, parts) in steps.iter().enumerate() {
         let path = path.field("arg").index(index);
         let Some(clause) = clause(parts) else {
-            check.error(&path, format!("no step of a transaction; expected {FORMS}"));
+            check.error(&path, format!("invalid transaction step\nhint: use {FORMS}"));
             continue;
         };
         if let Some(Value::Text(register)) = parts.get(1) {

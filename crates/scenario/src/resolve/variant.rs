@@ -8,6 +8,7 @@ use anachron_world::OperatorAction;
 use super::check::Check;
 use super::client::node_choice;
 use super::names::{Names, each};
+use crate::json::shortened;
 use crate::path::Path;
 use crate::written::{self, QuantityText};
 use crate::{Available, Bounds, Expectation, ExpectedVerdict, SeedRange, Strategy, Variant};
@@ -25,19 +26,21 @@ pub(crate) fn resolve(
     written: Vec<written::Variant>,
 ) -> Vec<Variant> {
     if written.is_empty() {
-        check.form(path, "expected at least one variant: a strategy to run the story under");
+        check.form(path, "expected at least one variant");
     }
     let mut taken = BTreeSet::new();
     let mut variants = Vec::with_capacity(written.len());
     for (index, written) in written.into_iter().enumerate() {
         let path = path.index(index);
         check.kebab_case(&path.field("name"), &written.name);
-        check.not_blank(&path.field("title"), &written.title);
+        if let Some(title) = &written.title {
+            check.not_blank(&path.field("title"), title);
+        }
         if let Some(notice) = &written.notice {
             check.not_blank(&path.field("notice"), notice);
         }
         if !taken.insert(written.name.clone()) {
-            check.error(&path.field("name"), format!("there is a variant `{}` already", written.name));
+            check.error(&path.field("name"), format!("duplicate variant `{}`", shortened(&written.name)));
         }
         variants.push(one(check, &path, names, duration, written));
     }
@@ -58,7 +61,7 @@ fn one(
         let path = strategy_path.field("weakenings").index(index);
         check.kebab_case(&path, weakening);
         if !on.insert(weakening) {
-            check.error(&path, format!("the weakening `{weakening}` is named twice"));
+            check.error(&path, format!("duplicate injected bug `{}`", shortened(weakening)));
         }
     }
     let mut node_choices = Vec::new();
@@ -67,7 +70,7 @@ fn one(
         let choice = node_choice(check, &path, names, choice);
         for client in names.clients(check, &path, name) {
             if node_choices.iter().any(|(other, _)| *other == client) {
-                check.error(&path, "a client of this group has a choice of its own beside this one");
+                check.error(&path, "`client_nodes` has more than one entry for the same client\nhint: list either the group or its members");
                 break;
             }
             node_choices.push((client, choice.clone()));
@@ -76,10 +79,13 @@ fn one(
     node_choices.sort_by_key(|(client, _)| *client);
     let operator_path = path.field("operator");
     let operator = written.operator.map(|actions| operator(check, &operator_path, names, duration, &actions));
-    let expect = expectation(check, &path.field("expect"), names, duration, written.expect);
+    let expect = match written.expect {
+        Some(expect) => expectation(check, &path.field("expect"), names, duration, expect),
+        None => Expectation::of(ExpectedVerdict::Linearizable),
+    };
     Variant {
         name: written.name,
-        title: written.title,
+        title: written.title.unwrap_or_else(|| written.strategy.name.clone()),
         notice: written.notice,
         strategy: Strategy {
             name: written.strategy.name,
@@ -126,13 +132,16 @@ pub(crate) fn operator(
         let (Some(command), None) = (orders.next(), orders.next()) else {
             check.form(
                 &path,
-                "expected exactly one of `promote`, `transfer`, `add_learner`, `add_voter`, `remove` and `voters`",
+                "expected exactly one of `promote`, `transfer`, `add_learner`, `add_voter`, `remove` or `voters`",
             );
             continue;
         };
         if let Some(promoted) = promoted {
             if tell.is_some() {
-                check.form(&path.field("tell"), "whom `promote` names is told; leave `tell` out");
+                check.form(
+                    &path.field("tell"),
+                    "`promote` is always sent to the node being promoted\nhint: remove this field",
+                );
             }
             tell = Some(promoted);
         }
@@ -154,24 +163,24 @@ fn expectation(
     if let Some(kind) = &written.kind {
         check.kebab_case(&path.field("kind"), kind);
         if written.verdict == ExpectedVerdict::Linearizable {
-            check.form(&path.field("kind"), "a linearizable run shows no anomaly; leave `kind` out");
+            check.form(&path.field("kind"), "a linearizable history has no anomaly\nhint: remove this field, or set `verdict` to `not-linearizable`");
         }
     }
     if let Some(levels) = &written.holds {
         let path = path.field("holds");
         if written.verdict == ExpectedVerdict::Linearizable {
-            check.form(&path, "of a linearizable run every level holds; leave `holds` out");
+            check.form(&path, "a linearizable history satisfies every consistency level\nhint: remove `holds`, or set `verdict` to `not-linearizable`");
         }
         for (index, level) in levels.iter().enumerate() {
             if levels[..index].contains(level) {
-                check.error(&path.index(index), format!("the level `{}` is named twice", level.name()));
+                check.error(&path.index(index), format!("duplicate consistency level `{}`", level.name()));
             }
         }
     }
     if let Some(k) = written.k_atomicity
         && (k < 2 || written.verdict == ExpectedVerdict::Linearizable)
     {
-        let message = "expected 2 or more, of a run that is not linearizable (k is 1 for one that is)";
+        let message = "`k_atomicity` must be at least 2 and requires the verdict `not-linearizable`";
         check.form(&path.field("k_atomicity"), message);
     }
     let available_path = path.field("available");
@@ -181,7 +190,7 @@ fn expectation(
     }
     let measures = written.measures.into_iter().map(|(measure, bounds)| {
         if bounds.least.is_none() && bounds.most.is_none() {
-            check.form(&path.field("measures").field(&measure), "expected `least`, `most` or both");
+            check.form(&path.field("measures").field(&measure), "expected `min`, `max` or both");
         }
         let [least, most] = [bounds.least, bounds.most].map(|bound| bound.map(|QuantityText(bound)| bound));
         Bounds { measure, least, most }
@@ -189,10 +198,13 @@ fn expectation(
     let measures = measures.collect();
     let seeds = written.seeds.map(|seeds| {
         if seeds.to <= seeds.from {
-            let message = format!("expected a seed above {}: the range ends before it", seeds.from);
+            let message = format!(
+                "the seed range is empty\nhint: `to` is exclusive, so it must be greater than {}",
+                seeds.from
+            );
             check.error(&path.field("seeds").field("to"), message);
         } else if seeds.to - seeds.from > MOST_SEEDS {
-            let message = format!("expected {MOST_SEEDS} seeds at most, found {}", seeds.to - seeds.from);
+            let message = format!("expected at most {MOST_SEEDS} seeds, found {}", seeds.to - seeds.from);
             check.error(&path.field("seeds").field("to"), message);
         }
         SeedRange { from: seeds.from, to: seeds.to, occurs: seeds.occurs }

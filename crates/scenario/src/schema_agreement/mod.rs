@@ -80,7 +80,7 @@ fn samples(schema: &Value) -> Vec<(String, Value)> {
 
 /// The fields that an object may have, if the mistake is that it has another.
 fn allowed_fields(mistake: &str) -> Option<Vec<String>> {
-    let (_, listed) = mistake.split_once("fields here are ")?;
+    let (_, listed) = mistake.split_once("valid fields are ")?;
     let mut fields: Vec<String> = listed.split('`').skip(1).step_by(2).map(str::to_owned).collect();
     fields.sort();
     Some(fields)
@@ -192,7 +192,9 @@ fn field_sets(schema: &Value, into: &mut BTreeSet<Vec<String>>) {
     match schema {
         Value::Object(members) => {
             if let Some(Value::Object(fields)) = members.get("properties") {
-                let mut names: Vec<String> = fields.keys().cloned().collect();
+                // Error messages list only the documented name of a field.
+                let documented = fields.iter().filter(|(_, field)| field.get("doNotSuggest").is_none());
+                let mut names: Vec<String> = documented.map(|(name, _)| name.clone()).collect();
                 names.sort();
                 into.insert(names);
             }
@@ -224,10 +226,10 @@ fn the_schema_refuses_every_mistake_of_form_and_nothing_that_is_right() {
         parts(sample).into_iter().map(move |(part, under)| (String::clone(&path), part, under))
     };
     for (path, value, under) in samples(&schema).into_iter().flat_map(parts) {
-        let mistakes = read(&value.to_string()).err();
+        let mistakes = read(&value.to_string(), "sample").err();
         assert_eq!(mistakes, None, "{path}: the part with {under}");
         changes(&value, &under, |changed, change| {
-            let mistakes = match read(&changed.to_string()) {
+            let mistakes = match read(&changed.to_string(), "sample") {
                 Ok(scenario) => {
                     // What the program takes can be run.
                     for variant in &scenario.variants {

@@ -43,7 +43,8 @@ impl<'s> Validator<'s> {
         let mut used = BTreeSet::new();
         for (keyword, rule) in schema {
             let holds = match keyword.as_str() {
-                "$schema" | "$defs" | "title" | "description" | "examples" | "then" | "else" => true,
+                "$schema" | "$defs" | "title" | "description" | "examples" | "doNotSuggest" | "then"
+                | "else" => true,
                 "$ref" => {
                     let pointer = rule.as_str().expect("a reference").trim_start_matches('#');
                     let target = self.schema.pointer(pointer).expect("a definition");

@@ -27,9 +27,7 @@ pub(crate) fn written(scheduled: &ScheduledFault, names: &Names<'_>) -> Result<J
     let fault = match fault {
         Fault::AtLeader(each) => {
             template = at_leader(each).ok_or_else(|| {
-                WriteError::new(
-                    "no file can say this fault: what it strikes beside the leader depends on who that is",
-                )
+                WriteError::new("cannot write a fault whose other targets depend on which node is the leader")
             })?;
             &template
         }
@@ -81,10 +79,10 @@ enum Victims {
 
 fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
     let parts = fault.parts();
-    let first = parts.first().ok_or_else(|| WriteError::new("a fault strikes nothing"))?;
+    let first = parts.first().ok_or_else(|| WriteError::new("cannot write a fault that has no target"))?;
     let (kind, fields) = words(first)?;
     if parts.iter().any(|part| words(part).map_or(true, |(other, its)| other != kind || its.0 != fields.0)) {
-        return Err(WriteError::new("different faults are one; in a file each is a fault of its own"));
+        return Err(WriteError::new("cannot write a fault that combines different types of fault"));
     }
     let victims = match first {
         Fault::Partition { groups } => {
@@ -110,7 +108,9 @@ fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
 
 /// The kind of a single fault, and its fields beside the victims.
 fn words(fault: &Fault) -> Result<(&'static str, Object), WriteError> {
-    let told = fault.told().ok_or_else(|| WriteError::new("a fault within a fault"))?;
+    let told = fault
+        .told()
+        .ok_or_else(|| WriteError::new("cannot write a fault that is nested in another fault"))?;
     Ok((told.kind, fields(&told.fields)))
 }
 

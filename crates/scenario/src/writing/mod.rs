@@ -88,13 +88,16 @@ impl From<Object> for Json {
 /// The text of a scenario's file.
 pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
     // The objects stand in the order in which clients name them; if it is another one, the file says so.
-    let mut mistake = WriteError::new("no file can say all of this scenario");
+    let mut mistake = WriteError::new("the scenario file format cannot represent this scenario");
     for with_keys in [false, true] {
         let text = layout::text(&file(scenario, with_keys)?);
         match Scenario::parse(&text) {
             Ok(read) if read == *scenario => return Ok(text),
             Ok(read) => {
-                mistake = WriteError(format!("no file can say these {}", difference(scenario, &read)));
+                mistake = WriteError(format!(
+                    "the scenario file format cannot represent this scenario's {}",
+                    difference(scenario, &read)
+                ));
             }
             Err(errors) => mistake = WriteError(errors.to_string()),
         }
@@ -106,16 +109,16 @@ pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
 fn difference(scenario: &Scenario, read: &Scenario) -> &'static str {
     match () {
         () if scenario.faults != read.faults => "faults",
-        () if scenario.fault_plan != read.fault_plan => "drawn faults",
+        () if scenario.fault_plan != read.fault_plan => "fault plan",
         () if scenario.cluster != read.cluster => "links, clocks or disks",
         () if scenario.clients != read.clients => "clients",
         () if scenario.keys != read.keys => "keys",
         () if (&scenario.initial, &scenario.own_initial) != (&read.initial, &read.own_initial) => {
             "initial values"
         }
-        () if scenario.operator != read.operator => "actions of the operator",
+        () if scenario.operator != read.operator => "operator actions",
         () if scenario.variants != read.variants => "variants",
-        () => "texts",
+        () => "descriptive fields",
     }
 }
 
@@ -141,15 +144,15 @@ fn file(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with_unless(!scenario.course, "course", true)
         .with_some("theme", text(&scenario.theme))
         .with_some("lesson", text(&scenario.lesson))
-        .with("story", &*scenario.story)
-        .with("notice", &*scenario.notice)
+        .with_unless(scenario.story.is_empty(), "story", &*scenario.story)
+        .with_unless(scenario.notice.is_empty(), "notice", &*scenario.notice)
         .with_some("why", text(&scenario.why))
         .with_some("rule", text(&scenario.rule))
         .with_some("cure", text(&scenario.cure))
         .with_unless(in_practice.is_empty(), "in_practice", in_practice)
         .with_some("question", text(&scenario.question))
         .with_some("answer", text(&scenario.answer))
-        .with("source", &*scenario.source)
+        .with_unless(scenario.source.is_empty(), "source", &*scenario.source)
         .with("model", scenario.model.name())
         .with_some("initial", initial(scenario))
         .with_unless(!with_keys, "keys", scenario.keys.clone())

@@ -26,7 +26,9 @@ pub(crate) fn written(plan: &FaultPlan, scenario: &Scenario) -> Result<Json, Wri
             FaultKind::AtClients(kind) => (2, &**kind),
             kind => (0, kind),
         };
-        let told = kind.told().ok_or_else(|| WriteError::new("a kind of drawn fault within another"))?;
+        let told = kind
+            .told()
+            .ok_or_else(|| WriteError::new("cannot write a random fault that is nested in another one"))?;
         let mut entry = Object::default().with("every", duration(*mean_interval)).with_unless(
             kind.is_momentary(),
             "lasting",

@@ -75,6 +75,28 @@ pub(crate) struct Mix {
     pub(crate) resign: Option<u32>,
 }
 
+impl Mix {
+    /// Returns the weights that the file specifies.
+    pub(crate) fn weights(&self) -> impl Iterator<Item = (u32, OperationKind)> {
+        let weights = [
+            (OperationKind::Read, self.read),
+            (OperationKind::Write, self.write),
+            (OperationKind::CompareAndSet, self.cas),
+            (OperationKind::Append, self.append),
+            (OperationKind::Delete, self.delete),
+            (OperationKind::Enqueue, self.enqueue),
+            (OperationKind::Dequeue, self.dequeue),
+            (OperationKind::Add, self.add),
+            (OperationKind::Remove, self.remove),
+            (OperationKind::Contains, self.contains),
+            (OperationKind::Increment, self.increment),
+            (OperationKind::Claim, self.claim),
+            (OperationKind::Resign, self.resign),
+        ];
+        weights.into_iter().filter_map(|(kind, weight)| Some((weight?, kind)))
+    }
+}
+
 /// A distribution over keys by name, or a weight for each.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum KeyChoice {
@@ -97,7 +119,7 @@ impl<'de> Deserialize<'de> for KeyChoice {
             type Value = KeyChoice;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`uniform`, `zipf` or a list of whole numbers, one weight a key")
+                f.write_str("`uniform`, `zipf` or an array with one integer weight per key")
             }
 
             fn visit_str<E: de::Error>(self, word: &str) -> Result<KeyChoice, E> {
@@ -133,7 +155,7 @@ impl<'de> Deserialize<'de> for ValuesText {
             type Value = ValuesText;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("`unique`, or how many different values as a whole number from 0 to 4294967295")
+                f.write_str("`unique` or a number of distinct values (at most 4294967295)")
             }
 
             fn visit_str<E: de::Error>(self, word: &str) -> Result<ValuesText, E> {

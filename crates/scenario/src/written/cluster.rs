@@ -59,7 +59,7 @@ impl<'de> Deserialize<'de> for RoundTrips {
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "the name of a published table, or round trips such as {\"east\": {\"west\": \"70ms\"}}",
+                    "the name of a published table, or round-trip times such as {\"east\": {\"west\": \"70ms\"}}",
                 )
             }
 

@@ -30,16 +30,16 @@ pub(crate) struct File {
     /// For editors; says where the schema is.
     #[serde(rename = "$schema", default)]
     pub(crate) _schema: Option<String>,
-    pub(crate) id: String,
+    pub(crate) id: Option<String>,
     pub(crate) engine: Option<u32>,
     pub(crate) number: Option<u32>,
-    pub(crate) title: String,
+    pub(crate) title: Option<String>,
     #[serde(default)]
     pub(crate) course: bool,
     pub(crate) theme: Option<String>,
     pub(crate) lesson: Option<String>,
-    pub(crate) story: String,
-    pub(crate) notice: String,
+    pub(crate) story: Option<String>,
+    pub(crate) notice: Option<String>,
     pub(crate) why: Option<String>,
     pub(crate) rule: Option<String>,
     pub(crate) cure: Option<String>,
@@ -47,14 +47,14 @@ pub(crate) struct File {
     pub(crate) in_practice: Vec<InPractice>,
     pub(crate) question: Option<String>,
     pub(crate) answer: Option<String>,
-    pub(crate) source: String,
-    pub(crate) model: Model,
+    pub(crate) source: Option<String>,
+    pub(crate) model: Option<Model>,
     pub(crate) initial: Option<Initial>,
     #[serde(default)]
     pub(crate) keys: Vec<String>,
     #[serde(default)]
     pub(crate) cluster: Cluster,
-    pub(crate) clients: Vec<Client>,
+    pub(crate) clients: Option<Vec<Client>>,
     /// Read field by field, as the description of each fault asks: see `resolve/fields.rs`.
     #[serde(rename = "faults", default)]
     pub(crate) _faults: Option<IgnoredAny>,
@@ -63,10 +63,17 @@ pub(crate) struct File {
     pub(crate) _fault_plan: Option<IgnoredAny>,
     #[serde(default)]
     pub(crate) operator: Vec<OperatorAction>,
-    pub(crate) duration: DurationText,
+    pub(crate) duration: Option<DurationText>,
     #[serde(default)]
     pub(crate) afterwards: Afterwards,
-    pub(crate) variants: Vec<Variant>,
+    /// Moved into `variants` before decoding, like `seed` and `expect`: see `canonical.rs`.
+    #[serde(rename = "strategy", default)]
+    pub(crate) _strategy: Option<IgnoredAny>,
+    #[serde(rename = "seed", default)]
+    pub(crate) _seed: Option<IgnoredAny>,
+    #[serde(rename = "expect", default)]
+    pub(crate) _expect: Option<IgnoredAny>,
+    pub(crate) variants: Option<Vec<Variant>>,
     #[serde(default)]
     pub(crate) settings: serde_json::Map<String, serde_json::Value>,
 }

@@ -15,7 +15,7 @@ impl Visitor<'_> for ScalarVisitor {
     type Value = Scalar;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a whole number of at most 64 bits, a text or null")
+        f.write_str("a 64-bit integer, a string or null")
     }
 
     fn visit_unit<E: de::Error>(self) -> Result<Scalar, E> {
@@ -57,9 +57,7 @@ impl<'de> Deserialize<'de> for Initial {
             type Value = Initial;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(
-                    "a whole number of at most 64 bits, a text, null, or an object with a value for each key",
-                )
+                f.write_str("a 64-bit integer, a string, null, or an object with one value per key")
             }
 
             fn visit_unit<E: de::Error>(self) -> Result<Initial, E> {
@@ -115,7 +113,7 @@ impl<'de> Deserialize<'de> for Item {
             type Value = Item;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a value, or a step of a transaction such as [\"r\", \"x\"]")
+                f.write_str("a value, or a transaction step such as [\"r\", \"x\"]")
             }
 
             fn visit_unit<E: de::Error>(self) -> Result<Item, E> {
@@ -155,7 +153,7 @@ impl<'de> Deserialize<'de> for Argument {
             type Value = Argument;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a whole number of at most 64 bits, a text or null; for `cas` a list of two: [expected, new]; for `txn` a list of steps")
+                f.write_str("a 64-bit integer, a string, null, or an array (for `cas` and `txn`)")
             }
 
             fn visit_unit<E: de::Error>(self) -> Result<Argument, E> {
@@ -186,7 +184,7 @@ impl<'de> Deserialize<'de> for Argument {
                     Ok([expected, new]) if steps.is_empty() => Ok(Argument::Pair(expected, new)),
                     Err(values) if values.is_empty() && !steps.is_empty() => Ok(Argument::Steps(steps)),
                     _ => Err(de::Error::custom(
-                        "expected a list of two, [expected, new], or of steps, [[\"r\", \"x\"], [\"w\", \"y\", 1]]",
+                        "invalid array argument\nhint: `cas` takes [expected, new], and `txn` takes steps such as [[\"r\", \"x\"], [\"w\", \"y\", 1]]",
                     )),
                 }
             }
@@ -210,7 +208,7 @@ impl<'de> Visitor<'de> for NamesVisitor {
     type Value = Names;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a name or a list of names")
+        f.write_str("a name or an array of names")
     }
 
     fn visit_str<E: de::Error>(self, name: &str) -> Result<Names, E> {
@@ -247,7 +245,7 @@ impl<'de> Deserialize<'de> for NodeList {
             type Value = NodeList;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("how many, as a whole number from 0 to 4294967295, or a list of names")
+                f.write_str("a count (at most 4294967295) or an array of names")
             }
 
             fn visit_i64<E: de::Error>(self, number: i64) -> Result<NodeList, E> {
@@ -291,7 +289,7 @@ impl<'de> Deserialize<'de> for NodeChoice {
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "a node's name, `leader`, `nearest`, `sticky`, `round-robin`, or an object such as {\"round-robin\": [\"n2\", \"n3\"]}",
+                    "a node name, `leader`, `nearest`, `sticky`, `round-robin`, or an object such as {\"round-robin\": [\"n2\", \"n3\"]}",
                 )
             }
 
@@ -316,13 +314,14 @@ impl<'de> Deserialize<'de> for NodeChoice {
 
 /// The first key of an object that must have exactly one.
 pub(crate) fn only_key<'de, K: Deserialize<'de>, A: MapAccess<'de>>(map: &mut A) -> Result<K, A::Error> {
-    map.next_key()?.ok_or_else(|| de::Error::custom("expected an object with one field, found an empty one"))
+    map.next_key()?
+        .ok_or_else(|| de::Error::custom("expected an object with exactly one field, found an empty object"))
 }
 
 /// Makes sure that it has no second.
 pub(crate) fn no_more<'de, A: MapAccess<'de>>(map: &mut A) -> Result<(), A::Error> {
     match map.next_key::<String>()? {
         None => Ok(()),
-        Some(_) => Err(de::Error::custom("expected an object with one field, found more")),
+        Some(_) => Err(de::Error::custom("expected an object with exactly one field, found several")),
     }
 }

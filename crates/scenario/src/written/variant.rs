@@ -6,6 +6,7 @@ use serde::Deserialize;
 use serde::de::{Deserializer, Error as _};
 
 use super::{Names, NodeChoice, Scalar};
+use crate::json::shortened;
 use crate::quantity::{DurationText, RatioText};
 use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Occurs, Quantity};
 
@@ -13,14 +14,14 @@ use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Occurs, Quantit
 #[serde(deny_unknown_fields)]
 pub(crate) struct Variant {
     pub(crate) name: String,
-    pub(crate) title: String,
+    pub(crate) title: Option<String>,
     pub(crate) notice: Option<String>,
     pub(crate) strategy: Strategy,
     #[serde(default)]
     pub(crate) client_nodes: BTreeMap<String, NodeChoice>,
     pub(crate) operator: Option<Vec<OperatorAction>>,
     pub(crate) seed: Option<u64>,
-    pub(crate) expect: Expect,
+    pub(crate) expect: Option<Expect>,
 }
 
 #[derive(Deserialize)]
@@ -87,8 +88,12 @@ impl<'de> Deserialize<'de> for QuantityText {
         } else {
             text.parse::<RatioText>().ok().filter(|ratio| ratio.0.is_zero()).map(|_| Quantity::Millionths(0))
         };
-        let wrong =
-            || D::Error::custom(format!("`{text}` is no duration and no number such as \"3\" or \"1/100\""));
+        let wrong = || {
+            D::Error::custom(format!(
+                "expected a duration or a number such as \"20ms\", \"3\" or \"1/100\", found `{}`",
+                shortened(&text)
+            ))
+        };
         quantity.map(Self).ok_or_else(wrong)
     }
 }

@@ -66,13 +66,13 @@ fn a_mistake_is_told_with_its_place() {
     // Escapes take more room in the file than in the text.
     let (line, column, message) = complaint("\"é\" {R#1}");
     assert_eq!((line, column), (5, 20));
-    assert!(message.starts_with("there is no client `R`"), "{message}");
+    assert!(message.starts_with("unknown client `R`"), "{message}");
     for (notice, said) in [
         ("{Q#2}", "from 1 to 1"),
         ("{Q#1 wen}", "`when`, `took`, `by` or `stamp`"),
-        ("{n9 at 5ms}", "there is no node `n9`"),
+        ("{n9 at 5ms}", "unknown node `n9`"),
         ("{n1 at 5}", "has no unit"),
-        ("{Q#1", "has no `}`"),
+        ("{Q#1", "unterminated placeholder"),
     ] {
         let (.., message) = complaint(notice);
         assert!(message.contains(said), "{notice}: {message}");

@@ -34,9 +34,9 @@ fn the_leader_stands_for_each_node_that_may_lead() {
     let n = |numbers: &[u16]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();
     assert_eq!(nodes, [n(&[0, 1]), n(&[1]), n(&[1, 2])], "n2 is named once, also if it leads");
     // A mistake whoever leads is one.
-    assert!(mistake(r#"{"at": "5ms", "pause": ["leader", "n9"]}"#).contains("no node `n9`"));
+    assert!(mistake(r#"{"at": "5ms", "pause": ["leader", "n9"]}"#).contains("unknown node `n9`"));
     assert!(mistake(r#"{"at": "5ms", "cut": {"from": "leader", "to": "leader"}}"#).contains("no link"));
-    assert!(mistake(r#"{"at": "5ms", "pause": ["leader", "leader"]}"#).contains("named twice"));
+    assert!(mistake(r#"{"at": "5ms", "pause": ["leader", "leader"]}"#).contains("listed twice"));
     // Sides that name the leader and its node are still sides.
     let sides = fault(r#"{"at": "5ms", "partition": [["leader"], ["n1", "n2", "A"]]}"#).fault;
     let Fault::AtLeader(each) = sides else { panic!("{sides:?}") };
@@ -62,14 +62,14 @@ fn a_time_can_be_drawn() {
     ));
     for (text, expected) in [
         (r#"{"at": {"uniform": {"low": "1ms", "high": "1s"}}, "pause": "n1"}"#, "not before the end"),
-        (r#"{"at": {"uniform": {"low": "9ms", "high": "1ms"}}, "pause": "n1"}"#, "is above"),
-        (r#"{"at": {"exponential": {"mean": "1s"}}, "until": "5ms", "pause": "n1"}"#, "expected `lasting`"),
-        (r#"{"at": "1ms", "until": "5ms", "lasting": "1ms", "pause": "n1"}"#, "leave `lasting` out"),
+        (r#"{"at": {"uniform": {"low": "9ms", "high": "1ms"}}, "pause": "n1"}"#, "is greater than"),
+        (r#"{"at": {"exponential": {"mean": "1s"}}, "until": "5ms", "pause": "n1"}"#, "use `lasting`"),
+        (r#"{"at": "1ms", "until": "5ms", "lasting": "1ms", "pause": "n1"}"#, "remove `lasting`"),
         (
             r#"{"at": "1ms", "lasting": "1ms", "clock-step": {"nodes": "n1", "by": "1ms"}}"#,
-            "leave `lasting` out",
+            "remove `lasting`",
         ),
-        (r#"{"at": "1ms", "lasting": "0ms", "pause": "n1"}"#, "above zero"),
+        (r#"{"at": "1ms", "lasting": "0ms", "pause": "n1"}"#, "greater than zero"),
         (r#"{"at": "1ms", "lasting": "1s", "pause": "n1"}"#, "after the end"),
     ] {
         assert!(mistake(text).contains(expected), "{text}: {}", mistake(text));
@@ -94,7 +94,7 @@ fn a_plan_can_aim_at_the_leader_and_at_clients() {
         kinds,
         [FaultKind::AtLeader(boxed(FaultKind::Deaf)), FaultKind::AtClients(boxed(FaultKind::OneWay))]
     );
-    assert!(plan("{}").expect_err("no kinds").contains("the field `kinds` is missing"));
+    assert!(plan("{}").expect_err("no kinds").contains("missing field `kinds`"));
     let wrong =
         plan(&format!(r#"{{"at_clients": {{"crash": {rhythm}}}}}"#)).expect_err("clients don't crash");
     assert!(wrong.contains("unknown field `crash`"), "{wrong}");
@@ -127,20 +127,17 @@ fn a_client_with_streams_has_several_operations_open() {
     let names: Vec<String> = grouped.expect("right").clients.into_iter().map(|client| client.name).collect();
     assert_eq!(names, ["A1.1", "A1.2", "A2.1", "A2.2"]);
     for (client, expected) in [
-        (
-            format!(r#"{{"name": "A", "streams": 4, "operations": {three}}}"#),
-            "no more streams than operations",
-        ),
+        (format!(r#"{{"name": "A", "streams": 4, "operations": {three}}}"#), "more streams than operations"),
         (format!(r#"{{"name": "A", "streams": 0, "workload": {workload}}}"#), "at least 1"),
         (
             format!(r#"{{"name": "A", "count": 200, "streams": 200, "workload": {workload}}}"#),
-            "10000 clients in all",
+            "at most 10000 clients",
         ),
-        (format!(r#"{{"name": "n1", "streams": 2, "workload": {workload}}}"#), "taken already"),
+        (format!(r#"{{"name": "n1", "streams": 2, "workload": {workload}}}"#), "already in use"),
     ] {
         let found = read(&client).expect_err(&client);
         assert!(found.contains(expected), "{client}: {found}");
     }
     assert!(mistake(r#"{"at": "5ms", "client-crash": ["A", "n1"]}"#).contains("expected clients"));
-    assert!(mistake(r#"{"at": "5ms", "until": "6ms", "session-expiry": "A"}"#).contains("has no end"));
+    assert!(mistake(r#"{"at": "5ms", "until": "6ms", "session-expiry": "A"}"#).contains("is instantaneous"));
 }

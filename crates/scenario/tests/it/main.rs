@@ -5,5 +5,6 @@
 mod captions;
 mod catalogue;
 mod faults;
+mod minimal;
 mod mistakes;
 mod writing;

@@ -38,13 +38,12 @@ fn the_good_story_is_good() {
 }
 
 #[test]
-fn an_error_shows_the_line_and_a_mark_under_the_place() {
+fn an_error_displays_its_location_message_and_hints() {
     let errors = Scenario::parse(&with("\"latency\"", "\"latnecy\"")).expect_err("a mistake");
     assert_eq!(
         errors.to_string(),
-        "8:41 cluster.network.latnecy: unknown field `latnecy`; did you mean `latency`? The fields here are \
-         `latency`, `drop`, `duplicate`, `reorder`, `fifo`, `round_trips`, `jitter`, `clients` or `links`\n\
-         8 |   \"cluster\": { \"nodes\": 3, \"network\": { \"latnecy\": \"2ms\" } },\n  |                                         ^"
+        "8:41 cluster.network.latnecy: unknown field `latnecy`\nhint: did you mean `latency`?\nhint: valid fields are \
+         `latency`, `drop`, `duplicate`, `reorder`, `fifo`, `round_trips`, `jitter`, `clients` and `links`"
     );
 }
 
@@ -52,23 +51,23 @@ fn an_error_shows_the_line_and_a_mark_under_the_place() {
 fn a_fault_that_does_nothing_is_told_what_faults_do() {
     let errors =
         Scenario::parse(&with(", \"partition\": [[\"n1\", \"n2\"], [\"n3\"]]", "")).expect_err("a mistake");
-    assert!(errors.first().message.starts_with("this fault does nothing; expected `partition`, `cut`,"));
+    assert!(errors.first().message.starts_with("missing fault type\nhint: add one of `partition`, `cut`,"));
 }
 
 #[test]
-fn the_mark_stands_under_the_place_on_long_lines_and_after_wide_characters() {
+fn columns_count_characters_rather_than_bytes() {
     let text = with("\"A small story\"", &format!("\"{}\", \"é\": 1", "ü".repeat(200)));
-    let errors = Scenario::parse(&text).expect_err("a mistake").to_string();
-    let lines: Vec<&str> = errors.lines().collect();
-    let mark = lines[2].chars().position(|c| c == '^').expect("a mark");
-    assert_eq!(lines[1].chars().skip(mark).take(3).collect::<String>(), "\"é\"");
-    assert!(lines[1].chars().count() < 120);
+    let errors = Scenario::parse(&text).expect_err("a mistake");
+    let error = errors.first();
+    assert_eq!(error.source_line.chars().skip(error.column - 1).take(3).collect::<String>(), "\"é\"");
 }
 
 /// What is replaced in the good story, and what by.
 const MISTAKES: &[(&str, &str)] = &[
     // Of form.
-    ("\"title\": \"A small story\",", ""),
+    ("\"strategy\": { \"name\": \"raft\" }, ", ""),
+    ("\"story\":", "\"setup\": \"Twice.\", \"story\":"),
+    ("\"duration\"", "\"strategy\": \"abd\", \"seed\": 2, \"duration\""),
     ("\"variants\": [", "\"variants\": [], \"varaints\": ["),
     ("\"variants\": [", "\"variants\": [], \"pictures\": ["),
     ("\"node\": \"n1\"", "\"node\": 1"),
@@ -96,7 +95,7 @@ const MISTAKES: &[(&str, &str)] = &[
     ("\"arg\": 1 ", "\"arg\": [1] "),
     ("\"nodes\": 3,", "\"nodes\": 3, \"nodes\": 5,"),
     ("\"nodes\": 3,", "\"nodes\": 3.5,"),
-    ("\"nodes\": 3,", "\"nodes\": 3 // three"),
+    ("\"nodes\": 3,", "\"nodes\": 3 # three"),
     ("\"arg\": 1 }] },", "\"arg\": 1 }] }"),
     // Of sense.
     ("\"small\"", "\"Small\""),

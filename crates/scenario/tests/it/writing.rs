@@ -108,6 +108,6 @@ fn what_no_file_can_say_is_an_error() {
         fault,
         label: "nothing".into(),
     }];
-    let error = scenario.to_json().expect_err("a fault that strikes nothing");
-    assert!(error.to_string().contains("strikes nothing"), "{error}");
+    let error = scenario.to_json().expect_err("a fault that has no target");
+    assert!(error.to_string().contains("has no target"), "{error}");
 }

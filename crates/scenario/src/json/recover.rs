@@ -1,0 +1,67 @@
+//! Decoding that continues after an error, so that all errors in a file are reported together.
+//!
+//! Serde stops at the first error. After each one, the offending part of the tree is repaired or rejected and decoding restarts.
+
+use serde::de::DeserializeOwned;
+
+use super::decode::Problem;
+use super::{Kind, Node, Origin, decode};
+use crate::path::{Path, Segment};
+
+/// Bounds the work spent on a file with very many errors.
+const MAX_RESTARTS: usize = 200;
+
+/// An error's byte offset, its path as the file spells it, and its message.
+pub(crate) type Located = (usize, Path, String);
+
+/// Decodes the valid parts of `tree` and marks the others as rejected. The value is `None` if nothing usable remains.
+///
+/// `prepare` runs before the first attempt, and again whenever a misspelled field has been corrected.
+pub(crate) fn decode_all<T: DeserializeOwned>(
+    tree: &mut Node,
+    prepare: impl Fn(&mut Node),
+) -> (Option<T>, Vec<Located>) {
+    let mut errors = Vec::new();
+    prepare(tree);
+    for _ in 0..MAX_RESTARTS {
+        let error = match decode(tree) {
+            Ok(value) => return (Some(value), errors),
+            Err(error) => error,
+        };
+        let problem = error.problem;
+        let (offset, path, message) = error.into_parts();
+        let is_consequence = match problem {
+            Problem::UnknownField { .. } => false,
+            Problem::MissingField(field) => tree.is_rejected(&path.field(field)),
+            Problem::InvalidValue => tree.get(&path).is_some_and(Node::has_rejected_child),
+        };
+        if !is_consequence {
+            errors.push((offset, tree.find(&path).1, message));
+        }
+        let Some((last, parents)) = path.segments().split_last() else { break };
+        let Some(parent) = parents.iter().try_fold(&mut *tree, |node, segment| node.child_mut(segment))
+        else {
+            break;
+        };
+        if let (Problem::UnknownField { intended }, Segment::Field(name)) = (problem, last) {
+            correct_field(parent, name, intended);
+            prepare(tree);
+        } else if let Some(node) = parent.child_mut(last) {
+            node.rejected = true;
+        }
+    }
+    (None, errors)
+}
+
+/// Renames a misspelled field to the intended one, so that its value is validated too. Removes any other unknown field.
+fn correct_field(object: &mut Node, name: &str, intended: Option<&str>) {
+    let intended = intended.filter(|intended| object.field(intended).is_none());
+    let Kind::Object(members) = &mut object.kind else { return };
+    let Some(position) = members.iter().position(|member| member.key == name) else { return };
+    if let Some(intended) = intended {
+        members[position].origin = Origin::Renamed(name.to_owned());
+        intended.clone_into(&mut members[position].key);
+    } else {
+        members.remove(position);
+    }
+}
