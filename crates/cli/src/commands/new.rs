@@ -1,6 +1,4 @@
-//! `anachron new`: a story file to begin with, which runs as it stands; or a node in one of several languages.
-//!
-//! JSON has no comments, so the texts of the file say what belongs into them.
+//! `anachron new`: creates a scenario file or a starter node program.
 
 mod nodes;
 
@@ -19,16 +17,16 @@ use crate::source;
 use crate::target::Target;
 use nodes::Node;
 
-/// The story to begin with; `STORY` and `ENGINE` stand for what is put there.
+/// The default template. `STORY` and `"ENGINE"` are replaced with the ID and the engine version.
 const TEMPLATE: &str = include_str!("new-story.json");
-/// The same for questions that a sweep answers: clients and servers in three regions.
+/// The template for `--regions`, with nodes and clients in three regions.
 const REGIONS: &str = include_str!("new-regions.json");
-/// What the schema's file is called beside a story.
+/// The file name of the schema that `--schema` writes next to the scenario.
 const SCHEMA_FILE: &str = "anachron-scenario.schema.json";
 /// The published schema.
 pub(super) const SCHEMA: &str = include_str!("../../../../scenarios/schema.json");
 
-/// Writes the file, and says what to do next.
+/// Creates the file and prints the next steps.
 pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, Failure> {
     if let Some(language) = args.node {
         return node(language, Path::new(&args.story), output);
@@ -42,9 +40,10 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, Failure> 
     let template = if args.regions { REGIONS } else { TEMPLATE };
     let text = template.replace("STORY", &id).replace("\"ENGINE\"", &ENGINE.to_string());
     let text = text.replacen('{', &format!("{{{schema}"), 1);
-    if let Err(errors) = Scenario::parse(&text) {
-        let first = errors.first();
-        return Err(Failure::usage(format!("a story can't have this name: {}", first.message)));
+    if !Scenario::parse(&text).is_ok_and(|scenario| scenario.id == id) {
+        let name = source::quoted(id.as_ref(), output.style);
+        return Err(Failure::usage(format!("invalid scenario name `{name}`"))
+            .with_hint("use up to 80 lowercase letters, digits and single hyphens, such as `my-scenario`"));
     }
     create(&path, &text)?;
     let name = source::quoted_file(&path, output.style);
@@ -54,37 +53,37 @@ pub(crate) fn new(args: &NewArgs, output: &mut Output) -> Result<Exit, Failure> 
             create(&beside, SCHEMA)?;
         }
     }
-    output.text(&format!(
-        "\
-Wrote {name}: a story that runs, and whose texts say what belongs into them.
-
-  anachron run {name}
-  anachron catalogue {name}     is everything as the file expects?
-  anachron list --strategies    what else could run
-"
-    ))?;
+    output.text(&format!("Created {name}. Run it, then edit it and run it again:\n\n"))?;
+    output.as_it_is(&format!("  anachron run {name}\n\n"))?;
+    output.text("Use `anachron list --strategies` to see the strategies and their options.\n")?;
     output.object(|| jsonl::line("new", json!({ "file": path.display().to_string(), "id": id })))?;
     Ok(Exit::Fine)
 }
 
-/// Writes a node, and says how it is tested.
+/// Creates a node program and prints the commands that test it.
 fn node(language: Language, name: &Path, output: &mut Output) -> Result<Exit, Failure> {
     let name = if name.extension().is_some() { name.with_extension("") } else { name.to_owned() };
     let is_word = |c: char| c.is_ascii_alphanumeric() || "-_/.".contains(c);
     if !name.to_str().is_some_and(|name| !name.is_empty() && name.chars().all(is_word)) {
-        return Err(Failure::usage("a node's name has letters, digits and dashes, such as `my-node`"));
+        return Err(Failure::usage(format!(
+            "invalid node program name `{}`",
+            source::quoted_file(&name, output.style)
+        ))
+        .with_hint("use letters, digits, hyphens and underscores, such as `my-node`"));
     }
     let Node { files, commands } = nodes::node(language, &name);
     for (path, text) in &files {
         if let Some(folder) = path.parent().filter(|_| files.len() > 1) {
-            let failed = |error| Failure::usage(format!("can't make {}: {error}", folder.display()));
+            let failed =
+                |error| Failure::usage(format!("cannot create directory `{}`: {error}", folder.display()));
             std::fs::create_dir_all(folder).map_err(failed)?;
         }
         create(path, text)?;
     }
     let (file, _) = &files[files.len() - 1];
     let name = source::quoted_file(file, output.style);
-    output.text(&format!("Wrote {name}: a node for `lin-kv` that runs.\n\n"))?;
+    output
+        .text(&format!("Created {name}, a node program for the `lin-kv` workload. To test it, run:\n\n"))?;
     for command in commands {
         output.as_it_is(&format!("  {command}\n"))?;
     }
@@ -92,7 +91,7 @@ fn node(language: Language, name: &Path, output: &mut Output) -> Result<Exit, Fa
     Ok(Exit::Fine)
 }
 
-/// Writes a file that must not be there yet.
+/// Creates a file, failing if it already exists.
 fn create(path: &Path, text: &str) -> Result<(), Failure> {
     let target = Target::open(path, &[])?;
     target.written(true, |file| file.write_all(text.as_bytes()))?.settle_anew()

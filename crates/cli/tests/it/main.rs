@@ -13,6 +13,7 @@ mod equal_timestamps;
 mod explore;
 #[cfg(target_os = "linux")]
 mod files;
+mod first_scenario;
 mod formats;
 #[cfg(target_os = "linux")]
 mod growing;

@@ -1,3 +1,7 @@
+// A key-value store for the `lin-kv` workload. The first node is the primary and
+// stores all data in memory; the other nodes forward requests to it.
+// Messages use the Maelstrom protocol: one JSON object per line on stdin and stdout.
+
 package main
 
 import (
@@ -16,21 +20,21 @@ type message struct {
 
 var store = map[any]any{}
 
-func answer(asked body) body {
-	key := asked["key"]
+func handle(request body) body {
+	key := request["key"]
 	value, found := store[key]
 	switch {
-	case asked["type"] == "write":
-		store[key] = asked["value"]
+	case request["type"] == "write":
+		store[key] = request["value"]
 		return body{"type": "write_ok"}
 	case !found:
-		return body{"type": "error", "code": 20, "text": "there is no such key"}
-	case asked["type"] == "read":
+		return body{"type": "error", "code": 20, "text": "key not found"}
+	case request["type"] == "read":
 		return body{"type": "read_ok", "value": value}
-	case value != asked["from"]:
-		return body{"type": "error", "code": 22, "text": fmt.Sprint("the value is ", value)}
+	case value != request["from"]:
+		return body{"type": "error", "code": 22, "text": fmt.Sprint("current value is ", value)}
 	}
-	store[key] = asked["to"]
+	store[key] = request["to"]
 	return body{"type": "cas_ok"}
 }
 
@@ -38,20 +42,21 @@ func main() {
 	var me, primary string
 	in, out := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
 	for {
-		var heard message
-		if in.Decode(&heard) != nil {
+		var received message
+		if in.Decode(&received) != nil {
 			return
 		}
-		client, asked := heard.Src, heard.Body
-		if asked["type"] == "init" {
-			me, primary = asked["node_id"].(string), asked["node_ids"].([]any)[0].(string)
-			out.Encode(message{me, client, body{"type": "init_ok", "in_reply_to": asked["msg_id"]}})
+		client, request := received.Src, received.Body
+		if request["type"] == "init" {
+			me, primary = request["node_id"].(string), request["node_ids"].([]any)[0].(string)
+			out.Encode(message{me, client, body{"type": "init_ok", "in_reply_to": request["msg_id"]}})
 		} else if me == primary {
-			said := answer(asked)
-			said["in_reply_to"] = asked["msg_id"]
-			out.Encode(message{me, client, said})
+			reply := handle(request)
+			reply["in_reply_to"] = request["msg_id"]
+			out.Encode(message{me, client, reply})
 		} else {
-			out.Encode(message{client, primary, asked})
+			// Keep the client as the sender, so that the primary replies to it directly.
+			out.Encode(message{client, primary, request})
 		}
 	}
 }

@@ -1,3 +1,7 @@
+// A key-value store for the `lin-kv` workload. The first node is the primary and
+// stores all data in memory; the other nodes forward requests to it.
+// Messages use the Maelstrom protocol: one JSON object per line on stdin and stdout.
+
 const store = new Map();
 let me, primary;
 
@@ -5,15 +9,15 @@ function send(src, dest, body) {
   process.stdout.write(JSON.stringify({ src, dest, body }) + "\n");
 }
 
-function answer(body) {
+function handle(body) {
   if (body.type === "write") {
     store.set(body.key, body.value);
     return { type: "write_ok" };
   }
-  if (!store.has(body.key)) return { type: "error", code: 20, text: "there is no such key" };
+  if (!store.has(body.key)) return { type: "error", code: 20, text: "key not found" };
   const value = store.get(body.key);
   if (body.type === "read") return { type: "read_ok", value };
-  if (value !== body.from) return { type: "error", code: 22, text: `the value is ${value}` };
+  if (value !== body.from) return { type: "error", code: 22, text: `current value is ${value}` };
   store.set(body.key, body.to);
   return { type: "cas_ok" };
 }
@@ -24,8 +28,9 @@ require("readline").createInterface({ input: process.stdin }).on("line", (line) 
     [me, primary] = [body.node_id, body.node_ids[0]];
     send(me, client, { type: "init_ok", in_reply_to: body.msg_id });
   } else if (me === primary) {
-    send(me, client, { ...answer(body), in_reply_to: body.msg_id });
+    send(me, client, { ...handle(body), in_reply_to: body.msg_id });
   } else {
+    // Keep the client as the sender, so that the primary replies to it directly.
     send(client, primary, body);
   }
 });

@@ -1,3 +1,7 @@
+# A key-value store for the `lin-kv` workload. The first node is the primary and
+# stores all data in memory; the other nodes forward requests to it.
+# Messages use the Maelstrom protocol: one JSON object per line on stdin and stdout.
+
 import json
 import sys
 
@@ -9,17 +13,17 @@ def send(src, dest, body):
     print(json.dumps({"src": src, "dest": dest, "body": body}), flush=True)
 
 
-def answer(body):
+def handle(body):
     key = body["key"]
     if body["type"] == "write":
         store[key] = body["value"]
         return {"type": "write_ok"}
     if key not in store:
-        return {"type": "error", "code": 20, "text": "there is no such key"}
+        return {"type": "error", "code": 20, "text": "key not found"}
     if body["type"] == "read":
         return {"type": "read_ok", "value": store[key]}
     if store[key] != body["from"]:
-        return {"type": "error", "code": 22, "text": f"the value is {store[key]}"}
+        return {"type": "error", "code": 22, "text": f"current value is {store[key]}"}
     store[key] = body["to"]
     return {"type": "cas_ok"}
 
@@ -31,6 +35,7 @@ for line in sys.stdin:
         me, primary = body["node_id"], body["node_ids"][0]
         send(me, client, {"type": "init_ok", "in_reply_to": body["msg_id"]})
     elif me == primary:
-        send(me, client, answer(body) | {"in_reply_to": body["msg_id"]})
+        send(me, client, handle(body) | {"in_reply_to": body["msg_id"]})
     else:
+        # Keep the client as the sender, so that the primary replies to it directly.
         send(client, primary, body)

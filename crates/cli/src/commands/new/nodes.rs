@@ -1,16 +1,16 @@
-//! `anachron new NAME --node LANGUAGE`: a complete node to begin with.
+//! `anachron new NAME --node LANGUAGE`: starter node programs.
 
 use std::path::{Path, PathBuf};
 
 use crate::args::Language;
 
-/// What is written, and how it is tested.
+/// The files of a node program and the commands that build and test it.
 pub(super) struct Node {
     pub(super) files: Vec<(PathBuf, String)>,
     pub(super) commands: Vec<String>,
 }
 
-/// A node of this name. All of them do the same: the first node has the data, and the others pass on what clients ask them.
+/// Returns the starter program for a language. All of them implement the same single-primary key-value store.
 pub(super) fn node(language: Language, name: &Path) -> Node {
     let shown = name.display();
     let (ending, text, commands) = match language {
@@ -31,12 +31,12 @@ pub(super) fn node(language: Language, name: &Path) -> Node {
     Node { files: vec![(name.with_extension(ending), text.to_owned())], commands }
 }
 
-/// A package, as it needs a library for JSON.
+/// Returns a Cargo package, because the Rust program depends on `serde_json`.
 fn rust(name: &Path) -> Node {
     let package = name.file_name().unwrap_or_default().to_string_lossy();
     let manifest = format!(
         "[package]\nname = \"{package}\"\nversion = \"0.1.0\"\nedition = \"2024\"\n\n[dependencies]\nserde_json = \"1\"\n\n\
-         # A package of its own, wherever it stands.\n[workspace]\n"
+         # Keeps this package out of any enclosing workspace.\n[workspace]\n"
     );
     let shown = name.display();
     Node {
