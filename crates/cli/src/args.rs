@@ -1,4 +1,6 @@
-//! What can be asked on the command line.
+//! The command-line arguments.
+//!
+//! The first paragraph of a doc comment appears in `-h`, and the entire comment in `--help` and the manual pages.
 
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
@@ -7,52 +9,66 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use anachron_experiment::ENGINE;
-use anachron_experiment::matrix::SEEDS;
-use anachron_experiment::measure::Own;
 use anachron_experiment::memory::most_memory;
-use anachron_scenario::Change;
-use anachron_trace::Fingerprint;
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
-use crate::exit;
-
+mod campaign;
+mod catalogue;
 mod check;
 mod explore;
+mod overview;
+mod run;
 mod shrink;
 mod site;
 mod sweep;
 mod test;
 mod values;
 
+pub(crate) use campaign::{CampaignArgs, MatrixArgs};
+pub(crate) use catalogue::{CatalogueArgs, ExplainArgs, Language, ListArgs, NewArgs};
 use check::{CHECK_HELP, VERIFY_HELP, check_long_help, verify_long_help};
 pub(crate) use check::{CheckArgs, Reading, VerifyArgs};
 pub(crate) use explore::{Clocks, ExploreArgs};
+pub(crate) use run::{Played, RunArgs};
 pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;
 pub(crate) use sweep::{CompareArgs, MergeArgs, PlotArgs, SweepArgs};
 pub(crate) use test::{Concurrency, TestArgs};
 pub(crate) use values::{Expected, Initial, Seeds, Shard, parse_expected};
-use values::{parse_change, parse_count, parse_seeds, parse_size, parse_threads, parse_time, parse_whole};
+use values::{parse_size, parse_threads, parse_time};
 
-/// A laboratory for linearizable storage: runs replication strategies in a simulated world, records what clients
-/// saw, decides whether it is linearizable, and proves the answer.
+/// Deterministic simulator and linearizability checker for distributed systems
 #[derive(Parser, Debug)]
-#[command(name = "anachron", version, long_version = long_version(), after_help = exit::TABLE, max_term_width = 100)]
+#[command(name = "anachron", version, long_version = long_version(), after_help = EXAMPLES, max_term_width = 100)]
 pub(crate) struct Cli {
-    /// What to do.
+    /// The command, or `None` for a bare `anachron`.
     #[command(subcommand)]
     pub command: Option<Command>,
-    /// How results look.
+    /// Output options.
     #[command(flatten)]
     pub look: Look,
 }
 
-/// The commit that the program was built from, if that was known: in a release build within a checkout, or as the variable
-/// `ANACHRON_COMMIT` said it.
+const EXAMPLES: &str = "\
+Examples:
+  anachron run lost-acked-write-on-failover
+  anachron check history.jsonl --model register
+  anachron test -w lin-kv --bin ./node --nemesis partition";
+
+/// Parses a command line, including the program name.
+pub(crate) fn parse(words: impl IntoIterator<Item = OsString>) -> Result<Cli, clap::Error> {
+    let mut cli = Cli::from_arg_matches(&overview::command().try_get_matches_from(words)?)?;
+    if let Some(Command::Test(args)) = &mut cli.command {
+        args.expand_node_count()?;
+    }
+    Ok(cli)
+}
+
+/// The commit that Anachron was built from: detected in a release build inside a checkout, or set by `ANACHRON_COMMIT`.
 pub(crate) const COMMIT: Option<&str> = option_env!("ANACHRON_COMMIT");
 
-/// What `--version` says: the version, and below it the engine, which decides what a seed does, and the commit.
+/// Returns the text of `--version`: the version, the engine version and the commit.
 fn long_version() -> &'static str {
     static TEXT: LazyLock<String> = LazyLock::new(|| {
         let commit = COMMIT.map_or(String::new(), |commit| format!("\ncommit {commit}"));
@@ -61,176 +77,165 @@ fn long_version() -> &'static str {
     &TEXT
 }
 
-/// How results look.
+/// Output options, which every command accepts.
 #[derive(Args, Debug)]
 pub(crate) struct Look {
-    /// For whom results are
-    #[arg(long, global = true, value_enum, default_value_t = Format::Human, value_name = "FORMAT", help_heading = "Output")]
+    /// Output format: human or jsonl
+    ///
+    /// `jsonl` prints one JSON object per line, each with a format version `v` and a `kind`.
+    #[arg(
+        long,
+        global = true,
+        value_enum,
+        default_value_t = Format::Human,
+        value_name = "FORMAT",
+        hide_possible_values = true,
+        help_heading = "Output"
+    )]
     pub output: Format,
-    /// When to use colour (`NO_COLOR` and `CLICOLOR_FORCE` count)
-    #[arg(long, global = true, value_enum, default_value_t = Colour::Auto, value_name = "WHEN", help_heading = "Output")]
+    /// When to use color: auto, always or never
+    ///
+    /// `auto` uses color on terminals that support it, and respects `NO_COLOR` and `CLICOLOR_FORCE`.
+    #[arg(
+        long,
+        global = true,
+        value_enum,
+        default_value_t = Colour::Auto,
+        value_name = "WHEN",
+        hide_possible_values = true,
+        help_heading = "Output"
+    )]
     pub color: Colour,
-    /// Draw with ASCII characters only
+    /// Use only ASCII characters
     #[arg(long, global = true, help_heading = "Output")]
     pub ascii: bool,
-    /// Columns to draw on [default: the terminal's, or 80]
+    /// Output width [default: terminal width, or 80]
     #[arg(long, global = true, value_name = "COLUMNS", value_parser = clap::value_parser!(u16).range(40..=1000), help_heading = "Output")]
     pub width: Option<u16>,
 }
 
-/// For whom results are.
+/// The values of `--output`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Format {
-    /// Text for people.
+    /// Human-readable text.
     Human,
-    /// JSON Lines for programs: one object a line, with `v` and `kind`.
+    /// One JSON object per line.
     Jsonl,
 }
 
-/// When to use colour.
+/// The values of `--color`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Colour {
-    /// On a terminal that knows colours.
+    /// Use color if the terminal supports it.
     Auto,
-    /// Everywhere.
+    /// Always use color.
     Always,
-    /// Nowhere.
+    /// Never use color.
     Never,
 }
 
-/// The commands.
+/// The commands. [`overview`] groups them for `--help`.
 #[derive(Subcommand, Debug)]
 pub(crate) enum Command {
-    /// Run a story: simulate it, judge what its clients saw, and explain the verdict
-    #[command(after_help = "\
-Examples:
-  anachron run lost-acked-write-on-failover
-  anachron run lost-acked-write-on-failover --variant raft
-  anachron run my-scenario.json --seed 42 --history what-clients-saw.jsonl
-  anachron run lamport-1-5-1 --expect not-linearizable:stale-read
-  anachron run lost-acked-write-on-failover --bin ./node")]
+    /// Run a scenario once and check its history
+    ///
+    /// Simulates one variant of the scenario with one seed, checks the history that its clients observed, and explains the
+    /// verdict. The verdict applies to this run only; use `anachron sweep` or `anachron explore` to test other interleavings.
+    #[command(after_help = run::HELP)]
     Run(RunArgs),
-    /// Test a program of your own as the nodes of a store, in any language: it speaks Maelstrom's protocol
-    #[command(after_help = test::EXAMPLES)]
+    /// Test a Maelstrom-compatible node program under faults
+    ///
+    /// Runs one copy of the program per node, on a simulated network and in virtual time, and checks the responses. The program
+    /// may be written in any language. Maelstrom's options are accepted: replace `maelstrom test` with `anachron test`. See
+    /// docs/guides/test-a-node-program.md for a complete example.
+    #[command(after_help = test::HELP)]
     Test(TestArgs),
-    /// Judge histories of real systems: JSON Lines, Jepsen logs, EDN, Porcupine's key-value text
+    /// Check a recorded history for linearizability or isolation
     #[command(after_help = CHECK_HELP, after_long_help = check_long_help())]
     Check(CheckArgs),
-    /// Re-check a certificate that `check --certificate` wrote, without any search
+    /// Verify a certificate against its history
     #[command(after_help = VERIFY_HELP, after_long_help = verify_long_help())]
     Verify(VerifyArgs),
-    /// List the stories, the strategies, or the kinds of anomaly
-    #[command(after_help = "\
-Examples:
-  anachron list
-  anachron list --strategies
-  anachron list --strategies raft
-  anachron list --anomalies")]
+    /// List scenarios, strategies, anomalies or metrics
+    #[command(after_help = catalogue::LIST_HELP)]
     List(ListArgs),
-    /// Explain a word of the course or a kind of anomaly, or tell a story as a textbook would
-    #[command(after_help = "\
-Examples:
-  anachron explain quorum
-  anachron explain split brain
-  anachron explain stale-read
-  anachron explain lost-acked-write-on-failover")]
+    /// Explain a scenario, anomaly or term
+    #[command(after_help = catalogue::EXPLAIN_HELP)]
     Explain(ExplainArgs),
-    /// Try every order of a story's operations, deliveries, time-outs and crashes: can any of them go wrong?
-    #[command(after_help = explore::EXAMPLES)]
+    /// Model-check a scenario: try every interleaving, within bounds
+    ///
+    /// Explores every order of the scenario's operations, message deliveries, timeouts and crashes, and reports the shortest
+    /// counterexample. The scenario's timings and faults are ignored; `--timeouts` and `--crashes` bound the search.
+    #[command(after_help = explore::HELP)]
     Explore(ExploreArgs),
-    /// Run a story under many seeds: how often does it go wrong, how, and where first?
-    #[command(after_help = sweep::EXAMPLES)]
+    /// Run a scenario with many seeds and summarize the results
+    ///
+    /// Reports how often each variant fails, which anomalies occur, and the first failing seed. A sweep can also vary parameters,
+    /// collect metrics and plot them; see docs/guides/measure-and-plot.md.
+    #[command(after_help = sweep::SWEEP_HELP)]
     Sweep(SweepArgs),
-    /// Draw the price of linearizability: latency, availability and staleness of every strategy under the same faults
-    #[command(after_help = "\
-Examples:
-  anachron compare my-scenario.json
-  anachron compare my-scenario.json raft-read-index abd lamport-one --plot price.svg")]
+    /// Compare latency, availability and staleness under the same faults
+    ///
+    /// Runs the scenario's workload and faults with each strategy, to show what stronger consistency costs.
+    #[command(after_help = sweep::COMPARE_HELP)]
     Compare(CompareArgs),
-    /// Put the files of several sweeps together: shards of one range, or ranges that follow each other
-    #[command(after_help = "\
-Example:
-  anachron merge shard-*.jsonl --out all.jsonl")]
+    /// Combine the output files of several sweeps
+    ///
+    /// The files must be shards of one seed range, or cover consecutive ranges. The result is identical to the output of a single
+    /// sweep over all the seeds.
+    #[command(after_help = sweep::MERGE_HELP)]
     Merge(MergeArgs),
-    /// Make a failing run smaller: the fewest operations and faults that still fail in the same way, as a story
-    #[command(after_help = "\
-Examples:
-  anachron shrink campaign-raft-log+raft-no-uptodate-check --seed 0
-  anachron shrink my-scenario.json --variant weak --seed 4711 --out smallest.json
-  anachron run smallest.json")]
+    /// Reduce a failing run to a small scenario
+    ///
+    /// Removes operations and faults for as long as the run still fails in the same way.
+    #[command(after_help = shrink::SHRINK_HELP)]
     Shrink(ShrinkArgs),
-    /// Plant known bugs in the strategies: how soon does a campaign find each, and what is its smallest case?
-    #[command(after_help = "\
-Examples:
-  anachron mutants raft-no-uptodate-check
-  anachron mutants abd --seeds 1000 --cases smallest-cases")]
+    /// Inject known bugs and measure how quickly they are found
+    ///
+    /// Runs a fault-injection campaign for each bug, and shrinks a failing run to a small scenario.
+    #[command(after_help = shrink::MUTANTS_HELP)]
     Mutants(MutantsArgs),
-    /// Put the figures of a paper together, so that others can make them again: stories, commands, checksums, a container
-    #[command(after_help = "\
-Example:
-  anachron artefact my-artefact figures.txt
-
-figures.txt has a command a line, each below its title:
-  # Figure 1: stale reads over the delay
-  anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms --plot lag.pdf")]
+    /// Package a paper's experiments so that others can rerun them
+    ///
+    /// Runs the commands and creates a directory with the scenarios, results, checksums and a container definition. Rerun it with
+    /// `anachron reproduce`.
+    #[command(after_help = shrink::ARTEFACT_HELP)]
     Artefact(ArtefactArgs),
-    /// Measure published numbers again: partial quorums, elections; or make the figures of an artefact again
-    #[command(after_help = "\
-Examples:
-  anachron reproduce
-  anachron reproduce election
-  anachron reproduce my-artefact
-  anachron reproduce --figures my-figures.json")]
+    /// Rerun an artefact or a published experiment
+    ///
+    /// Given a directory created by `anachron artefact`, reruns its commands and compares the results. Otherwise, simulates
+    /// published experiments on partial quorums and leader election, and compares the measurements with the published values.
+    #[command(after_help = shrink::REPRODUCE_HELP)]
     Reproduce(ReproduceArgs),
-    /// Run strategies under everything that their fault models allow: does what they promise hold?
-    #[command(after_help = "\
-Examples:
-  anachron campaign --seeds 0..100
-  anachron campaign raft-lease chain --seeds 0..10_000
-  anachron campaign --seeds 0..10_000 --report reports/strategy-campaign.md")]
+    /// Test each strategy's guarantees under random faults
+    ///
+    /// Injects every kind of fault that the strategy claims to tolerate.
+    #[command(after_help = campaign::CAMPAIGN_HELP)]
     Campaign(CampaignArgs),
-    /// Find out which guarantee holds for which strategy: each answer comes with the run that shows it
-    #[command(after_help = "\
-Columns:
-  lin       linearizable            seq  sequential
-  CM        causal memory           CCv  causal convergence
-  RYW, MR   read your writes, monotonic reads
-  MW, WFR   monotonic writes, writes follow reads
-  conv      replicas hold the same once all is healed
-  r<, w<    any 2 of 5 nodes are cut off: reads and writes are answered there
-  f         the most of 5 nodes that may crash for good, so that the others answer
-
-Examples:
-  anachron matrix
-  anachron matrix abd chain --seeds 1000
-  anachron matrix --report reports")]
+    /// Tabulate which guarantees each strategy provides
+    ///
+    /// Every entry is determined by simulation. Name a mode to see the commands that replay its runs.
+    #[command(after_help = campaign::MATRIX_HELP, after_long_help = campaign::matrix_long_help())]
     Matrix(MatrixArgs),
-    /// Verify stories: does every variant still come out as its story says?
-    #[command(after_help = "\
-Examples:
-  anachron catalogue
-  anachron catalogue lamport-1-5-1 raft
-  anachron catalogue my-scenario.json --output jsonl
-  anachron catalogue --junit catalogue.xml")]
+    /// Confirm that every scenario produces its expected result
+    #[command(after_help = catalogue::CATALOGUE_HELP)]
     Catalogue(CatalogueArgs),
-    /// Begin a story of your own, or a node: writes a file that runs as it stands
-    #[command(after_help = "\
-Examples:
-  anachron new my-scenario --schema
-  anachron new my-node --node go")]
+    /// Create a scenario file or a starter node program
+    ///
+    /// The new file runs without changes. Existing files are never overwritten.
+    #[command(after_help = catalogue::NEW_HELP)]
     New(NewArgs),
-    /// Write the course and the catalogue as a static site, in which every run can be changed
+    /// Build the course and catalogue as a static website
+    ///
+    /// Readers can edit and rerun every simulation in the browser.
+    #[command(after_help = site::HELP)]
+    Site(SiteArgs),
+    /// Print a shell completion script
     #[command(after_help = "\
 Examples:
-  anachron site public && python3 -m http.server --directory public
-  anachron site public --scenarios my-scenarios --course 1-3")]
-    Site(SiteArgs),
-    /// Print a completion script for a shell
-    #[command(after_help = "\
-Example:
   anachron completions bash > ~/.local/share/bash-completion/completions/anachron")]
     Completions(CompletionsArgs),
-    /// Print the manual page, or write all of them into a folder
+    /// Print the manual page, or write one page per command
     #[command(after_help = "\
 Examples:
   anachron man | man -l -
@@ -238,249 +243,33 @@ Examples:
     Man(ManArgs),
 }
 
-/// `run`
-#[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
-#[derive(Args, Debug)]
-pub(crate) struct RunArgs {
-    /// A story of the catalogue (see `anachron list`), or a scenario file
-    #[arg(value_name = "SCENARIO")]
-    pub story: OsString,
-    /// Under which strategy [default: the story's first, which shows the anomaly]
-    #[arg(long, value_name = "NAME")]
-    pub variant: Option<String>,
-    /// The seed of every random choice [default: the variant's own]
-    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_whole)]
-    pub seed: Option<u64>,
-    /// End with 0 if this comes out and with 1 if not: `linearizable`, `not-linearizable` or `not-linearizable:KIND`
-    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected)]
-    pub expect: Option<Expected>,
-    /// End with 4 if the run's fingerprint is not this one
-    #[arg(long, value_name = "FINGERPRINT")]
-    pub expect_run: Option<Fingerprint>,
-    /// The engine of the run that is replayed, as its replay line says [default with `--expect-run`: 1]
-    #[arg(long, value_name = "N")]
-    pub engine: Option<u32>,
-    /// Change a field of the story first: `cluster.network.latency=5ms`; may be given more than once
-    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
-    pub set: Vec<Change>,
-    /// Give the strategy a known bug (see `anachron list --strategies`); may be given more than once
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME")]
-    pub weaken: Vec<String>,
-    /// Measure this: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --metrics`)
-    #[arg(long = "metric", aliases = ["measure", "metrics", "measures"], value_name = "NAMES", value_delimiter = ',')]
-    pub measure: Vec<String>,
-    /// Measure something of your own: `slow = took > 50ms where f = read` (docs/guides/measure-and-plot.md); may be given more than once
-    #[arg(long, value_name = "NAME=VALUE", value_parser = Own::parse)]
-    pub define: Vec<Own>,
-    /// Run twice, and end with 4 if anything differs
-    #[arg(long)]
-    pub self_check: bool,
-    /// Re-check the certificate with code of its own
-    #[arg(long)]
-    pub verify: bool,
-    /// Grade the history down the ladder of consistency models, with evidence; each level gets the budget anew
-    #[arg(long)]
-    pub levels: bool,
-    /// Draw the whole run, even where only a small part matters
-    #[arg(long)]
-    pub whole: bool,
-    /// Tell the run moment by moment, a sentence each, in place of the picture and the proof
-    #[arg(long, conflicts_with = "whole")]
-    pub steps: bool,
-    /// Write a page that opens in a browser: the run, its proof, and the story's other variants beside it
-    #[arg(long, value_name = "FILE")]
-    pub report: Option<PathBuf>,
-    /// Leave the simulator out of the page: some 150 KB instead of 3 MB, to be looked at, not changed
-    #[arg(long, requires = "report")]
-    pub small: bool,
-    /// Write what the clients saw to a file, as JSON Lines that `anachron check` reads
-    #[arg(long, value_name = "FILE")]
-    pub history: Option<PathBuf>,
-    /// Write everything that happened to a file, as JSON Lines: one event a line, with `at_ns`, `step`, `what`
-    #[arg(long, value_name = "FILE")]
-    pub trace: Option<PathBuf>,
-    /// A program in place of a strategy.
-    #[command(flatten)]
-    pub played: Played,
-    /// What the search may take.
-    #[command(flatten)]
-    pub budget: Budget,
-}
-
-/// A program that is the nodes of a story.
-#[derive(Args, Debug)]
-pub(crate) struct Played {
-    /// Let a program of yours be the nodes: it speaks Maelstrom's protocol, as for `anachron test`
-    #[arg(long, value_name = "PROGRAM")]
-    pub bin: Option<PathBuf>,
-    /// What the program is started with: after `--`, if it begins with a dash
-    #[arg(value_name = "ARGUMENT", requires = "bin")]
-    pub arguments: Vec<OsString>,
-}
-
-/// What a search may take.
+/// Time, memory and thread limits.
 #[derive(Args, Debug, Clone, Copy)]
 pub(crate) struct Budget {
-    /// Time limit per history, including the counterexample, its explanation and `--levels`
+    /// Time limit for checking each history
+    ///
+    /// The limit includes finding and explaining the counterexample, and checking weaker consistency levels. If it is reached before
+    /// the checker has a result, the verdict is undecided.
     #[arg(
         long = "budget",
         value_name = "TIME",
         default_value = "60s",
         value_parser = parse_time,
-        help_heading = "Budget"
+        help_heading = "Limits"
     )]
     pub time: Duration,
-    /// How much memory the search may take [default: half of what is free; never more than half of what a limit on
-    /// this process or its container leaves]
-    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Budget")]
+    /// Search memory limit [default: half of free RAM]
+    ///
+    /// If the process or its container has a memory limit, the search uses at most half of what remains under it.
+    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Limits")]
     pub memory: Option<usize>,
-    /// How many threads work [default: one a core]
-    #[arg(long, value_name = "N", value_parser = parse_threads, help_heading = "Budget")]
+    /// Number of threads [default: one per core]
+    #[arg(long, value_name = "N", value_parser = parse_threads, help_heading = "Limits")]
     pub threads: Option<NonZeroUsize>,
-}
-
-/// `list`
-#[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
-#[derive(Args, Debug)]
-pub(crate) struct ListArgs {
-    /// List the strategies: what each promises, survives and costs, and what can be set and broken
-    #[arg(long, conflicts_with = "anomalies")]
-    pub strategies: bool,
-    /// Only these strategies, without the table of promises
-    #[arg(value_name = "STRATEGY", requires = "strategies")]
-    pub names: Vec<String>,
-    /// List the kinds of anomaly
-    #[arg(long)]
-    pub anomalies: bool,
-    /// List what a run can measure
-    #[arg(long = "metrics", alias = "measures", conflicts_with_all = ["anomalies", "strategies"])]
-    pub measures: bool,
-    /// List the published round trips between regions that a story can take (`round_trips`)
-    #[arg(long, conflicts_with_all = ["anomalies", "strategies", "measures"])]
-    pub regions: bool,
-    /// Measure how many bytes a stamp or a vector adds to a value, for more and more nodes and clients
-    #[arg(long, conflicts_with_all = ["anomalies", "strategies"])]
-    pub clocks: bool,
-}
-
-/// `explain`
-#[derive(Args, Debug)]
-pub(crate) struct ExplainArgs {
-    /// A word of the glossary, a kind of anomaly, an invariant, a story, or a scenario file [default: list what can be
-    /// explained]
-    #[arg(value_name = "TOPIC")]
-    pub topic: Vec<OsString>,
-    /// A story's page in Markdown; without a topic, the pages of the whole catalogue
-    #[arg(long)]
-    pub markdown: bool,
-}
-
-/// `campaign`
-#[derive(Args, Debug)]
-pub(crate) struct CampaignArgs {
-    /// Modes of strategies (see `anachron list --strategies`) [default: all whose promise the judge can check]
-    #[arg(value_name = "MODE")]
-    pub mode: Vec<OsString>,
-    /// Every mode, whatever it claims
-    #[arg(long, conflicts_with = "mode")]
-    pub all: bool,
-    /// Give the strategy a known bug (see `anachron list --strategies`), to see whether the campaign finds it
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME", conflicts_with = "report")]
-    pub weakening: Option<String>,
-    /// Which seeds: `A..B` (without B), `A..=B` (with B), or one
-    #[arg(long, value_name = "SEEDS", default_value = "0..100", value_parser = parse_seeds)]
-    pub seeds: Seeds,
-    /// Write the figures into this file, as a page in Markdown
-    #[arg(long, value_name = "FILE")]
-    pub report: Option<PathBuf>,
-    /// What the search may take for each seed.
-    #[command(flatten)]
-    pub budget: Budget,
-}
-
-/// `matrix`
-#[derive(Args, Debug)]
-pub(crate) struct MatrixArgs {
-    /// Modes of strategies (see `anachron list --strategies`) [default: all]
-    #[arg(value_name = "MODE")]
-    pub mode: Vec<OsString>,
-    /// With how many seeds the world of drawn faults is run
-    #[arg(long, value_name = "N", default_value_t = SEEDS, value_parser = parse_count)]
-    pub seeds: u64,
-    /// Write `strategy-matrix.svg`, and `catalogue.md` with every run's command and what becomes of every story, into
-    /// this folder
-    #[arg(long, value_name = "DIR", conflicts_with = "mode")]
-    pub report: Option<PathBuf>,
-    /// How many threads work [default: one a core]
-    #[arg(long, value_name = "N", value_parser = parse_threads)]
-    pub threads: Option<NonZeroUsize>,
-}
-
-/// `catalogue`
-#[derive(Args, Debug)]
-pub(crate) struct CatalogueArgs {
-    /// What to verify: a part of STORY/VARIANT, or a scenario file [default: the whole catalogue]
-    #[arg(value_name = "FILTER")]
-    pub filter: Vec<OsString>,
-    /// Write the results to a file as JUnit XML, for CI
-    #[arg(long, value_name = "FILE")]
-    pub junit: Option<PathBuf>,
-    /// Of a range of seeds, verify so many at most; the search for one seed among many is not cut short
-    #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_whole)]
-    pub most_seeds: Option<u64>,
-    /// What the search may take for each seed.
-    #[command(flatten)]
-    pub budget: Budget,
-}
-
-/// `new`
-#[derive(Args, Debug)]
-pub(crate) struct NewArgs {
-    /// The story's name in kebab-case, or its file; or the node's
-    #[arg(value_name = "SCENARIO")]
-    pub story: OsString,
-    /// Write a node of your own instead, for `anachron test`
-    #[arg(long, value_enum, value_name = "LANGUAGE", conflicts_with = "schema")]
-    pub node: Option<Language>,
-    /// Write the format's JSON Schema beside it, for editors that check and complete while you type
-    #[arg(long)]
-    pub schema: bool,
-    /// Begin with a world to measure in: servers and clients in three regions
-    #[arg(long)]
-    pub regions: bool,
-}
-
-/// A language in which a node can begin.
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Language {
-    /// Python
-    Python,
-    /// Go
-    Go,
-    /// Rust
-    Rust,
-    /// JavaScript
-    Javascript,
-}
-
-/// `completions`
-#[derive(Args, Debug)]
-pub(crate) struct CompletionsArgs {
-    /// The shell
-    #[arg(value_enum)]
-    pub shell: Shell,
-}
-
-/// `man`
-#[derive(Args, Debug)]
-pub(crate) struct ManArgs {
-    /// Write one page a command into this folder
-    #[arg(long = "dir", alias = "folder", value_name = "DIR")]
-    pub folder: Option<PathBuf>,
 }
 
 impl Budget {
-    /// The same for the libraries.
+    /// Converts the arguments to limits for the checker.
     pub(crate) fn limits(self) -> anachron_experiment::judge::Limits {
         let usual = anachron_experiment::judge::Limits::default();
         anachron_experiment::judge::Limits {
@@ -491,10 +280,30 @@ impl Budget {
     }
 }
 
+/// Arguments of `completions`.
+#[derive(Args, Debug)]
+pub(crate) struct CompletionsArgs {
+    /// Shell to generate the script for
+    #[arg(value_enum)]
+    pub shell: Shell,
+}
+
+/// Arguments of `man`.
+#[derive(Args, Debug)]
+pub(crate) struct ManArgs {
+    /// Write one page per command to this directory
+    #[arg(long = "dir", alias = "folder", value_name = "DIR")]
+    pub folder: Option<PathBuf>,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use clap::CommandFactory;
+
+    fn parsed(line: &str) -> Result<String, clap::Error> {
+        parse(line.split_whitespace().map(OsString::from)).map(|cli| format!("{cli:?}"))
+    }
 
     #[test]
     fn the_command_line_is_consistent() {
@@ -502,8 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn old_option_names_are_aliases() {
-        let parse = |line: String| format!("{:?}", Cli::try_parse_from(line.split(' ')).expect(&line));
+    fn old_option_names_are_hidden_aliases() {
         for (command, old, new) in [
             ("run s @ b", "--weaken", "--inject-bug"),
             ("sweep s @ b", "--weaken", "--inject-bug"),
@@ -512,16 +320,76 @@ mod tests {
             ("run s @ m", "--measure", "--metric"),
             ("sweep s @ m", "--measure", "--metric"),
             ("list @", "--measures", "--metrics"),
+            ("run s @", "--whole", "--full"),
             ("test --bin b @ s", "--story", "--scenario"),
+            ("test --bin b @ 5", "--test-count", "--seeds"),
             ("site d @ s", "--stories", "--scenarios"),
             ("catalogue @ 1", "--most-seeds", "--max-seeds"),
             ("mutants @ 1", "--most-seeds", "--max-seeds"),
             ("mutants @ 1", "--most-runs", "--max-runs"),
             ("shrink s @ 1", "--most-runs", "--max-runs"),
+            ("artefact d f @", "--without-program", "--without-binary"),
+            ("artefact d f @ MIT", "--licence", "--license"),
+            ("explore s --clocks @", "own", "independent"),
             ("man @ d", "--folder", "--dir"),
         ] {
-            let [old, new] = [old, new].map(|name| parse(format!("anachron {}", command.replace('@', name))));
-            assert_eq!(old, new);
+            let with = |name| parsed(&format!("anachron {}", command.replace('@', name))).expect(name);
+            assert_eq!(with(old), with(new));
+            let name = command.split(' ').next().expect("a command");
+            let help = parsed(&format!("anachron {name} -h")).expect_err("help").to_string();
+            let shows = |option| help.split([' ', '\n', ',', ']']).any(|word| word == option);
+            assert!(shows(new) && !shows(old), "{help}");
+        }
+    }
+
+    #[test]
+    fn shared_options_have_the_same_syntax_in_every_command() {
+        for (command, one, other) in [
+            ("matrix", "--seeds 0..50", "--seeds 50"),
+            ("mutants", "--seeds 0..50", "--seeds 50"),
+            ("reproduce", "--seeds 0..=49", "--seeds 50"),
+            ("test --bin b", "--seeds 0..50", "--seeds 50"),
+            ("sweep s", "--seed 7", "--seeds 7..8"),
+            ("compare s", "--seed 7", "--seeds 7..8"),
+            ("campaign", "--seed 7", "--seeds 7..8"),
+            ("test --bin b", "--seed 1_000", "--seed 1000"),
+            ("test --bin b", "--nodes 3", "--nodes n0,n1,n2"),
+            ("test --bin b", "--time-limit 2min", "--time-limit 120"),
+            ("test --bin b", "--nemesis-interval 500ms", "--nemesis-interval 0.5"),
+            ("test --bin b", "--latency 1s", "--latency 1000"),
+            ("sweep s", "-o f", "--out f"),
+            ("shrink s", "-o f", "--out f"),
+            ("explore s", "-o f", "--out f"),
+            ("merge a", "-o f", "--out f"),
+        ] {
+            let with = |option| parsed(&format!("anachron {command} {option}")).expect(option);
+            assert_eq!(with(one), with(other), "{command}");
+        }
+        for line in ["matrix --seeds 5..50", "matrix --seeds 0..0", "test --bin b --nodes 3,n1"] {
+            assert!(parsed(&format!("anachron {line}")).is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn maelstrom_options_are_accepted() {
+        let line = "anachron test -w txn-list-append --bin b --node-count 3 --nodes n1,n2 --concurrency 2n --time-limit 10 \
+                    --rate 100 --latency 5 --latency-dist uniform --nemesis partition --nemesis-interval 2 --topology line \
+                    --key-count 3 --max-txn-length 2 --max-writes-per-key 4 --consistency-models serializable \
+                    --availability total --test-count 2 --log-stderr --log-net-send --log-net-recv";
+        assert!(parsed(line).expect("valid").contains("node_count: Some(3)"));
+    }
+
+    #[test]
+    fn every_command_has_examples_that_parse() {
+        let cli = Cli::command();
+        for command in cli.get_subcommands().chain([&cli]) {
+            let help = command.get_after_help().expect("examples").to_string();
+            let examples: Vec<&str> = help.lines().filter(|line| line.starts_with("  anachron ")).collect();
+            assert!(!examples.is_empty(), "{}", command.get_name());
+            for example in examples {
+                let line = example.split(['|', '>', '&']).next().expect("a command");
+                parsed(line).expect(example);
+            }
         }
     }
 }

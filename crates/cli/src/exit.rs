@@ -41,21 +41,21 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// The table of `--help`.
+/// The exit codes, for the manual page.
 pub(crate) const TABLE: &str = "\
 Exit codes:
-  0    linearizable, nothing found, proven, or as expected
-  1    a violation was found, an expectation missed, or a proof refuted
-  2    bad usage or unreadable input
-  3    not decided within the budget
-  4    a run differs from its fingerprint
-  5    nothing was selected (an empty range of seeds), or nothing observed (every
-       operation failed, or there is none)
-  6    no violation, and yet no pass: an invariant was broken, clients are no
-       longer answered, or replicas disagree, and the story does not expect it
-  70   internal error, or results can't be written
+  0    linearizable, matches `--expect`, or the certificate is valid
+  1    violation found, expectation not met, or the certificate is invalid
+  2    invalid arguments or input
+  3    undecided: the time or memory budget ran out
+  4    a replay or a reproduced artefact differs from the original
+  5    no operation succeeded, or nothing was selected (such as an empty
+       seed range)
+  6    linearizable, but with an unexpected invariant, liveness or
+       convergence failure
+  70   internal error, or the results could not be written
   130  interrupted
-  141  whoever read the results stopped reading (`| head`)";
+  141  standard output was closed early, as by `head`";
 
 /// Why a command could not do its work.
 #[derive(Debug)]
@@ -89,7 +89,7 @@ impl Failure {
     pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Self {
         // A line feed in a name must not look like a line of ours.
         let shown = text::sentence(&path.display().to_string(), Style::default());
-        Self::usage(format!("{shown}: {}", why(error)))
+        Self::usage(format!("cannot read `{shown}`: {}", why(error)))
     }
 
     /// Says on stderr what is wrong, and with which code to end.
@@ -108,10 +108,10 @@ impl Failure {
 /// Why input can't be read, for people.
 pub(crate) fn why(error: &io::Error) -> String {
     match error.kind() {
-        io::ErrorKind::NotFound => "there is no such file".to_owned(),
-        io::ErrorKind::IsADirectory => "this is a folder; name the files in it".to_owned(),
-        io::ErrorKind::PermissionDenied => "you are not allowed to read it".to_owned(),
-        io::ErrorKind::InvalidData => "this is not UTF-8 text".to_owned(),
+        io::ErrorKind::NotFound => "file not found".to_owned(),
+        io::ErrorKind::IsADirectory => "it is a directory".to_owned(),
+        io::ErrorKind::PermissionDenied => "permission denied".to_owned(),
+        io::ErrorKind::InvalidData => "invalid UTF-8".to_owned(),
         _ => error.to_string(),
     }
 }
@@ -122,7 +122,7 @@ impl From<io::Error> for Failure {
         if error.kind() == io::ErrorKind::BrokenPipe {
             Self::NobodyReads
         } else {
-            Self::internal(format_args!("can't write the results: {error}"))
+            Self::internal(format_args!("cannot write the results: {error}"))
         }
     }
 }

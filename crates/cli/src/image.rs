@@ -44,8 +44,8 @@ impl Image {
     /// Makes sure that it can be written, and made.
     pub(crate) fn open(path: &Path, outputs: &mut Outputs) -> Result<Self, Failure> {
         let Some(format) = Format::of(path) else {
-            let why = "expected a name that ends with .svg, .pdf or .png";
-            return Err(Failure::usage(format!("{}: {why}", shown(path))));
+            let message = format!("unsupported image format for `{}`", shown(path));
+            return Err(Failure::usage(message).with_hint("use the extension .svg, .pdf or .png"));
         };
         let is_there = || {
             let asked =
@@ -53,11 +53,11 @@ impl Image {
             asked.is_ok_and(|status| status.success())
         };
         if format != Format::Svg && !is_there() {
-            let why = format!(
-                "PDF and PNG are made by `{CONVERTER}`, which is not there (Debian: librsvg2-bin; Homebrew, conda-forge: librsvg). A \
-                 name that ends with .svg needs nothing"
-            );
-            return Err(Failure::usage(format!("{}: {why}", shown(path))));
+            let message =
+                format!("cannot write `{}`: PDF and PNG output requires `{CONVERTER}`", shown(path));
+            return Err(Failure::usage(message)
+                .with_hint("install librsvg2-bin (Debian) or librsvg (Homebrew, conda-forge)")
+                .with_hint("SVG output needs no other tools; use the extension .svg"));
         }
         Ok(Self { target: outputs.open(path)?, format })
     }
@@ -84,9 +84,9 @@ impl Image {
             Ok(output) if output.status.success() => Ok(output.stdout),
             Ok(output) => {
                 let said = String::from_utf8_lossy(&output.stderr).trim().to_owned();
-                Err(Failure::internal(format!("{CONVERTER} has failed: {said}")))
+                Err(Failure::internal(format!("`{CONVERTER}` failed: {said}")))
             }
-            Err(error) => Err(Failure::internal(format!("{CONVERTER} has failed: {error}"))),
+            Err(error) => Err(Failure::internal(format!("cannot run `{CONVERTER}`: {error}"))),
         }
     }
 }

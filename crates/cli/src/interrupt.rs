@@ -1,7 +1,7 @@
 //! Ctrl-C, SIGTERM and SIGHUP: once is a request to stop and sum up, twice is an end.
 //!
 //! ```text
-//! ^C  stopping; interrupt again to end at once
+//! ^C  stopping; press Ctrl-C again to exit immediately
 //! ^C  (ends)
 //! ```
 //!
@@ -40,7 +40,7 @@ pub(crate) fn listen() {
             end();
         }
         if !together {
-            note("\nstopping; interrupt again to end at once");
+            note("\nstopping; press Ctrl-C again to exit immediately");
         }
         last = Some(Instant::now());
     });

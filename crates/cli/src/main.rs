@@ -22,8 +22,6 @@ mod target;
 use std::io::Write as _;
 use std::process::ExitCode;
 
-use clap::Parser;
-
 use anachron_experiment::memory::most_memory;
 use args::{Cli, Command};
 use exit::{Exit, Failure};
@@ -36,7 +34,7 @@ const OWN_THREADS: usize = 4;
 fn main() -> ExitCode {
     #[cfg(unix)]
     share_address_space();
-    let cli = match Cli::try_parse() {
+    let cli = match args::parse(std::env::args_os()) {
         Ok(cli) => cli,
         Err(said) => return help_or_complaint(&said).unwrap_or_else(Failure::report).into(),
     };
@@ -50,7 +48,8 @@ fn main() -> ExitCode {
             let _ = output.finish();
             Err(failure)
         }
-        Err(_) => Err(Failure::internal("this is a bug in anachron; please report it with the lines above")),
+        Err(_) => Err(Failure::internal("internal error")
+            .with_hint("this is a bug; please report it and include the output above")),
     };
     match ended.unwrap_or_else(Failure::report) {
         Exit::Interrupted => interrupt::end(),
@@ -105,8 +104,10 @@ fn megabytes(command: &Command) -> usize {
 fn dispatch(cli: &Cli, output: &mut Output) -> Result<Exit, Failure> {
     let needed = cli.command.as_ref().map_or(0, megabytes);
     if needed > most_memory() >> 20 {
-        let why = format!("there is too little memory: this command takes {needed} MiB beside the program");
-        return Err(Failure::internal(why));
+        let message = format!("not enough memory: this command needs {needed} MiB of free memory");
+        return Err(
+            Failure::internal(message).with_hint("free some memory, or raise the process's memory limit")
+        );
     }
     match &cli.command {
         None => commands::welcome(output),

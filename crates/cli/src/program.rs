@@ -3,7 +3,7 @@
 //! No story, page or history names a program to run: whoever opens a file runs nothing by it. What stands here comes from the
 //! command line alone.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, OnceLock};
 
@@ -19,7 +19,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply};
 
 use crate::args::Played;
 use crate::exit::Failure;
-use crate::source::{Source, quoted};
+use crate::source::{Source, backticked, closest, quoted};
 
 /// What the command line says of the program.
 #[derive(Debug)]
@@ -48,7 +48,7 @@ static WITH_PROGRAM: LazyLock<Vec<StrategyEntry>> =
 const PROGRAM: StrategyEntry = StrategyEntry {
     name: NAME,
     family: "own",
-    summary: "The program that the command line names",
+    summary: "The node program passed to `--bin`",
     options: &[],
     modes: &[],
     weakenings: Vec::new,
@@ -86,15 +86,12 @@ pub(crate) fn setting(scenario: &Scenario) -> Result<Arc<Setting>, String> {
     let named = NAMED.get().expect("there is a strategy `program` only with a program");
     let workload = named.workload.or_else(|| Workload::of(scenario.model)).ok_or_else(|| {
         format!(
-            "a program can't play a story of model {}: its protocol has no requests for that",
+            "node programs do not support the `{}` model: Maelstrom's protocol has no workload for it",
             scenario.model
         )
     })?;
     if !scenario.own_initial.is_empty() {
-        return Err(
-            "a program can't play a story whose keys begin with values of their own: nobody tells it"
-                .to_owned(),
-        );
+        return Err("node programs do not support per-key initial values".to_owned());
     }
     let nodes = scenario.cluster.nodes.clone();
     Ok(Arc::new(Setting {
@@ -136,7 +133,12 @@ impl Simulate for Nodes {
 
 /// Lets the program that the command line names, if it names one, be the nodes of a story.
 pub(crate) fn play(played: &Played, mut source: Source, style: Style) -> Result<Source, Failure> {
-    let Some(bin) = &played.bin else { return Ok(source) };
+    let Some(bin) = &played.bin else {
+        return match played.arguments.first() {
+            Some(argument) => Err(unexpected_argument(argument, &source.scenario)),
+            None => Ok(source),
+        };
+    };
     name(Named {
         file: find(bin)?,
         arguments: played.arguments.clone(),
@@ -151,6 +153,18 @@ pub(crate) fn play(played: &Played, mut source: Source, style: Style) -> Result<
     setting(&source.scenario).map_err(|why| Failure::usage(format!("{}: {why}", source.name)))?;
     source.run_by(&options(played, style));
     Ok(source)
+}
+
+/// Rejects a positional argument that is not for a node program.
+fn unexpected_argument(argument: &OsStr, scenario: &Scenario) -> Failure {
+    let failure = Failure::usage(format!("unexpected argument {}", backticked(argument)));
+    let names: Vec<&str> = scenario.variants.iter().map(|variant| variant.name.as_str()).collect();
+    match closest(argument, &names) {
+        Some(name) => failure.with_hint(format_args!("to select a variant, use `--variant {name}`")),
+        None => failure
+            .with_hint(format_args!("to select a variant, use `--variant` with one of: {}", names.join(", ")))
+            .with_hint("to pass arguments to a node program, specify the program with `--bin`"),
+    }
 }
 
 /// The variant that ran. Of one that expects nothing in particular: as if it had expected what came.
@@ -173,16 +187,14 @@ pub(crate) fn options(played: &Played, style: Style) -> [String; 2] {
 /// The program's file: as a path, if there is one, or else a command that the shell would find.
 pub(crate) fn find(named: &Path) -> Result<PathBuf, Failure> {
     if named.is_dir() {
-        return Err(Failure::usage(format!(
-            "--bin {}: this is a folder; name the program in it",
-            named.display()
-        )));
+        let message = format!("cannot run {}: it is a directory", backticked(named.as_os_str()));
+        return Err(Failure::usage(message).with_hint("pass the path of an executable to `--bin`"));
     }
     if named.exists() {
         return std::path::absolute(named).map_err(|error| Failure::unreadable(named, &error));
     }
     if named.components().count() > 1 {
-        return Err(Failure::usage(format!("--bin {}: there is no such program", named.display())));
+        return Err(Failure::usage(format!("program {} not found", backticked(named.as_os_str()))));
     }
     Ok(named.to_owned())
 }

@@ -136,7 +136,7 @@ fn bar(what: &str, total: Option<(u64, &str)>, style: Style) -> ProgressBar {
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // for people
     let rate = |state: &ProgressState, out: &mut dyn Write| {
         // Progress is not a result.
-        let _ = write!(out, "{} a second", thousands(state.per_sec() as u64));
+        let _ = write!(out, "{}/s", thousands(state.per_sec() as u64));
     };
     let look = ProgressStyle::with_template(&template).expect("the templates above are well-formed");
     let look = look.with_key("rate", rate);

@@ -8,8 +8,9 @@ use std::path::Path;
 use std::string::FromUtf8Error;
 use std::sync::{Mutex, PoisonError};
 
+use anachron_checker::explain::AnomalyKind;
 use anachron_experiment::memory::most_memory;
-use anachron_experiment::strategy::doubt;
+use anachron_experiment::strategy::{STRATEGIES, doubt};
 use anachron_experiment::{ENGINE, Experiment, campaign, matrix};
 use anachron_report::number::count;
 use anachron_report::{Style, text};
@@ -38,6 +39,8 @@ pub(crate) struct Source {
     options: String,
     /// What stands behind all options: the arguments of a program, with a space before them.
     behind: String,
+    /// The bugs that `--inject-bug` added, which do not appear in the text.
+    injected: Vec<String>,
 }
 
 impl Source {
@@ -61,7 +64,10 @@ impl Source {
         let mut options = self.options.clone();
         for change in changes {
             let wrong = |why: &str| {
-                Failure::usage(text::sentence(&format!("with {change}: {why}"), Style::default()))
+                // Hints keep their own lines; any other line feed comes from the input and is escaped.
+                let message = format!("cannot set `{change}`: {why}");
+                let lines = message.split("\nhint: ").map(|line| text::sentence(line, Style::default()));
+                Failure::usage(lines.collect::<Vec<_>>().join("\nhint: "))
             };
             text = change.text_of(&text).map_err(|why| wrong(&why))?;
             if let Err(errors) = Scenario::parse(&text) {
@@ -77,13 +83,13 @@ impl Source {
                 if !variant.strategy.weakenings.contains(weakening) {
                     variant.strategy.weakenings.push(weakening.clone());
                     // The story's own words are about the strategy without it.
-                    variant.title = format!("{}, weakened by {weakening}", variant.title);
+                    variant.title = format!("{}, with injected bug {weakening}", variant.title);
                     variant.notice = Some(format!(
-                        "The store has a known bug, {weakening}, of which this story does not tell."
+                        "This run has the injected bug {weakening}, so it may differ from the scenario's description."
                     ));
                 }
             }
-            options = format!("{options} --weaken {}", quoted(weakening.as_ref(), Style::default()));
+            options = format!("{options} --inject-bug {}", quoted(weakening.as_ref(), Style::default()));
         }
         let original = original(&scenario, &text);
         Ok(Self {
@@ -94,6 +100,7 @@ impl Source {
             text,
             options,
             behind: String::new(),
+            injected: weakenings.to_vec(),
         })
     }
 
@@ -127,13 +134,24 @@ impl Source {
 
 /// The story that a reader names, or what is wrong with the name or the story.
 pub(crate) fn load(named: &OsStr, style: Style) -> Result<Source, Failure> {
-    find(named, style)?.ok_or_else(|| {
-        let near = suggestion(named, &story_ids());
-        Failure::usage(format!(
-            "there is no story {}.{near} `anachron list` shows them all; a file of your own is named with its .json",
-            quoted(named, style)
-        ))
-    })
+    find(named, style)?.ok_or_else(|| not_found(named))
+}
+
+/// Reports an unknown scenario, with a hint about what the user probably meant.
+fn not_found(named: &OsStr) -> Failure {
+    let name = named.to_string_lossy();
+    let file = Path::new(named).with_extension("json");
+    let hint = if file.is_file() {
+        format!("\nhint: did you mean the file {}?", backticked(file.as_os_str()))
+    } else if AnomalyKind::from_name(&name).is_some() {
+        format!("\nhint: `{name}` is an anomaly; try `anachron explain {name}`")
+    } else if STRATEGIES.iter().any(|entry| entry.name == name) {
+        format!("\nhint: `{name}` is a strategy; try `anachron list --strategies {name}`")
+    } else {
+        suggestion(named, &story_ids())
+    };
+    Failure::usage(format!("scenario {} not found{hint}", backticked(named)))
+        .with_hint("run `anachron list` to see all scenarios")
 }
 
 /// Reads the story that a reader names: a file if there is one or the name looks like one, else one of the catalogue,
@@ -142,9 +160,9 @@ pub(crate) fn find(named: &OsStr, style: Style) -> Result<Option<Source>, Failur
     let path = Path::new(named);
     let file = looks_like_a_file(path);
     if let Some(story) = named.to_str().and_then(library::find).filter(|_| !file) {
-        let scenario = story
-            .scenario()
-            .map_err(|errors| Failure::internal(format_args!("the story {}: {errors}", story.id)))?;
+        let scenario = story.scenario().map_err(|errors| {
+            Failure::internal(format_args!("invalid built-in scenario `{}`: {errors}", story.id))
+        })?;
         return Ok(Some(Source {
             scenario,
             file: format!("scenarios/{}.json", story.id),
@@ -153,6 +171,7 @@ pub(crate) fn find(named: &OsStr, style: Style) -> Result<Option<Source>, Failur
             text: story.text.to_owned(),
             options: String::new(),
             behind: String::new(),
+            injected: Vec::new(),
         }));
     }
     let made = |id| campaign::story(id).or_else(|| matrix::World::parse(id).map(matrix::World::text));
@@ -172,8 +191,10 @@ pub(crate) fn find(named: &OsStr, style: Style) -> Result<Option<Source>, Failur
     text = measured::taken_in(&text, path)?;
     let scenario = Scenario::parse(&text).map_err(|errors| wrong(&name, &errors))?;
     if let Some(engine) = scenario.engine.filter(|&engine| engine != ENGINE) {
-        let said = "the same seed may give another run";
-        note(&format!("{name} was written for engine {engine}, and this is engine {ENGINE}: {said}"));
+        note(&format!(
+            "warning: {name} was written for engine version {engine}, but this build has version {ENGINE}; the same seed may \
+             produce a different run"
+        ));
     }
     let original = original(&scenario, &text);
     Ok(Some(Source {
@@ -184,16 +205,26 @@ pub(crate) fn find(named: &OsStr, style: Style) -> Result<Option<Source>, Failur
         text,
         options: String::new(),
         behind: String::new(),
+        injected: Vec::new(),
     }))
 }
 
 /// A story that the program itself has or makes, outside the catalogue.
 pub(crate) fn built_in(text: String) -> Result<Source, Failure> {
     let scenario = Scenario::parse(&text)
-        .map_err(|errors| Failure::internal(format_args!("a story of the program's own: {errors}")))?;
+        .map_err(|errors| Failure::internal(format_args!("invalid built-in scenario: {errors}")))?;
     let name = scenario.id.clone();
     let (options, behind) = (String::new(), String::new());
-    Ok(Source { scenario, file: name.clone(), name, original: None, text, options, behind })
+    Ok(Source {
+        scenario,
+        file: name.clone(),
+        name,
+        original: None,
+        text,
+        options,
+        behind,
+        injected: Vec::new(),
+    })
 }
 
 /// The story of the catalogue that this one is a changed copy of.
@@ -210,7 +241,7 @@ fn not_text(file: &str, error: &FromUtf8Error) -> Failure {
     let before = String::from_utf8_lossy(&error.as_bytes()[..error.utf8_error().valid_up_to()]);
     let line = before.matches('\n').count() + 1;
     let column = before.chars().rev().take_while(|&character| character != '\n').count() + 1;
-    Failure::usage(format!("{file}:{line}:{column} .: expected UTF-8 text"))
+    Failure::usage(format!("{file}:{line}:{column}: invalid UTF-8"))
 }
 
 /// Every error of a scenario file, each with its line and a caret.
@@ -236,21 +267,19 @@ pub(crate) fn variant<'s>(
     scenario.variant(name).ok_or_else(|| {
         let all: Vec<&str> = scenario.variants.iter().map(|variant| variant.name.as_str()).collect();
         let near = suggestion(name.as_ref(), &all);
-        Failure::usage(format!(
-            "{} has no variant {}.{near} It has {}",
-            scenario.id,
-            quoted(name.as_ref(), style),
-            all.join(", ")
-        ))
+        let name = text::sentence(name, style);
+        Failure::usage(format!("scenario `{}` has no variant `{name}`{near}", scenario.id))
+            .with_hint(format_args!("available variants: {}", all.join(", ")))
     })
 }
 
 /// Lowers a variant, or says what is wrong with its strategy.
 pub(crate) fn experiment(source: &Source, variant: &Variant) -> Result<Experiment, Failure> {
     if variant.strategy.name == program::NAME && !program::is_named() {
-        let run = format!("{}: this story runs a program of your own", source.name);
-        return Err(Failure::usage(format!("{run}; name it with `--bin ./node`")));
+        let message = format!("scenario `{}` requires a node program", source.name);
+        return Err(Failure::usage(message).with_hint("specify it with `--bin`, for example `--bin ./node`"));
     }
+    validate_injected_bugs(source, variant)?;
     let made = Experiment::with_strategies(program::strategies(), &source.scenario, variant);
     let experiment = made.map_err(|error| {
         let placed = source.place(variant, &error.fields(), error.message());
@@ -269,6 +298,25 @@ pub(crate) fn experiment(source: &Source, variant: &Variant) -> Result<Experimen
     Ok(experiment)
 }
 
+/// Rejects an `--inject-bug` that the variant's strategy does not have. The error has no location, unlike one in the file.
+fn validate_injected_bugs(source: &Source, variant: &Variant) -> Result<(), Failure> {
+    let strategy = &variant.strategy.name;
+    let Some(entry) = program::strategies().iter().find(|entry| entry.name == strategy) else {
+        return Ok(());
+    };
+    let known: Vec<&str> = (entry.weakenings)().iter().map(|bug| bug.name).collect();
+    let Some(unknown) = source.injected.iter().find(|bug| !known.contains(&bug.as_str())) else {
+        return Ok(());
+    };
+    let (name, near) = (backticked(unknown.as_ref()), suggestion(unknown.as_ref(), &known));
+    let failure = Failure::usage(format!("strategy `{strategy}` has no injectable bug named {name}{near}"));
+    Err(if known.is_empty() {
+        failure
+    } else {
+        failure.with_hint(format_args!("run `anachron list --strategies {strategy}` to see them all"))
+    })
+}
+
 /// What a run takes for each operation, judged.
 const BYTES_PER_OPERATION: usize = 256;
 
@@ -279,12 +327,13 @@ pub(crate) fn have_room(experiment: &Experiment, at_once: usize) -> Result<(), F
     if needed <= most_memory() {
         return Ok(());
     }
-    let (runs, less) = match at_once {
-        1 => ("a run".to_owned(), ""),
-        _ => (format!("{at_once} runs at once"), "; --threads 1 takes less"),
+    let (runs, hint) = match at_once {
+        1 => ("a run".to_owned(), "reduce the number of operations"),
+        _ => (format!("{at_once} concurrent runs"), "use `--threads 1` to run one at a time"),
     };
     let (each, needed) = (count(operations as u64, "operation"), needed >> 20);
-    Err(Failure::internal(format!("there is too little memory for {runs} of {each}, {needed} MiB{less}")))
+    Err(Failure::internal(format!("not enough memory for {runs} of {each}: {needed} MiB needed"))
+        .with_hint(hint))
 }
 
 /// The line that runs this again.
@@ -300,12 +349,21 @@ pub(crate) fn story_ids() -> Vec<&'static str> {
     library::STORIES.iter().map(|story| story.id).collect()
 }
 
-/// ` Did you mean …?`, or nothing.
-pub(crate) fn suggestion(named: &OsStr, candidates: &[&str]) -> String {
+/// Returns the candidate that `named` is a misspelling or a substring of.
+pub(crate) fn closest<'a>(named: &OsStr, candidates: &[&'a str]) -> Option<&'a str> {
     let typed = named.to_string_lossy();
-    let part_of = || candidates.iter().copied().find(|all| typed.len() > 3 && all.contains(&*typed));
-    let near = nearest(&typed, candidates.iter().copied()).or_else(part_of);
-    near.map_or_else(String::new, |near| format!(" Did you mean `{near}`?"))
+    let containing = || candidates.iter().copied().find(|all| typed.len() > 3 && all.contains(&*typed));
+    nearest(&typed, candidates.iter().copied()).or_else(containing)
+}
+
+/// Returns a "did you mean" hint to append to an error message, including its leading line feed, or an empty string.
+pub(crate) fn suggestion(named: &OsStr, candidates: &[&str]) -> String {
+    closest(named, candidates).map_or_else(String::new, |near| format!("\nhint: did you mean `{near}`?"))
+}
+
+/// Formats user input for an error message: in backticks, with control characters escaped.
+pub(crate) fn backticked(input: &OsStr) -> String {
+    format!("`{}`", text::sentence(&input.to_string_lossy(), Style::default()))
 }
 
 /// As a shell takes it for one word, and as a terminal shows it without obeying it.
@@ -349,8 +407,8 @@ mod tests {
 
     #[test]
     fn a_typing_error_finds_the_story_that_was_meant() {
-        assert_eq!(near("lamport-151"), " Did you mean `lamport-1-5-1`?");
-        assert_eq!(near("lost-acked-write"), " Did you mean `lost-acked-write-on-failover`?");
+        assert_eq!(near("lamport-151"), "\nhint: did you mean `lamport-1-5-1`?");
+        assert_eq!(near("lost-acked-write"), "\nhint: did you mean `lost-acked-write-on-failover`?");
         assert_eq!(near("zebra"), "");
     }
 

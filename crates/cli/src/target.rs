@@ -79,19 +79,19 @@ impl Outputs {
             .iter()
             .filter_map(|source| identity(source, &fs::metadata(source).ok()?))
             .chain(standard::input().and_then(|file| identity(Path::new(""), &file.metadata().ok()?)))
-            .map(|source| (source, "is to be read; it can't be written to"))
+            .map(|source| (source, "it is also an input\nhint: choose another path"))
             .collect();
         let streams = standard::outputs().filter_map(|file| identity(Path::new(""), &file.metadata().ok()?));
         taken
-            .extend(streams.map(|stream| (stream, "takes what is printed; name /dev/stdout to add to that")));
+            .extend(streams.map(|stream| (stream, "standard output or standard error is redirected to it\nhint: use /dev/stdout to append to standard output")));
         Self { taken }
     }
 
     /// Makes sure that this file can be written, and leaves it as it is.
     pub(crate) fn open(&mut self, path: &Path) -> Result<Target, Failure> {
         if has_sweep(path) {
-            let why = "has the results of a sweep; name another file, or remove it first";
-            return Err(Failure::usage(format!("{} {why}", shown(path))));
+            return Err(unwritable(path, "it contains the results of a sweep")
+                .with_hint("choose another path, or delete the file first"));
         }
         self.open_whatever_it_has(path)
     }
@@ -101,9 +101,12 @@ impl Outputs {
         let (place, identity) = find(path).map_err(|error| refused(path, &error))?;
         if let Some(identity) = identity {
             if let Some((_, why)) = self.taken.iter().find(|(taken, _)| *taken == identity) {
-                return Err(Failure::usage(format!("{} {why}", shown(path))));
+                return Err(unwritable(path, why));
             }
-            self.taken.push((identity, "takes another output already"));
+            self.taken.push((
+                identity,
+                "it is already used for another output\nhint: choose a different path for each output",
+            ));
         }
         Ok(Target { name: path.to_owned(), place })
     }
@@ -120,18 +123,22 @@ pub(crate) fn takes_files(folder: &Path) -> Result<(), Failure> {
 /// Why a file can't be written, which is known before the work.
 fn refused(path: &Path, error: &io::Error) -> Failure {
     let reason = match error.kind() {
-        io::ErrorKind::NotFound => "there is no such folder",
-        io::ErrorKind::AlreadyExists => "it is there already",
-        io::ErrorKind::IsADirectory => "this is a folder; name a file in it",
-        io::ErrorKind::NotADirectory => "a part of its path is a file, and no folder",
-        io::ErrorKind::PermissionDenied => "you are not allowed to write there",
-        io::ErrorKind::ReadOnlyFilesystem => "this disk is read-only",
+        io::ErrorKind::NotFound => "directory not found",
+        io::ErrorKind::AlreadyExists => "file already exists",
+        io::ErrorKind::IsADirectory => "it is a directory",
+        io::ErrorKind::NotADirectory => "a component of the path is not a directory",
+        io::ErrorKind::PermissionDenied => "permission denied",
+        io::ErrorKind::ReadOnlyFilesystem => "read-only file system",
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge => {
             return lost(path, error, false);
         }
         _ => &why(error),
     };
-    Failure::usage(format!("can't write {}: {reason}", shown(path)))
+    unwritable(path, reason)
+}
+
+fn unwritable(path: &Path, reason: &str) -> Failure {
+    Failure::usage(format!("cannot write to `{}`: {reason}", shown(path)))
 }
 
 impl Target {
@@ -230,7 +237,7 @@ impl Target {
 fn locked(path: &Path) -> io::Result<File> {
     let file = OpenOptions::new().write(true).open(path)?;
     match file.try_lock() {
-        Err(TryLockError::WouldBlock) => Err(io::Error::other("another program is writing to it")),
+        Err(TryLockError::WouldBlock) => Err(io::Error::other("another process is writing to it")),
         // Some file systems know no locks.
         _ => Ok(file),
     }
@@ -254,10 +261,10 @@ impl Written {
 fn lost(name: &Path, error: &io::Error, stops: bool) -> Failure {
     match error.kind() {
         _ if stops && interrupted() => {
-            Failure::Told(Exit::Interrupted, format!("interrupted: {} was not written", shown(name)))
+            Failure::Told(Exit::Interrupted, format!("interrupted: `{}` was not written", shown(name)))
         }
         io::ErrorKind::BrokenPipe => Failure::NobodyReads,
-        _ => Failure::internal(format_args!("can't write {}: {error}", shown(name))),
+        _ => Failure::internal(format_args!("cannot write to `{}`: {error}", shown(name))),
     }
 }
 

@@ -1,4 +1,4 @@
-//! What `explore` can be asked.
+//! Arguments of `explore`.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -9,59 +9,78 @@ use clap::{Args, ValueEnum};
 
 use super::values::{parse_change, parse_size, parse_time};
 
-pub(super) const EXAMPLES: &str = "\
+pub(super) const HELP: &str = "\
 Examples:
   anachron explore new-old-inversion-strict-quorum
   anachron explore my-scenario.json --variant raft --timeouts 2 --crashes 1
   anachron explore my-scenario.json --inject-bug abd-async-write-back --out found.json
-  anachron run found.json";
+  anachron run found.json
 
-/// `explore`
+Exit codes: 0 no violation within the bounds, 1 not linearizable, 2 invalid
+input, 3 search incomplete, 5 no successful operations, 6 invariant violated";
+
+/// Arguments of `explore`.
 #[derive(Args, Debug)]
 pub(crate) struct ExploreArgs {
-    /// A story of the catalogue (see `anachron list`), or a scenario file. Its times and faults don't count
+    /// Built-in scenario (see `anachron list`) or scenario file
     #[arg(value_name = "SCENARIO")]
     pub story: OsString,
-    /// Under which strategy [default: the story's first]
+    /// Variant to explore [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
-    /// So many timers may go off, on all nodes together [default: none, or one if no client is answered without]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=100))]
-    pub timeouts: Option<u8>,
-    /// So many crashes may come; a node that is down may start again at any time
-    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(..=100))]
-    pub crashes: u8,
-    /// How the nodes' clocks run [default: shared where the strategy has leases, else own]
-    #[arg(long, value_enum, value_name = "HOW")]
-    pub clocks: Option<Clocks>,
-    /// Let messages on one link arrive in the order in which they were sent
-    #[arg(long)]
-    pub in_order: bool,
-    /// End only where clients see something wrong, whatever invariant is broken before
-    #[arg(long)]
-    pub only_clients: bool,
-    /// Change a field of the story first: `cluster.nodes=5`; may be given more than once
+    /// Override a scenario field: cluster.nodes=5
+    ///
+    /// May be repeated.
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
-    /// Give the strategy a known bug (see `anachron list --strategies`); may be given more than once
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME")]
+    /// Inject a known bug into the strategy
+    ///
+    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
     pub weaken: Vec<String>,
-    /// Write the shortest way to something wrong into this file, as a story [default: STORY-found.json]
-    #[arg(long, value_name = "FILE")]
+    /// Ignore invariant violations and report only client-visible anomalies
+    #[arg(long)]
+    pub only_clients: bool,
+    /// Write the counterexample as a scenario [default: SCENARIO-found.json]
+    #[arg(short, long, value_name = "FILE")]
     pub out: Option<PathBuf>,
-    /// How long the search may take; then it says how deep it got
-    #[arg(long = "budget", value_name = "TIME", default_value = "60s", value_parser = parse_time, help_heading = "Budget")]
+
+    /// Maximum number of timers that fire, across all nodes
+    ///
+    /// The default is 0, or 1 if no operation can complete without a timeout.
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=100), help_heading = "Bounds")]
+    pub timeouts: Option<u8>,
+    /// Maximum number of crashes
+    ///
+    /// A crashed node may restart at any time.
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(..=100), help_heading = "Bounds")]
+    pub crashes: u8,
+    /// Clock model: independent or shared [default: shared only with leases]
+    ///
+    /// With `independent` clocks, any node's next timer may fire at any time. With `shared` clocks, all nodes' timers fire in order of
+    /// their deadlines, which leases rely on.
+    #[arg(long, value_enum, value_name = "MODEL", hide_possible_values = true, help_heading = "Bounds")]
+    pub clocks: Option<Clocks>,
+    /// Deliver the messages on each link in FIFO order
+    #[arg(long, help_heading = "Bounds")]
+    pub in_order: bool,
+
+    /// Time limit for the search
+    ///
+    /// An incomplete search reports the depth that it reached.
+    #[arg(long = "budget", value_name = "TIME", default_value = "60s", value_parser = parse_time, help_heading = "Limits")]
     pub time: Duration,
-    /// How much memory the search may take [default: half of what is free]
-    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Budget")]
+    /// Search memory limit [default: half of free RAM]
+    #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Limits")]
     pub memory: Option<usize>,
 }
 
-/// How the nodes' clocks run.
+/// The values of `--clocks`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Clocks {
-    /// Each as fast as it likes: any node's next timer can go off at any moment.
+    /// Any node's next timer may fire at any time.
+    #[value(name = "independent", alias = "own")]
     Own,
-    /// All alike: timers go off in the order in which they are due. Leases need it.
+    /// Timers fire in order of their deadlines.
     Shared,
 }

@@ -1,97 +1,153 @@
-//! What `shrink`, `mutants`, `artefact` and `reproduce` can be asked.
+//! Arguments of `shrink`, `mutants`, `artefact` and `reproduce`.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::Args;
 
-use super::values::{parse_count, parse_whole};
+use super::values::{parse_count, parse_seed_count, parse_whole};
 use super::{Budget, Played};
 
-/// `shrink`
+pub(super) const SHRINK_HELP: &str = "\
+Examples:
+  anachron shrink campaign-raft-log+raft-no-uptodate-check --seed 0
+  anachron shrink my-scenario.json --variant async --seed 42 --out small.json
+  anachron run small.json
+
+Exit codes: 0 success, 2 invalid input, 3 undecided, 5 the run does not fail";
+
+/// Arguments of `shrink`.
 #[derive(Args, Debug)]
 pub(crate) struct ShrinkArgs {
-    /// A story of the catalogue (see `anachron list`), or a scenario file
+    /// Built-in scenario (see `anachron list`) or scenario file
     #[arg(value_name = "SCENARIO")]
     pub story: OsString,
-    /// The seed of the run that fails [default: the variant's own]
-    #[arg(long, value_name = "N", value_parser = parse_whole)]
-    pub seed: Option<u64>,
-    /// Under which strategy [default: the story's first]
+    /// Variant of the failing run [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
-    /// Write the story to a file [default: print it]
-    #[arg(long, value_name = "FILE")]
-    pub out: Option<PathBuf>,
-    /// Stop after so many runs, with the smallest that was found [default: 30,000; of a program 1,000]
-    #[arg(long = "max-runs", alias = "most-runs", value_name = "N", value_parser = parse_count)]
-    pub most_runs: Option<u64>,
-    /// A program in place of a strategy.
+    /// Seed of the failing run [default: the variant's seed]
+    #[arg(long, value_name = "N", value_parser = parse_whole)]
+    pub seed: Option<u64>,
+    /// A node program that replaces the strategy.
     #[command(flatten)]
     pub played: Played,
-    /// What the search may take for each run.
+    /// Write the reduced scenario to a file [default: standard output]
+    #[arg(short, long, value_name = "FILE")]
+    pub out: Option<PathBuf>,
+    /// Maximum number of runs [default: 30000, or 1000 with `--bin`]
+    ///
+    /// If the limit is reached, the result is the smallest scenario found so far.
+    #[arg(long = "max-runs", alias = "most-runs", value_name = "N", value_parser = parse_count, help_heading = "Limits")]
+    pub most_runs: Option<u64>,
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
 }
 
-/// `mutants`
+pub(super) const MUTANTS_HELP: &str = "\
+Examples:
+  anachron mutants raft-no-uptodate-check
+  anachron mutants abd --seeds 0..1000 --cases reduced
+
+Exit codes: 0 finished, even if some bugs were not found, 2 invalid input";
+
+/// Arguments of `mutants`.
 #[derive(Args, Debug)]
 pub(crate) struct MutantsArgs {
-    /// Known bugs, or strategies for all of theirs (see `anachron list --strategies`) [default: all of all]
+    /// Bugs to inject, or strategies to inject each of their bugs [default: all]
+    ///
+    /// `anachron list --strategies <NAME>` lists a strategy's bugs.
     #[arg(value_name = "BUG")]
     pub weakening: Vec<String>,
-    /// With how many seeds each mode is run
-    #[arg(long, value_name = "N", default_value_t = 200, value_parser = parse_count)]
+    /// Seeds to run for each mode: 0..N, or just the count N
+    #[arg(long, value_name = "RANGE", default_value_t = 200, value_parser = parse_seed_count)]
     pub seeds: u64,
-    /// Look for a bug that they don't show with so many
-    #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", default_value_t = 2_000, value_parser = parse_count)]
-    pub most_seeds: u64,
-    /// Write the smallest case of each bug into this folder, as a story
+    /// Write a reduced scenario for each bug to this directory
     #[arg(long, value_name = "DIR")]
     pub cases: Option<PathBuf>,
-    /// Write the figures into this file, as a page in Markdown
+    /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Look for the smallest case of each bug with so many runs at most
-    #[arg(long = "max-runs", alias = "most-runs", value_name = "N", default_value_t = 20_000, value_parser = parse_count)]
+    /// Maximum number of seeds to try for a bug that `--seeds` misses
+    #[arg(
+        long = "max-seeds",
+        alias = "most-seeds",
+        value_name = "N",
+        default_value_t = 2_000,
+        value_parser = parse_count,
+        help_heading = "Limits"
+    )]
+    pub most_seeds: u64,
+    /// Maximum number of runs for shrinking each failure
+    #[arg(
+        long = "max-runs",
+        alias = "most-runs",
+        value_name = "N",
+        default_value_t = 20_000,
+        value_parser = parse_count,
+        help_heading = "Limits"
+    )]
     pub most_runs: u64,
-    /// What the search may take for each run.
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
 }
 
-/// `artefact`
+pub(super) const ARTEFACT_HELP: &str = "\
+Examples:
+  anachron artefact my-artefact figures.txt
+
+Command file:
+  # Figure 1: stale reads by network latency
+  anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms --plot lag.pdf";
+
+/// Arguments of `artefact`.
 #[derive(Args, Debug)]
 pub(crate) struct ArtefactArgs {
-    /// The new folder
+    /// Directory to create
     #[arg(value_name = "DIR")]
     pub folder: PathBuf,
-    /// The commands, one a line; a line that begins with `#` is the title of the next
+    /// File with one command per line; a `#` line gives the title of the next command
+    #[arg(value_name = "FILE")]
     pub figures: PathBuf,
-    /// The licence of the data, by its SPDX name
-    #[arg(long, value_name = "NAME", default_value = "CC-BY-4.0")]
+    /// License of the data, as an SPDX identifier
+    #[arg(long = "license", alias = "licence", value_name = "ID", default_value = "CC-BY-4.0")]
     pub licence: String,
-    /// Leave the program and the container out: who runs it again brings Anachron along
-    #[arg(long)]
+    /// Omit the Anachron binary and the container definition
+    ///
+    /// Rerunning the artefact then requires an installation of Anachron.
+    #[arg(long = "without-binary", alias = "without-program")]
     pub without_program: bool,
 }
 
-/// `reproduce`
+pub(super) const REPRODUCE_HELP: &str = "\
+Examples:
+  anachron reproduce
+  anachron reproduce election
+  anachron reproduce my-artefact
+  anachron reproduce --figures my-figures.json
+
+Exit codes: 0 reproduced, 1 a result differs from the published value,
+2 invalid input, 4 an artefact's output differs, 5 no match";
+
+/// Arguments of `reproduce`.
 #[derive(Args, Debug)]
 pub(crate) struct ReproduceArgs {
-    /// Only figures with one of these words in their names; a folder that `artefact` made comes first
-    #[arg(value_name = "DIR|WORD")]
+    /// An optional artefact directory, followed by words that select figures by name [default: all]
+    #[arg(value_name = "DIR|FILTER")]
     pub filter: Vec<String>,
-    /// Figures of your own, in a file like `scenarios/published/figures.json`
+    /// Read the published values from this file
+    ///
+    /// The format is that of scenarios/published/figures.json.
     #[arg(long, value_name = "FILE")]
     pub figures: Option<PathBuf>,
-    /// Run so many seeds for each figure [default: as many as the figure says]
-    #[arg(long, value_name = "N", value_parser = parse_count)]
+    /// Seeds to run: 0..N, or just the count N [default: set by each figure]
+    #[arg(long, value_name = "RANGE", value_parser = parse_seed_count)]
     pub seeds: Option<u64>,
-    /// Write what came out into this file, as a page in Markdown
+    /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// What the search may take for each run.
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
 }

@@ -7,16 +7,21 @@ use clap::Args;
 
 use crate::commands::site::CHAPTERS;
 
-/// `site`
+pub(super) const HELP: &str = "\
+Examples:
+  anachron site public && python3 -m http.server --directory public
+  anachron site public --scenarios my-scenarios --course 1-3";
+
+/// Arguments of `site`.
 #[derive(Args, Debug)]
 pub(crate) struct SiteArgs {
-    /// The folder to write into; files of the same names are replaced
+    /// Output directory; existing files with the same names are overwritten
     #[arg(value_name = "DIR")]
     pub folder: PathBuf,
-    /// Add the stories of this folder, each a file as `anachron new` writes it
+    /// Also include the scenario files in this directory
     #[arg(long = "scenarios", alias = "stories", value_name = "DIR")]
     pub stories: Option<PathBuf>,
-    /// Write only these chapters of the course: `1-5`, `1,2,7` or `none`
+    /// Course chapters to include: `1-5`, `1,2,7` or `none` [default: all]
     #[arg(long, value_name = "CHAPTERS")]
     pub course: Option<Chapters>,
 }

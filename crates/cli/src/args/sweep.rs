@@ -1,4 +1,4 @@
-//! What can be asked of a sweep, and of the files that sweeps write.
+//! Arguments of `sweep`, `compare` and `merge`.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -14,97 +14,138 @@ use super::values::{
 };
 use anachron_report::plot::Axis;
 
-/// How `sweep` is called.
-pub(super) const EXAMPLES: &str = "\
+pub(super) const SWEEP_HELP: &str = "\
 Examples:
   anachron sweep lost-acked-write-on-failover --seeds 0..1000
   anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms,20ms
   anachron sweep my-scenario.json --seeds 0..1_000_000 --out all.jsonl
   anachron sweep my-scenario.json --seeds 0..1_000_000 --resume all.jsonl
-  anachron sweep my-scenario.json --seeds 0..1_000_000 --shard 3/10 --out part-3.jsonl";
+  anachron sweep my-scenario.json --seeds 0..1_000_000 --shard 3/10 --out shard-3.jsonl
 
-/// `sweep`
-#[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
+Exit codes: 0 all linearizable, 1 violation, 2 invalid input, 3 undecided,
+5 no seeds or no successful operations, 6 invariant, liveness or convergence
+failure";
+
+/// Arguments of `sweep`.
+#[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
 #[derive(Args, Debug)]
 pub(crate) struct SweepArgs {
-    /// A story of the catalogue (see `anachron list`), or a scenario file
+    /// Built-in scenario (see `anachron list`) or scenario file
     #[arg(value_name = "SCENARIO")]
     pub story: OsString,
-    /// Which seeds: `A..B` (without B), `A..=B` (with B), or one [default: 0..1000]
-    #[arg(long, value_name = "SEEDS", value_parser = parse_seeds)]
+    /// Seeds to run: A..B (excluding B), A..=B or a single seed [default: 0..1000]
+    #[arg(long, alias = "seed", value_name = "RANGE", value_parser = parse_seeds)]
     pub seeds: Option<Seeds>,
-    /// Under which strategy; may be given more than once [default: all of the story]
+    /// Variant to run [default: all]
+    ///
+    /// May be repeated.
     #[arg(long, value_name = "NAME")]
     pub variant: Vec<String>,
-    /// Sweep each of several values of a field of the story, with the same seeds: `cluster.network.latency=1ms,5ms`;
-    /// or each setting of a list that the story has in `settings`, by the list's name. Given more than once, every
-    /// combination
-    #[arg(long, value_name = "PATH=V1,V2,…", value_parser = parse_axis)]
+    /// Try several values of a field: cluster.network.latency=1ms,5ms
+    ///
+    /// Each value is run with the same seeds. To try every entry of a list in the scenario's `settings`, pass the name of the list.
+    /// If this option is repeated, every combination is run.
+    #[arg(long, value_name = "PATH=VALUES", value_parser = parse_axis)]
     pub vary: Vec<Varied>,
-    /// Change a field of the story first, for all rows: `cluster.nodes=5`; may be given more than once
+    /// Override a scenario field in every run: cluster.nodes=5
+    ///
+    /// May be repeated.
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
-    /// Compare every row with this variant at the same point, or with this point (`PATH=VALUE`) of the same variant; both
-    /// name one row [default: the first row]
-    #[arg(long, value_name = "VARIANT|PATH=VALUE")]
-    pub against: Vec<String>,
-    /// Give the strategy a known bug (see `anachron list --strategies`); may be given more than once
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "NAME")]
+    /// Inject a known bug into the strategy
+    ///
+    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
     pub weaken: Vec<String>,
-    /// Measure this, too: `stale-reads,latency.read.ok.p99`, `all` (see `anachron list --metrics`)
-    #[arg(long = "metric", aliases = ["measure", "metrics", "measures"], value_name = "NAMES", value_delimiter = ',')]
+
+    /// Exit with 0 only if every run has this verdict
+    ///
+    /// The verdict is `linearizable`, `not-linearizable` or `undecided`. It may name an anomaly: `not-linearizable:stale-read`.
+    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected, help_heading = "Checks")]
+    pub expect: Option<Expected>,
+    /// Stop at the first linearizability violation
+    #[arg(long, conflicts_with_all = ["fail_fast", "shard"], help_heading = "Checks")]
+    pub until_violation: bool,
+    /// Stop at the first run that fails for any reason
+    ///
+    /// This includes a verdict that does not match `--expect`.
+    #[arg(long, conflicts_with = "shard", help_heading = "Checks")]
+    pub fail_fast: bool,
+
+    /// Report metrics: stale-reads,latency.read.ok.p99 or `all`
+    ///
+    /// `anachron list --metrics` lists the metrics.
+    #[arg(
+        long = "metric",
+        aliases = ["measure", "metrics", "measures"],
+        value_name = "NAMES",
+        value_delimiter = ',',
+        help_heading = "Metrics"
+    )]
     pub measure: Vec<String>,
-    /// Measure something of your own: `slow = took > 50ms where f = read` (docs/guides/measure-and-plot.md); may be given more than once
-    #[arg(long, value_name = "NAME=VALUE", value_parser = Own::parse)]
+    /// Define a custom metric: 'slow = took > 50ms where f = read'
+    ///
+    /// May be repeated. See docs/guides/measure-and-plot.md for the syntax.
+    #[arg(long, value_name = "NAME=EXPR", value_parser = Own::parse, help_heading = "Metrics")]
     pub define: Vec<Own>,
-    /// Draw what is measured [default: violations], as SVG, PDF or PNG: curves over a field that is varied, a heatmap over
-    /// two. The numbers are beside it: a line each in the `.csv`, in columns in the `.dat`
-    #[arg(long, value_name = "FILE.svg")]
+    /// Variant or PATH=VALUE to compare with [default: the first row]
+    ///
+    /// With a variant, each row is compared with that variant at the same parameter values. With PATH=VALUE, each row is compared
+    /// with the same variant at that value. Pass both to compare every row with a single baseline.
+    #[arg(long, value_name = "BASELINE", help_heading = "Metrics")]
+    pub against: Vec<String>,
+
+    /// Plot the metrics as .svg, .pdf or .png
+    ///
+    /// One varied field gives a line chart, and two give a heatmap. Without metrics, the plot shows violations. The data is written
+    /// next to the plot, as .csv (one value per row) and .dat (in columns).
+    #[arg(long, value_name = "FILE", help_heading = "Plot")]
     pub plot: Option<PathBuf>,
-    /// How the picture looks.
+    /// Plot options.
     #[command(flatten)]
     pub look: PlotArgs,
-    /// End with 0 if this comes out for every seed and with 1 if not
-    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected)]
-    pub expect: Option<Expected>,
-    /// Stop at the first seed with a violation
-    #[arg(long, conflicts_with_all = ["fail_fast", "shard"])]
-    pub until_violation: bool,
-    /// Stop at the first seed that is no pass: not as expected, a violation, or anything else that is wrong
-    #[arg(long, conflicts_with = "shard")]
-    pub fail_fast: bool,
-    /// Write the results to a file while they come: `.jsonl` or `.csv`. A sweep that is there already is kept
-    #[arg(long, value_name = "FILE", help_heading = "Results that last")]
+
+    /// Write results to a .jsonl or .csv file as they arrive
+    ///
+    /// A file that contains an earlier sweep is overwritten only with `--replace`.
+    #[arg(short, long, value_name = "FILE", help_heading = "Files")]
     pub out: Option<PathBuf>,
-    /// Go on where this file of an earlier call ends, or begin it
-    #[arg(long, value_name = "FILE", conflicts_with = "out", help_heading = "Results that last")]
+    /// Resume the sweep in this file, or start it if there is none
+    #[arg(long, value_name = "FILE", conflicts_with = "out", help_heading = "Files")]
     pub resume: Option<PathBuf>,
-    /// Begin anew where the file of `--out` has results already
-    #[arg(long, requires = "out", help_heading = "Results that last")]
+    /// Overwrite the results in the `--out` file
+    #[arg(long, requires = "out", help_heading = "Files")]
     pub replace: bool,
-    /// Write every run to the file, not only the findings and the summary
-    #[arg(long, help_heading = "Results that last")]
+    /// Record every run, not just failures and the summary
+    #[arg(long, help_heading = "Files")]
     pub every_run: bool,
-    /// Sweep one of so many parts of the range: `3/10`. Code 0 means that the part is complete, whatever was found
-    #[arg(long, value_name = "N/OF", value_parser = parse_shard, help_heading = "Results that last")]
+    /// Run only one shard of the seed range: 3/10
+    ///
+    /// A shard exits with 0 when it is complete, even if it found violations. Combine the shards with `anachron merge`.
+    #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, help_heading = "Files")]
     pub shard: Option<Shard>,
-    /// What the search may take for each seed.
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
 }
 
-/// How a picture looks.
+/// Plot options.
 #[derive(Args, Debug, Default)]
 pub(crate) struct PlotArgs {
-    /// Call a measure, a varied field or a variant so in the picture: `stale-reads=Stale reads`; may be given more than once
-    #[arg(long, value_name = "NAME=WORDS", value_parser = parse_label, requires = "plot", help_heading = "Pictures")]
+    /// Label a metric, field or variant: 'stale-reads=Stale reads'
+    ///
+    /// May be repeated.
+    #[arg(long, value_name = "NAME=TEXT", value_parser = parse_label, requires = "plot", help_heading = "Plot")]
     pub label: Vec<(String, String)>,
-    /// Fix the axis of a measure or a varied field: `stale-reads=0..50`, `cluster.network.latency=log` or `=linear`, both with a
-    /// comma: `=1..100,log`
-    #[arg(long, value_name = "NAME=AXIS", value_parser = parse_axis_look, requires = "plot", help_heading = "Pictures")]
+    /// Set the range or scale of an axis: stale-reads=0..50
+    ///
+    /// NAME is a metric or a varied field. AXIS is a range, a scale (`log` or `linear`), or both: `1..100,log`.
+    #[arg(long, value_name = "NAME=AXIS", value_parser = parse_axis_look, requires = "plot", help_heading = "Plot")]
     pub axis: Vec<(String, Axis)>,
-    /// The headline; an empty one leaves it out, with the note below it, for a figure with a caption
-    #[arg(long, value_name = "WORDS", requires = "plot", help_heading = "Pictures")]
+    /// Title of the plot
+    ///
+    /// Pass an empty string to omit the title and subtitle, for a figure that has its own caption.
+    #[arg(long, value_name = "TEXT", requires = "plot", help_heading = "Plot")]
     pub title: Option<String>,
 }
 
@@ -129,42 +170,55 @@ impl PlotArgs {
     }
 }
 
-/// `compare`
+pub(super) const COMPARE_HELP: &str = "\
+Examples:
+  anachron compare my-scenario.json
+  anachron compare my-scenario.json raft-read-index abd lamport-one --plot costs.svg
+
+Exit codes: 0 finished, even with violations, 2 invalid input, 5 empty seed range";
+
+/// Arguments of `compare`.
 #[derive(Args, Debug)]
 pub(crate) struct CompareArgs {
-    /// A story of the catalogue (see `anachron list`), or a scenario file; its clients read and write registers
+    /// Built-in scenario or scenario file whose clients read and write registers
     #[arg(value_name = "SCENARIO")]
     pub story: OsString,
-    /// Modes of strategies (see `anachron list --strategies`) [default: all that fit]
+    /// Modes to compare (see `anachron list --modes`) [default: all that support the scenario]
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
-    /// Which seeds: `A..B` (without B), `A..=B` (with B), or one
-    #[arg(long, value_name = "SEEDS", default_value = "0..100", value_parser = parse_seeds)]
+    /// Seeds to run: A..B (excluding B), A..=B or a single seed
+    #[arg(long, alias = "seed", value_name = "RANGE", default_value = "0..100", value_parser = parse_seeds)]
     pub seeds: Seeds,
-    /// Draw it, as SVG, PDF or PNG
-    #[arg(long, value_name = "FILE.svg")]
+    /// Plot the comparison as .svg, .pdf or .png
+    #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
-    /// What the search may take for each seed.
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
 }
 
-/// `merge`
+pub(super) const MERGE_HELP: &str = "\
+Examples:
+  anachron merge shard-*.jsonl --out all.jsonl
+
+Exit codes: 0 merged, even with violations, 2 invalid input";
+
+/// Arguments of `merge`.
 #[derive(Args, Debug)]
 pub(crate) struct MergeArgs {
-    /// Files that `sweep --out` has written, in any order
+    /// Files written by `anachron sweep --out`, in any order
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
-    /// Where the whole goes: the same bytes as one sweep of the whole range
-    #[arg(long, value_name = "FILE")]
+    /// Write the combined results to this file
+    #[arg(short, long, value_name = "FILE")]
     pub out: PathBuf,
-    /// Write over the file of `--out`, even if it has seeds that these files lack
+    /// Overwrite the `--out` file even if it has seeds that the inputs do not
     #[arg(long)]
     pub replace: bool,
-    /// Draw what was measured, as `sweep --plot` does
-    #[arg(long, value_name = "FILE.svg")]
+    /// Plot the metrics as .svg, .pdf or .png
+    #[arg(long, value_name = "FILE", help_heading = "Plot")]
     pub plot: Option<PathBuf>,
-    /// How the picture looks.
+    /// Plot options.
     #[command(flatten)]
     pub look: PlotArgs,
 }

@@ -1,4 +1,4 @@
-//! What can be asked of a test of one's own program: Maelstrom's flags, and a few more.
+//! Arguments of `test`, which include Maelstrom's options.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -7,21 +7,22 @@ use anachron_checker::transactions::IsolationLevel;
 use anachron_program::{Nemesis, Topology, Workload};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
 
 use super::Budget;
-use super::values::{Seeds, parse_count, parse_seeds};
+use super::values::{Seeds, parse_count, parse_level, parse_seeds, parse_time, parse_whole};
 
-/// How `test` is called.
-pub(super) const EXAMPLES: &str = "\
+pub(super) const HELP: &str = "\
 Examples:
-  anachron test -w lin-kv --bin ./node --node-count 5 --time-limit 10 --rate 100 --nemesis partition
-  anachron test -w broadcast --bin ./node --seeds 200
+  anachron test -w lin-kv --bin ./node --nodes 5 --time-limit 10 --rate 100 --nemesis partition
+  anachron test -w broadcast --bin ./node --seeds 0..200
   anachron test -w lin-kv --bin ./node --seed 17 --report run.html
   anachron test -w echo --bin python3 -- node.py
 
-The flags are Maelstrom's: replace the word `maelstrom`. docs/guides/test-a-node-program.md has a complete node.";
+Exit codes: 0 passed, 1 violation, 2 invalid input, 3 undecided,
+5 no successful operations, 6 other failure";
 
-/// The flags that say how a test is drawn.
+/// The options that describe a generated test, which `--scenario` replaces.
 const DRAWN: [&str; 13] = [
     "node_count",
     "nodes",
@@ -38,107 +39,142 @@ const DRAWN: [&str; 13] = [
     "max_writes_per_key",
 ];
 
-/// `test`
-#[allow(clippy::struct_excessive_bools)] // each is a flag of its own on the command line
+/// Arguments of `test`.
+#[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
 #[derive(Args, Debug)]
 pub(crate) struct TestArgs {
-    /// The program that each node runs
+    /// Node program to test
     #[arg(long, value_name = "PROGRAM")]
     pub bin: PathBuf,
-    /// What the program is started with: after `--`, if it begins with a dash
-    #[arg(value_name = "ARGUMENT")]
+    /// Arguments for the program
+    ///
+    /// Put `--` before them if any starts with a dash.
+    #[arg(value_name = "ARGS")]
     pub arguments: Vec<OsString>,
-    /// What clients ask, and what the answers are held against
+    /// Workload to run and check
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv", value_parser = named(Workload::ALL.map(|one| (one.name(), one))))]
     pub workload: Workload,
-    /// Take nodes, clients and faults from a story, such as one that `--shrink` has written
+    /// Number of nodes, or their names [default: n1,n2,n3,n4,n5]
+    ///
+    /// With a number, the nodes are named n0, n1 and so on, as with Maelstrom's `--node-count`, which is also accepted.
+    #[arg(long, value_name = "N|NAMES", value_delimiter = ',', value_parser = parse_node)]
+    pub nodes: Vec<String>,
+    /// Number of nodes; overrides `--nodes`, as in Maelstrom
+    #[arg(long, value_name = "N", value_parser = parse_nodes, hide = true)]
+    pub node_count: Option<u16>,
+    /// Take the nodes, clients and faults from a scenario
+    ///
+    /// Use this to rerun a scenario written by `--shrink`.
     #[arg(long = "scenario", alias = "story", value_name = "SCENARIO", conflicts_with_all = DRAWN)]
     pub story: Option<OsString>,
-    /// How many nodes: n0, n1, …
-    #[arg(long, value_name = "N", value_parser = parse_nodes)]
-    pub node_count: Option<u16>,
-    /// The names of the nodes, if `--node-count` doesn't say how many [default: n1,n2,n3,n4,n5]
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = parse_node)]
-    pub nodes: Vec<String>,
-    /// How many clients: a number, or `2n` for two a node
-    #[arg(long, value_name = "N", default_value = "1n", value_parser = parse_concurrency)]
-    pub concurrency: Concurrency,
-    /// For how many seconds clients ask; the time is virtual
-    #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = parse_positive)]
-    pub time_limit: f64,
-    /// How many operations a second there are, of all clients together
-    #[arg(long, value_name = "RATE", default_value = "5", value_parser = parse_not_negative)]
-    pub rate: f64,
+    /// Random seed [default: 0, or the scenario's seed]
+    #[arg(long, value_name = "N", value_parser = parse_whole, conflicts_with = "seeds")]
+    pub seed: Option<u64>,
+    /// Run these seeds until one fails: A..B, or N for 0..N
+    ///
+    /// Maelstrom's `--test-count` is also accepted.
+    #[arg(long, alias = "test-count", value_name = "RANGE", value_parser = parse_many)]
+    pub seeds: Option<Seeds>,
+    /// Run in real time instead of virtual time
+    ///
+    /// Use this if the program or platform does not support virtual time. A live run cannot be replayed.
+    #[arg(long, conflicts_with = "shrink")]
+    pub live: bool,
 
-    /// How many milliseconds a message between nodes takes on average
-    #[arg(long, value_name = "MILLISECONDS", default_value = "0", value_parser = parse_not_negative, help_heading = "Network and faults")]
+    /// Number of clients, or `2n` for two per node
+    #[arg(long, value_name = "N", default_value = "1n", value_parser = parse_concurrency, help_heading = "Workload")]
+    pub concurrency: Concurrency,
+    /// Duration of the workload, in virtual time
+    ///
+    /// A number of seconds, or a duration with a unit, such as `2min`.
+    #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = parse_seconds, help_heading = "Workload")]
+    pub time_limit: f64,
+    /// Operations per second, across all clients
+    #[arg(long, value_name = "RATE", default_value = "5", value_parser = parse_not_negative, help_heading = "Workload")]
+    pub rate: f64,
+    /// Number of keys in use at a time [default: 2 for lin-kv, otherwise 10]
+    #[arg(long, value_name = "N", value_parser = parse_few, help_heading = "Workload")]
+    pub key_count: Option<u16>,
+    /// Maximum number of reads and writes per transaction
+    #[arg(long, value_name = "N", default_value = "4", value_parser = parse_few, help_heading = "Workload")]
+    pub max_txn_length: u16,
+    /// Number of writes after which a key is retired
+    ///
+    /// Applies to the log and transaction workloads, which then continue with a fresh key.
+    #[arg(long, value_name = "N", default_value = "16", value_parser = parse_few, help_heading = "Workload")]
+    pub max_writes_per_key: u16,
+    /// Isolation level that transactions must satisfy
+    ///
+    /// Accepts the names used by Maelstrom and by `anachron check`.
+    #[arg(long, value_name = "LEVEL", default_value = "strict-serializable", value_parser = parse_level, help_heading = "Workload")]
+    pub consistency_models: IsolationLevel,
+    /// Fraction of operations that must succeed: 0 to 1, or `total`
+    #[arg(long, value_name = "FRACTION", value_parser = parse_availability, help_heading = "Workload")]
+    pub availability: Option<f64>,
+
+    /// Mean message latency between nodes
+    ///
+    /// A number of milliseconds, or a duration with a unit, such as `1s`.
+    #[arg(long, value_name = "MS", default_value = "0", value_parser = parse_milliseconds, help_heading = "Network and faults")]
     pub latency: f64,
-    /// How these times are distributed
+    /// Latency distribution
     #[arg(long, value_name = "NAME", default_value = "constant", value_parser = ["constant", "uniform", "exponential"], help_heading = "Network and faults")]
     pub latency_dist: String,
-    /// Which part of the messages between nodes is lost: `1/100`
+    /// Fraction of messages between nodes to drop: 1/100
     #[arg(long, value_name = "N/M", default_value = "0", help_heading = "Network and faults")]
     pub loss: anachron_vocabulary::Ratio,
-    /// What goes wrong, separated by commas
-    #[arg(long, value_name = "NAMES", value_delimiter = ',', value_parser = named(Nemesis::ALL), help_heading = "Network and faults")]
+    /// Faults to inject, separated by commas
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = named(Nemesis::ALL), help_heading = "Network and faults")]
     pub nemesis: Vec<Nemesis>,
-    /// How many seconds pass between faults, on average; at most a quarter of the time limit
-    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = parse_positive, help_heading = "Network and faults")]
+    /// Mean time between faults
+    ///
+    /// A number of seconds, or a duration with a unit. It is capped at a quarter of `--time-limit`.
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = parse_seconds, help_heading = "Network and faults")]
     pub nemesis_interval: f64,
-    /// Whom `broadcast` tells each node to talk to
+    /// Topology that the broadcast workload suggests to the nodes
     #[arg(long, value_name = "NAME", default_value = "grid", value_parser = named(Topology::ALL), help_heading = "Network and faults")]
     pub topology: Topology,
 
-    /// How many objects are in use at a time [default: 2 of lin-kv, 10 of others]
-    #[arg(long, value_name = "N", value_parser = parse_few, help_heading = "Workload")]
-    pub key_count: Option<u16>,
-    /// How many steps a transaction has at most
-    #[arg(long, value_name = "N", default_value = "4", value_parser = parse_few, help_heading = "Workload")]
-    pub max_txn_length: u16,
-    /// How often a log or an object of transactions is written, until another one takes its place
-    #[arg(long, value_name = "N", default_value = "16", value_parser = parse_few, help_heading = "Workload")]
-    pub max_writes_per_key: u16,
-    /// Isolation level that transactions must satisfy, by its name in Maelstrom or in `anachron check`
-    #[arg(long, value_name = "LEVEL", default_value = "strict-serializable", value_parser = super::values::parse_level, help_heading = "Workload")]
-    pub consistency_models: IsolationLevel,
-    /// Which part of the operations has to be answered: `total`, or a number from 0 to 1
-    #[arg(long, value_name = "PART", value_parser = parse_availability, help_heading = "Workload")]
-    pub availability: Option<f64>,
-
-    /// The seed of everything that is chance [default: 0, or the story's]
-    #[arg(long, value_name = "N", conflicts_with = "seeds")]
-    pub seed: Option<u64>,
-    /// Try many seeds, and stop at the first that fails: `200`, or `1000..2000`
-    #[arg(long, visible_alias = "test-count", value_name = "SEEDS", value_parser = parse_many)]
-    pub seeds: Option<Seeds>,
-    /// Run in real time, where programs can't run in virtual time. No such run can be replayed
-    #[arg(long, conflicts_with = "shrink")]
-    pub live: bool,
-    /// Write a page that opens in a browser: every message, time-out and crash
-    #[arg(long, value_name = "FILE")]
+    /// Write an HTML report with every message, timeout and crash
+    #[arg(long, value_name = "FILE", help_heading = "Debugging")]
     pub report: Option<PathBuf>,
-    /// Write what the clients saw to a file, as JSON Lines that `anachron check` reads
-    #[arg(long, value_name = "FILE")]
+    /// Write the history as JSON Lines, for `anachron check`
+    #[arg(long, value_name = "FILE", help_heading = "Debugging")]
     pub history: Option<PathBuf>,
-    /// If the test fails: look for the fewest operations, faults and nodes with which it fails in the same way, and write them to a
-    /// file, as a story
-    #[arg(long, value_name = "FILE")]
+    /// If the test fails, write a reduced scenario to this file
+    ///
+    /// Removes operations, faults and nodes for as long as the test still fails in the same way.
+    #[arg(long, value_name = "FILE", help_heading = "Debugging")]
     pub shrink: Option<PathBuf>,
-    /// Write what each node wrote to its standard error into this folder: `n1.log`
-    #[arg(long, value_name = "DIR")]
+    /// Write each node's standard error to DIR/NODE.log
+    #[arg(long, value_name = "DIR", help_heading = "Debugging")]
     pub logs: Option<PathBuf>,
-    /// Print what nodes wrote to their standard errors
-    #[arg(long)]
+    /// Print each node's standard error
+    #[arg(long, help_heading = "Debugging")]
     pub log_stderr: bool,
-    /// Print each message when a node sends it
-    #[arg(long)]
+    /// Print each message when it is sent
+    #[arg(long, help_heading = "Debugging")]
     pub log_net_send: bool,
-    /// Print each message when a node gets it
-    #[arg(long)]
+    /// Print each message when it is received
+    #[arg(long, help_heading = "Debugging")]
     pub log_net_recv: bool,
-    /// What the judge may take.
+    /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
+}
+
+impl TestArgs {
+    /// Replaces a count in `--nodes` with that many names.
+    pub(super) fn expand_node_count(&mut self) -> Result<(), clap::Error> {
+        let Some(count) = self.nodes.iter().find_map(|node| parse_nodes(node).ok()) else { return Ok(()) };
+        if self.nodes.len() > 1 {
+            let message = "`--nodes` takes either a single count or a list of names\n\
+                           hint: for example, use `--nodes 3` or `--nodes n1,n2,n3`\n";
+            return Err(clap::Error::raw(ErrorKind::ValueValidation, message));
+        }
+        self.nodes = (0..count).map(|number| format!("n{number}")).collect();
+        Ok(())
+    }
 }
 
 /// How many clients there are.
@@ -170,21 +206,28 @@ fn parse_many(text: &str) -> Result<Seeds, String> {
 }
 
 fn parse_few(text: &str) -> Result<u16, String> {
-    text.parse().ok().filter(|number| (1..=1_000).contains(number)).ok_or("expected 1 to 1000".to_owned())
+    let number = text.parse().ok().filter(|number| (1..=1_000).contains(number));
+    number.ok_or_else(|| "expected an integer from 1 to 1000".to_owned())
 }
 
 fn parse_nodes(text: &str) -> Result<u16, String> {
-    text.parse().ok().filter(|number| (1..=100).contains(number)).ok_or("expected 1 to 100 nodes".to_owned())
+    let number = text.parse().ok().filter(|number| (1..=100).contains(number));
+    number.ok_or_else(|| "expected an integer from 1 to 100".to_owned())
 }
 
-/// Clients are called c1, c2, …, and services have names of their own.
+/// Accepts a count, or a name that cannot collide with those of clients (c1, c2, …) and services.
 fn parse_node(text: &str) -> Result<String, String> {
     let is_name = text.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok());
-    if is_name { Ok(text.to_owned()) } else { Err("expected names such as n1,n2,n3".to_owned()) }
+    if is_name || parse_nodes(text).is_ok() {
+        Ok(text.to_owned())
+    } else {
+        Err("expected a count from 1 to 100, or names such as `n1,n2,n3`".to_owned())
+    }
 }
 
 fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
-    let wrong = |_| "expected a number of clients, or such as `2n` for two a node".to_owned();
+    let wrong =
+        |_| "expected a number of clients from 1 to 1000, or a number per node such as `2n`".to_owned();
     match text.strip_suffix('n') {
         Some("") => Ok(Concurrency::ANode(1)),
         Some(number) => parse_few(number).map(Concurrency::ANode).map_err(wrong),
@@ -194,17 +237,26 @@ fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
 
 fn parse_not_negative(text: &str) -> Result<f64, String> {
     let number = text.parse::<f64>().ok().filter(|number| (0.0..=1e6).contains(number));
-    number.ok_or_else(|| "expected a number from 0 to a million".to_owned())
+    number.ok_or_else(|| "expected a number from 0 to 1000000".to_owned())
 }
 
-fn parse_positive(text: &str) -> Result<f64, String> {
-    parse_not_negative(text).and_then(|number| {
-        if number >= 0.001 { Ok(number) } else { Err("expected a number above zero".to_owned()) }
-    })
+/// Parses a bare number, as Maelstrom does, or a duration that is converted to the same unit.
+fn number_or_duration(text: &str, units_per_second: f64) -> Option<f64> {
+    text.parse().ok().or_else(|| Some(parse_time(text).ok()?.as_secs_f64() * units_per_second))
+}
+
+fn parse_seconds(text: &str) -> Result<f64, String> {
+    let seconds = number_or_duration(text, 1.0).filter(|seconds| (0.001..=1e6).contains(seconds));
+    seconds.ok_or_else(|| "expected 0.001 to 1000000 seconds, such as `10` or `500ms`".to_owned())
+}
+
+fn parse_milliseconds(text: &str) -> Result<f64, String> {
+    let millis = number_or_duration(text, 1e3).filter(|millis| (0.0..=1e6).contains(millis));
+    millis.ok_or_else(|| "expected 0 to 1000000 milliseconds, such as `20` or `1s`".to_owned())
 }
 
 fn parse_availability(text: &str) -> Result<f64, String> {
     let part = if text == "total" { Some(1.0) } else { text.parse().ok() };
     part.filter(|part| (0.0..=1.0).contains(part))
-        .ok_or_else(|| "expected `total`, or a number from 0 to 1".to_owned())
+        .ok_or_else(|| "expected a number from 0 to 1, or `total`".to_owned())
 }

@@ -1,4 +1,6 @@
-//! What can be said in one argument: an expectation, a range of seeds, a value, a time, a size.
+//! Parsers for argument values: verdicts, seed ranges, JSON values, durations and sizes.
+//!
+//! clap names the option and the rejected value, so an error here only needs to state what was expected.
 
 use std::num::NonZeroUsize;
 use std::time::Duration;
@@ -11,6 +13,8 @@ use anachron_report::plot::Axis;
 use anachron_scenario::Change;
 use anachron_vocabulary::Value;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+
+use crate::source::suggestion;
 
 /// What must come out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,16 +68,18 @@ pub(super) fn parse_keys() -> impl TypedValueParser<Value = Keys> {
 pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
     let (verdict, kind) = text.split_once(':').map_or((text, None), |(verdict, kind)| (verdict, Some(kind)));
     let decisions = [Decision::Linearizable, Decision::NotLinearizable, Decision::Undecided];
-    let decision = decisions.into_iter().find(|decision| decision.name() == verdict).ok_or_else(|| {
-        format!("there is no verdict `{verdict}`; there are linearizable, not-linearizable and undecided")
-    })?;
+    let decision = decisions
+        .into_iter()
+        .find(|decision| decision.name() == verdict)
+        .ok_or_else(|| "expected `linearizable`, `not-linearizable` or `undecided`".to_owned())?;
     let Some(kind) = kind else { return Ok(Expected { decision, kind: None, level: None }) };
     if decision != Decision::NotLinearizable {
-        return Err(format!("only not-linearizable has a kind, {verdict} has none"));
+        return Err(format!("only `not-linearizable` can name an anomaly\nhint: use `{verdict}` on its own"));
     }
     let found = AnomalyKind::from_name(kind).ok_or_else(|| {
         let names: Vec<&str> = AnomalyKind::ALL.iter().map(|kind| kind.name()).collect();
-        format!("there is no kind of anomaly `{kind}`; there are {}", names.join(", "))
+        let near = suggestion(kind.as_ref(), &names);
+        format!("unknown anomaly `{kind}`{near}\nhint: run `anachron list --anomalies` to see all anomalies")
     })?;
     Ok(Expected { decision, kind: Some(found), level: None })
 }
@@ -84,22 +90,24 @@ pub(super) fn parse_expected_or_level(text: &str) -> Result<Expected, String> {
     parse_expected(text).or_else(|error| match parse_level(text) {
         Ok(level) => Ok(holds(level)),
         Err(_) if text.contains(':') => Err(error),
-        Err(levels) => Err(format!("{error}; for transactions, {levels}")),
+        Err(_) => Err(format!("{error}\nhint: for transactions, pass an isolation level: {}", level_names())),
     })
 }
 
 /// Parses an isolation level, by our name or by that of SQL, Elle or Maelstrom.
 pub(super) fn parse_level(text: &str) -> Result<IsolationLevel, String> {
-    IsolationLevel::from_name(text).ok_or_else(|| {
-        let names: Vec<&str> = IsolationLevel::STANDARD.iter().map(|level| level.name()).collect();
-        format!("the isolation levels are {}", names.join(", "))
-    })
+    IsolationLevel::from_name(text)
+        .ok_or_else(|| format!("unknown isolation level\nhint: the levels are {}", level_names()))
+}
+
+fn level_names() -> String {
+    IsolationLevel::STANDARD.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
 }
 
 /// Reads `PATH=VALUE`.
 pub(super) fn parse_change(text: &str) -> Result<Change, String> {
     let (path, value) =
-        text.split_once('=').ok_or("expected PATH=VALUE, as in cluster.network.latency=5ms")?;
+        text.split_once('=').ok_or("expected PATH=VALUE, such as `cluster.network.latency=5ms`")?;
     Ok(Change::new(path, value))
 }
 
@@ -116,7 +124,9 @@ pub(crate) struct Varied {
 pub(super) fn parse_axis(text: &str) -> Result<Varied, String> {
     let Some((path, values)) = text.split_once('=') else {
         if text.is_empty() || text.contains(['.', '[', ',']) {
-            return Err("expected PATH=V1,V2,… as in cluster.network.latency=1ms,5ms,20ms, or the name of a list of settings".to_owned());
+            return Err("expected PATH=VALUES or the name of a list in the scenario's `settings`\n\
+                        hint: for example, use `--vary cluster.network.latency=1ms,5ms,20ms`"
+                .to_owned());
         }
         return Ok(Varied { path: text.to_owned(), changes: Vec::new() });
     };
@@ -141,21 +151,23 @@ pub(super) fn parse_axis(text: &str) -> Result<Varied, String> {
     }
     let changes: Vec<Change> = parts.iter().map(|value| Change::new(path, value.trim())).collect();
     match (1..changes.len()).find(|&at| changes[..at].contains(&changes[at])) {
-        Some(twice) => Err(format!("{} is there twice", changes[twice])),
+        Some(twice) => Err(format!("duplicate value `{}`", changes[twice])),
         None => Ok(Varied { path: path.to_owned(), changes }),
     }
 }
 
 /// Reads `NAME=WORDS`.
 pub(super) fn parse_label(text: &str) -> Result<(String, String), String> {
-    let (name, words) = text.split_once('=').ok_or("expected NAME=WORDS, as in stale-reads=Stale reads")?;
+    let (name, words) =
+        text.split_once('=').ok_or("expected NAME=TEXT, such as `stale-reads=Stale reads`")?;
     Ok((name.to_owned(), words.to_owned()))
 }
 
 /// Reads `NAME=AXIS`: `0..50`, `log`, `linear`, or ends and kind with a comma between them.
 pub(super) fn parse_axis_look(text: &str) -> Result<(String, Axis), String> {
     let wrong = || {
-        format!("`{text}` is no axis such as stale-reads=0..50, stale-reads=log or stale-reads=1..100,log")
+        "expected NAME=AXIS, such as `stale-reads=0..50`, `stale-reads=log` or `stale-reads=1..100,log`"
+            .to_owned()
     };
     let (name, look) = text.split_once('=').ok_or_else(wrong)?;
     let mut axis = Axis::default();
@@ -172,7 +184,7 @@ pub(super) fn parse_axis_look(text: &str) -> Result<(String, Axis), String> {
         }
     }
     if axis.is_logarithmic == Some(true) && axis.ends.is_some_and(|(low, _)| low <= 0.0) {
-        return Err(format!("{text}: a logarithmic axis begins above zero"));
+        return Err("a logarithmic axis must start above zero".to_owned());
     }
     Ok((name.to_owned(), axis))
 }
@@ -191,13 +203,14 @@ pub(super) fn parse_shard(text: &str) -> Result<Shard, String> {
     parts
         .filter(|&(number, of)| 0 < number && number <= of)
         .map(|(number, of)| Shard { number, of })
-        .ok_or_else(|| format!("`{text}` is not a part such as 1/10, 2/10, … 10/10"))
+        .ok_or_else(|| "expected N/TOTAL with N from 1 to TOTAL, such as `3/10`".to_owned())
 }
 
 /// Reads a value as the reader of histories would, so that the two mean the same.
 pub(crate) fn parse_value(text: &str) -> Result<Value, String> {
-    let json: serde_json::Value = serde_json::from_str(text)
-        .map_err(|error| format!("not JSON ({error}); a text needs its quotes: --initial '\"{text}\"'"))?;
+    let json: serde_json::Value = serde_json::from_str(text).map_err(|error| {
+        format!("invalid JSON: {error}\nhint: to pass a string, quote it: `--initial '\"{text}\"'`")
+    })?;
     anachron_report::jsonl::value(&json)
 }
 
@@ -208,7 +221,9 @@ pub(super) fn parse_time(text: &str) -> Result<Duration, String> {
     duration
         .map(|duration| Duration::from_nanos(duration.0))
         .filter(|duration| *duration <= LONGEST_BUDGET)
-        .ok_or_else(|| "expected a time such as 500ms, 60s, 10min or 1h, a year at most".to_owned())
+        .ok_or_else(|| {
+            "expected a duration of up to one year, such as `500ms`, `60s`, `10min` or `1h`".to_owned()
+        })
 }
 
 /// Whoever waits longer than a year has meant something else.
@@ -216,7 +231,7 @@ const LONGEST_BUDGET: Duration = Duration::from_hours(366 * 24);
 
 pub(super) fn parse_threads(text: &str) -> Result<NonZeroUsize, String> {
     let number = text.parse().ok().filter(|number: &NonZeroUsize| number.get() <= MOST_THREADS);
-    number.ok_or_else(|| format!("expected a number from 1 to {MOST_THREADS}"))
+    number.ok_or_else(|| format!("expected an integer from 1 to {MOST_THREADS}"))
 }
 
 /// More threads than any machine has cores to run them on.
@@ -234,7 +249,7 @@ pub(super) fn parse_size(text: &str) -> Result<usize, String> {
         _ => 0,
     };
     let bytes = number.parse::<usize>().ok().and_then(|number| number.checked_mul(scale));
-    bytes.filter(|&bytes| bytes > 0).ok_or_else(|| format!("`{text}` is not a size such as 512MB or 4GB"))
+    bytes.filter(|&bytes| bytes > 0).ok_or_else(|| "expected a size such as `512MB` or `4GB`".to_owned())
 }
 
 /// Reads a whole number: `1000`, `1_000`, or `1000.0`, as programs write it that know no whole numbers.
@@ -242,29 +257,38 @@ pub(super) fn parse_whole(text: &str) -> Result<u64, String> {
     let (whole, rest) = text.split_once('.').unwrap_or((text, "0"));
     let is_whole = !rest.is_empty() && rest.bytes().all(|digit| digit == b'0');
     let number = whole.trim().replace('_', "").parse().ok().filter(|_| is_whole);
-    number.ok_or_else(|| format!("`{text}` is not a whole number from 0 to {}", u64::MAX))
+    number.ok_or_else(|| format!("expected an integer from 0 to {}", u64::MAX))
 }
 
 /// As [`parse_whole`], and not zero.
 pub(super) fn parse_count(text: &str) -> Result<u64, String> {
-    let number = parse_whole(text)?;
-    if number == 0 { Err("expected 1 at least".to_owned()) } else { Ok(number) }
+    parse_whole(text)
+        .ok()
+        .filter(|&number| number > 0)
+        .ok_or_else(|| "expected a positive integer".to_owned())
+}
+
+/// Parses `N` or the equivalent range `0..N`, for commands that always start at seed 0.
+pub(super) fn parse_seed_count(text: &str) -> Result<u64, String> {
+    let range = || parse_seeds(text).ok().filter(|seeds| text.contains("..") && seeds.first == 0);
+    let count = parse_count(text).ok().or_else(|| Some(range()?.end)).filter(|&count| count > 0);
+    count
+        .ok_or_else(|| "expected a positive count, or a range that starts at 0, such as `0..1000`".to_owned())
 }
 
 pub(super) fn parse_seeds(text: &str) -> Result<Seeds, String> {
-    let wrong = || format!("`{text}` is not a range of seeds such as 0..1000, 0..=999 or 42");
+    let wrong = || "expected a seed or a range, such as `42`, `0..1000` or `0..=999`".to_owned();
     let number = |text: &str| parse_whole(text).map_err(|_| wrong());
     if let Some((first, last)) = text.split_once("..=") {
         let (first, last) = (number(first)?, number(last)?);
-        let end =
-            last.checked_add(1).ok_or_else(|| format!("the last seed can be {} at most", u64::MAX - 1))?;
+        let end = last.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
         return Ok(Seeds { first, end });
     }
     if let Some((first, end)) = text.split_once("..") {
         return Ok(Seeds { first: number(first)?, end: number(end)? });
     }
     let first = number(text)?;
-    let end = first.checked_add(1).ok_or_else(|| format!("the last seed can be {} at most", u64::MAX - 1))?;
+    let end = first.checked_add(1).ok_or_else(|| format!("seeds must not exceed {}", u64::MAX - 1))?;
     Ok(Seeds { first, end })
 }
 

@@ -74,11 +74,10 @@ impl Entry {
             out.push('\n');
         }
         if let Some((number, file)) = self.chapter {
-            writeln!(out, "course  chapter {number}: docs/course/{file}")
-                .expect("writing to a String cannot fail");
+            writeln!(out, "Chapter {number}: docs/course/{file}").expect("writing to a String cannot fail");
         }
         if let Some(scenario) = self.scenario {
-            writeln!(out, "example anachron run {scenario}").expect("writing to a String cannot fail");
+            writeln!(out, "Example: anachron run {scenario}").expect("writing to a String cannot fail");
         }
         out
     }
@@ -131,6 +130,20 @@ mod tests {
     #[test]
     fn every_released_term_is_accepted() {
         for term in include_str!("../../tests/data/glossary-terms-0.1.txt").lines() {
+            assert!(find(term).is_some(), "{term} not found");
+        }
+    }
+
+    #[test]
+    fn standard_textbook_terms_are_defined() {
+        let terms = "hot standby, catch-up recovery, replication lag, trigger-based replication, log sequence number, \
+                     operational transformation, strict quorum, hinted handoff, Merkle tree, gossip, version vectors, \
+                     strong eventual consistency, crash-stop, crash-recovery, asynchronous model, dirty reads, phantoms, \
+                     cursor stability, explicit locking, shared lock, next-key locking, stored procedure, BASE, \
+                     recency guarantee, one-copy serializability, uniqueness constraint, sequence number, causal broadcast, \
+                     in-doubt transaction, heuristic decision, 3PC, Zab, Viewstamped Replication, membership service, \
+                     eventual consistency, FLP, liveness, TrueTime";
+        for term in terms.split(", ") {
             assert!(find(term).is_some(), "{term} not found");
         }
     }

@@ -53,15 +53,15 @@ use crate::output::Output;
 pub(crate) fn welcome(output: &mut Output) -> Result<Exit, Failure> {
     output.text(
         "\
-Anachron runs replicated storage in a simulated world, records what its clients
-saw, decides whether that is linearizable, and proves the answer.
+Anachron is a deterministic simulator and linearizability checker for
+distributed systems.
 
-Try
-  anachron run lost-acked-write-on-failover   a write is acknowledged, and lost
-  anachron list                               all stories, with their cures
-  anachron check FILE --model register        judge a history of a real system
+Get started:
+  anachron run lost-acked-write-on-failover   See a failover lose a write
+  anachron list                               List the built-in scenarios
+  anachron check history.jsonl                Check a history from your system
 
-`anachron --help` tells the rest.
+Run `anachron --help` to see all commands.
 ",
     )?;
     output.object(|| {
@@ -92,7 +92,7 @@ fn speed(runs: u64, elapsed: Duration) -> String {
     #[allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss)]
     // for people
     let rate = (runs as f64 / elapsed.as_secs_f64().max(1e-9)) as u64;
-    format!("{} in {}, {} a second", count(runs, "run"), took(elapsed), thousands(rate))
+    format!("{} in {}, {} per second", count(runs, "run"), took(elapsed), thousands(rate))
 }
 
 /// A run's verdict for programs. Where no operation was answered, there is none.

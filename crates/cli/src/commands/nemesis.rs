@@ -82,7 +82,7 @@ fn asked(parsed: &Parsed, nodes: &[NodeName], id: OperationId) -> Vec<(Timestamp
             message,
             from: Endpoint::Node(node),
             to: Endpoint::Client(client),
-            label: "the answer".to_owned(),
+            label: "response".to_owned(),
             summary: Summary::default(),
             operations: vec![id],
         };

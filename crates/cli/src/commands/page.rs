@@ -111,7 +111,7 @@ pub(super) fn history(
     let view = View {
         name: name.clone(),
         title: name.clone(),
-        summary: format!("{operations} of {clients}, as they were recorded."),
+        summary: format!("Recorded history: {operations} from {clients}."),
         telling,
         unanswered: Vec::new(),
         command,

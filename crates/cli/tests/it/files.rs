@@ -76,7 +76,7 @@ fn a_disk_that_fills_up_leaves_the_old_file_and_the_verdict() {
         }
         assert!(stdout.contains("NOT linearizable"), "{by}: {stdout}{stderr}");
         assert!(stdout.ends_with("code 70\nold\ntrace\n"), "{by}: {stdout}{stderr}");
-        assert!(stderr.contains("error: can't write trace: "), "{by}: {stderr}");
+        assert!(stderr.contains("error: cannot write to `trace`: "), "{by}: {stderr}");
     }
 }
 
@@ -121,7 +121,9 @@ fn no_two_outputs_are_one_file_and_none_is_an_input() {
     ] {
         let ran = folder.anachron(&call).run().ends_with(2);
         assert!(ran.stdout.is_empty(), "{call}: {}", ran.stdout);
-        let is_said = ["is to be read", "takes another output"].iter().any(|why| ran.stderr.contains(why));
+        let is_said = ["is also an input", "already used for another output"]
+            .iter()
+            .any(|why| ran.stderr.contains(why));
         assert!(is_said, "{call}: {}", ran.stderr);
         assert_eq!((names(folder.path()), folder.read("old")), (before.clone(), "old".into()), "{call}");
     }
@@ -189,14 +191,11 @@ fn what_is_protected_stays() {
         };
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{file}: {stderr}");
-        assert!(
-            stderr.contains("you are not allowed to write there") && output.stdout.is_empty(),
-            "{stderr}"
-        );
+        assert!(stderr.contains("permission denied") && output.stdout.is_empty(), "{stderr}");
     }
     mode("closed", 0o755);
     assert_eq!((folder.read("locked"), folder.read("closed/open")), ("old".into(), "old".into()));
-    anachron(&format!("{RUN} --history /")).run().ends_with(2).notes("this is a folder");
+    anachron(&format!("{RUN} --history /")).run().ends_with(2).notes("it is a directory");
 }
 
 /// A site takes a while: where it can't be written, that is said first; and an interrupt is told of.
@@ -204,7 +203,7 @@ fn what_is_protected_stays() {
 fn a_site_ends_early_and_says_so() {
     let folder = Folder::new();
     folder.file("file", "old");
-    folder.anachron("site file").run().ends_with(2).notes("a part of its path is a file");
+    folder.anachron("site file").run().ends_with(2).notes("a component of the path is not a directory");
     let closed = folder.path().join("closed");
     fs::create_dir(&closed).expect("a folder");
     fs::set_permissions(&closed, fs::Permissions::from_mode(0o555)).expect("a mode");
@@ -216,7 +215,7 @@ fn a_site_ends_early_and_says_so() {
         Err(_) => skipped("nobody can't reach the program"),
         Ok(output) => {
             let stderr = String::from_utf8_lossy(&output.stderr);
-            assert!(output.status.code() == Some(2) && stderr.contains("not allowed to write"), "{stderr}");
+            assert!(output.status.code() == Some(2) && stderr.contains("permission denied"), "{stderr}");
         }
     }
     // No permission binds root, but a disk that is read-only does.

@@ -197,7 +197,7 @@ fn threads_share_a_small_address_space() {
     folder.file("long.json", story);
     for call in [shrink, "site public", "run long.json", "sweep long.json --seeds 0..2"] {
         let Measured { code, said, .. } = measure(within(80_000, &folder, call));
-        assert!(code == Some(70) && said.contains("too little memory"), "{call}: {code:?} {said}");
+        assert!(code == Some(70) && said.contains("not enough memory"), "{call}: {code:?} {said}");
     }
 }
 

@@ -60,9 +60,10 @@ fn bash_completes() {
 #[test]
 fn the_manual_is_one_page_or_many() {
     let page = anachron("man").run().ends_with(0).stdout;
-    assert!(page.contains(".TH anachron 1") && page.contains("not decided within the budget"), "{page}");
+    assert!(page.contains(".TH anachron 1") && page.contains("budget ran out"), "{page}");
+    assert!(page.contains(".SH \"EXIT CODES\"") && page.contains(".SH EXAMPLES"), "{page}");
     let folder = Folder::new();
-    let ran = folder.anachron("man --folder a/b").run().ends_with(0).notes("manual pages written into a/b");
+    let ran = folder.anachron("man --folder a/b").run().ends_with(0).notes("wrote the manual pages to a/b");
     assert_eq!(ran.stdout, "");
     let mut pages: Vec<String> = fs::read_dir(folder.path().join("a/b"))
         .expect("the folder")
@@ -74,5 +75,9 @@ fn the_manual_is_one_page_or_many() {
     expected.sort();
     assert_eq!(pages, expected);
     folder.file("in-the-way", "");
-    folder.anachron("man --folder in-the-way").run().ends_with(2).notes("can't write into in-the-way");
+    folder
+        .anachron("man --folder in-the-way")
+        .run()
+        .ends_with(2)
+        .notes("cannot create directory `in-the-way`");
 }

@@ -12,23 +12,10 @@ fn alone_it_says_what_it_is() {
 #[test]
 fn help() {
     let mut calls = vec![anachron("--help").run(), anachron("-h").run()];
-    for command in [
-        "run",
-        "test",
-        "check",
-        "verify",
-        "list",
-        "explain",
-        "explore",
-        "sweep",
-        "campaign",
-        "matrix",
-        "catalogue",
-        "new",
-        "completions",
-        "man",
-    ] {
-        calls.push(anachron(&format!("{command} --help")).run());
+    let welcome = anachron("--output jsonl").run().objects();
+    for command in welcome[0]["commands"].as_array().expect("a list") {
+        let command = command.as_str().expect("a name");
+        calls.extend(["-h", "--help"].map(|flag| anachron(&format!("{command} {flag}")).run().ends_with(0)));
     }
     golden("help", &calls);
 }
@@ -42,8 +29,68 @@ fn the_version() {
 
 #[test]
 fn lists() {
-    let calls = ["list", "list --strategies", "list --anomalies"];
+    let calls = ["list", "list --strategies", "list --strategies raft", "list --modes", "list --anomalies"];
     golden("list", &calls.map(|call| anachron(call).run().ends_with(0)));
+}
+
+#[test]
+fn lists_have_one_line_per_entry() {
+    for (call, kind, field) in [("list", "story", "id"), ("list --strategies", "strategy", "name")] {
+        let text = anachron(&format!("{call} --width 160")).run().ends_with(0).stdout;
+        let mut listed: Vec<&str> =
+            text.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
+        let objects = anachron(&format!("{call} --output jsonl")).run().objects();
+        let entries = objects.iter().filter(|object| object["kind"] == kind);
+        let mut expected: Vec<&str> = entries.map(|object| object[field].as_str().expect("a name")).collect();
+        listed.sort_unstable();
+        expected.sort_unstable();
+        assert!(expected.len() > 10);
+        assert_eq!(listed, expected);
+    }
+}
+
+#[test]
+fn list_accepts_filters_and_names_without_dashes() {
+    let course = anachron("list course --output jsonl").run().ends_with(0).objects();
+    assert!(course.len() > 5 && course.iter().all(|scenario| scenario["course"] == true));
+    let leases = anachron("list lease").run().ends_with(0).says("lease-drift-stale-read");
+    assert!(!leases.stdout.contains("lamport-1-5-1"), "{}", leases.stdout);
+    for (guess, call) in [
+        ("list scenarios", "list"),
+        ("list strategies", "list --strategies"),
+        ("list abd", "list --strategies abd"),
+        ("list metrics", "list --metrics"),
+    ] {
+        assert_eq!(anachron(guess).run().ends_with(0).stdout, anachron(call).run().stdout, "{guess}");
+    }
+}
+
+#[test]
+fn common_mistakes_get_a_hint() {
+    for (call, error, hint) in [
+        ("run stale-read", "scenario `stale-read` not found", "`stale-read` is an anomaly"),
+        ("run raft", "scenario `raft` not found", "`raft` is a strategy"),
+        ("run lamport-1-5-1 abd", "unexpected argument `abd`", "to select a variant, use `--variant abd`"),
+        (
+            "shrink lamport-1-5-1 node.py",
+            "unexpected argument `node.py`",
+            "to pass arguments to a node program",
+        ),
+        (
+            "run lost-acked-write-on-failover --inject-bug sl-promote",
+            "strategy `single-leader` has no injectable bug named `sl-promote`",
+            "did you mean `sl-promote-any`?",
+        ),
+        ("explain livenes", "unknown topic `livenes`", "did you mean `liveness`?"),
+        ("list stratgies", "no scenario matches `stratgies`", "did you mean `strategies`?"),
+        ("list --strategies raft-lease", "strategy `raft-lease` not found", "`raft-lease` is a mode"),
+    ] {
+        anachron(call)
+            .run()
+            .ends_with(2)
+            .notes(&format!("error: {error}\n"))
+            .notes(&format!("\nhint: {hint}"));
+    }
 }
 
 #[test]

@@ -226,6 +226,28 @@ mod tests {
     }
 
     #[test]
+    fn every_option_is_listed_unless_it_starts_a_program() {
+        let cli = Cli::command();
+        for (name, allowed) in COMMANDS {
+            for argument in cli.find_subcommand(name).expect(name).get_arguments().chain(cli.get_arguments())
+            {
+                let id = argument.get_id().as_str();
+                assert_eq!(role(allowed, id).is_none(), ["bin", "arguments"].contains(&id), "{name}: {id}");
+            }
+        }
+    }
+
+    #[test]
+    fn aliases_and_short_options_follow_the_same_rules() {
+        for line in ["run a.json -v --full", "run a.json --whole", "sweep a.json --seed 1 -o a.jsonl"] {
+            approve(&words(line)).expect(line);
+        }
+        for line in ["sweep a.json -o ../a.jsonl", "shrink a.json -o/a.json", "merge a -o=../b"] {
+            assert_rejected(line, "outside the artefact");
+        }
+    }
+
+    #[test]
     fn no_path_is_listed_as_a_plain_value() {
         let path_types = [ValueParser::path_buf().type_id(), ValueParser::os_string().type_id()];
         let mut cli = Cli::command();

@@ -1,0 +1,92 @@
+//! Arguments of `campaign` and `matrix`.
+
+use std::ffi::OsString;
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+
+use anachron_experiment::matrix::SEEDS;
+use clap::Args;
+
+use super::Budget;
+use super::values::{Seeds, parse_seed_count, parse_seeds, parse_threads};
+
+pub(super) const CAMPAIGN_HELP: &str = "\
+Examples:
+  anachron campaign --seeds 0..100
+  anachron campaign raft-lease chain --seeds 0..10_000
+  anachron campaign --seeds 0..10_000 --report campaign.md
+
+Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
+3 undecided, 5 empty seed range";
+
+/// Arguments of `campaign`.
+#[derive(Args, Debug)]
+pub(crate) struct CampaignArgs {
+    /// Modes to test (see `anachron list --modes`) [default: all with a checkable guarantee]
+    #[arg(value_name = "MODE")]
+    pub mode: Vec<OsString>,
+    /// Test every mode, regardless of its guarantee
+    #[arg(long, conflicts_with = "mode")]
+    pub all: bool,
+    /// Inject a known bug, to see whether the campaign finds it
+    ///
+    /// `anachron list --strategies <NAME>` lists a strategy's bugs.
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG", conflicts_with = "report")]
+    pub weakening: Option<String>,
+    /// Seeds to run: A..B (excluding B), A..=B or a single seed
+    #[arg(long, alias = "seed", value_name = "RANGE", default_value = "0..100", value_parser = parse_seeds)]
+    pub seeds: Seeds,
+    /// Write the results as a Markdown report
+    #[arg(long, value_name = "FILE")]
+    pub report: Option<PathBuf>,
+    /// Time, memory and thread limits.
+    #[command(flatten)]
+    pub budget: Budget,
+}
+
+pub(super) const MATRIX_HELP: &str = "\
+Examples:
+  anachron matrix
+  anachron matrix abd chain --seeds 0..1000
+  anachron matrix --report reports
+
+Exit codes: 0 all claimed guarantees held, 1 one was violated, 2 invalid input,
+3 undecided";
+
+const COLUMNS: &str = "\
+Columns:
+  lin   linearizability
+  seq   sequential consistency
+  CM    causal memory
+  CCv   causal convergence
+  RYW   read-your-writes
+  MR    monotonic reads
+  MW    monotonic writes
+  WFR   writes follow reads
+  conv  replicas converge after all faults have healed
+  r<    reads succeed on the minority side of a partition (any 2 of 5 nodes)
+  w<    writes succeed on the minority side of a partition
+  f     number of permanent crashes, out of 5 nodes, that the cluster tolerates";
+
+pub(super) fn matrix_long_help() -> String {
+    format!("{COLUMNS}\n\n{MATRIX_HELP}")
+}
+
+/// Arguments of `matrix`.
+#[derive(Args, Debug)]
+pub(crate) struct MatrixArgs {
+    /// Modes to test (see `anachron list --modes`) [default: all]
+    #[arg(value_name = "MODE")]
+    pub mode: Vec<OsString>,
+    /// Seeds to run with random faults: 0..N, or just the count N
+    #[arg(long, value_name = "RANGE", default_value_t = SEEDS, value_parser = parse_seed_count)]
+    pub seeds: u64,
+    /// Write strategy-matrix.svg and catalogue.md to this directory
+    ///
+    /// catalogue.md gives the command for each run in the matrix, and the result of every built-in scenario.
+    #[arg(long, value_name = "DIR", conflicts_with = "mode")]
+    pub report: Option<PathBuf>,
+    /// Number of threads [default: one per core]
+    #[arg(long, value_name = "N", value_parser = parse_threads, help_heading = "Limits")]
+    pub threads: Option<NonZeroUsize>,
+}

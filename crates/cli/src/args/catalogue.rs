@@ -1,0 +1,128 @@
+//! Arguments of `list`, `explain`, `catalogue` and `new`.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+
+use super::Budget;
+use super::values::parse_whole;
+
+pub(super) const LIST_HELP: &str = "\
+Examples:
+  anachron list
+  anachron list course
+  anachron list --strategies
+  anachron list --strategies raft
+  anachron list --anomalies";
+
+/// Arguments of `list`.
+#[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
+#[derive(Args, Debug)]
+pub(crate) struct ListArgs {
+    /// List only matching scenarios, or with `--strategies`, describe these strategies
+    ///
+    /// A scenario matches if its name, title or topic contains every word. `course` selects the scenarios of the course.
+    #[arg(value_name = "FILTER", conflicts_with_all = ["modes", "anomalies", "measures", "regions"])]
+    pub names: Vec<String>,
+    /// List strategies
+    ///
+    /// Add a strategy's name to see its modes, guarantees, costs, options and injectable bugs.
+    #[arg(long, conflicts_with = "anomalies")]
+    pub strategies: bool,
+    /// List modes (named configurations of strategies) and their guarantees
+    #[arg(long, conflicts_with_all = ["anomalies", "strategies", "measures", "regions", "clocks"])]
+    pub modes: bool,
+    /// List the anomalies that the checker reports
+    #[arg(long)]
+    pub anomalies: bool,
+    /// List the metrics that `--metric` accepts
+    #[arg(long = "metrics", alias = "measures", conflicts_with_all = ["anomalies", "strategies"])]
+    pub measures: bool,
+    /// List cloud regions with published round-trip times
+    ///
+    /// A scenario selects one of these tables with its `round_trips` field.
+    #[arg(long, conflicts_with_all = ["anomalies", "strategies", "measures"])]
+    pub regions: bool,
+    /// Compare the sizes of timestamps and version vectors as a cluster grows
+    #[arg(long, conflicts_with_all = ["anomalies", "strategies", "names"])]
+    pub clocks: bool,
+}
+
+pub(super) const EXPLAIN_HELP: &str = "\
+Examples:
+  anachron explain quorum
+  anachron explain split brain
+  anachron explain stale-read
+  anachron explain lost-acked-write-on-failover";
+
+/// Arguments of `explain`.
+#[derive(Args, Debug)]
+pub(crate) struct ExplainArgs {
+    /// Glossary term, anomaly, invariant, scenario or scenario file [default: list the topics]
+    #[arg(value_name = "TOPIC")]
+    pub topic: Vec<OsString>,
+    /// Describe the scenario in Markdown, or every scenario if none is given
+    #[arg(long)]
+    pub markdown: bool,
+}
+
+pub(super) const CATALOGUE_HELP: &str = "\
+Examples:
+  anachron catalogue
+  anachron catalogue lamport-1-5-1 raft
+  anachron catalogue my-scenario.json --output jsonl
+  anachron catalogue --junit catalogue.xml
+
+Exit codes: 0 all as expected, 1 unexpected result, 2 invalid input,
+3 undecided, 5 no match or no successful operations, 6 warnings";
+
+/// Arguments of `catalogue`.
+#[derive(Args, Debug)]
+pub(crate) struct CatalogueArgs {
+    /// Scenario files, or substrings of SCENARIO/VARIANT [default: all built-in scenarios]
+    #[arg(value_name = "FILTER")]
+    pub filter: Vec<OsString>,
+    /// Write the results as JUnit XML
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Run at most this many seeds from each range
+    ///
+    /// The limit does not apply if a variant expects a result from only some of its seeds.
+    #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_whole)]
+    pub most_seeds: Option<u64>,
+    /// Time, memory and thread limits.
+    #[command(flatten)]
+    pub budget: Budget,
+}
+
+pub(super) const NEW_HELP: &str = "\
+Examples:
+  anachron new my-scenario --schema
+  anachron new my-node --node go";
+
+/// Arguments of `new`.
+#[derive(Args, Debug)]
+pub(crate) struct NewArgs {
+    /// Name in kebab-case, or path of the file to create
+    #[arg(value_name = "NAME")]
+    pub story: OsString,
+    /// Create a node program for `anachron test` instead of a scenario
+    #[arg(long, value_enum, value_name = "LANGUAGE", conflicts_with = "schema")]
+    pub node: Option<Language>,
+    /// Also write the JSON Schema, for validation and completion in editors
+    #[arg(long)]
+    pub schema: bool,
+    /// Start from a scenario with nodes and clients in three regions
+    #[arg(long)]
+    pub regions: bool,
+}
+
+/// The languages that have a starter node program.
+#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Language {
+    Python,
+    Go,
+    Rust,
+    Javascript,
+}

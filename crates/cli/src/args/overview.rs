@@ -1,0 +1,76 @@
+//! The top-level help, which groups the commands by task.
+
+use std::fmt::Write as _;
+
+use clap::{Command, CommandFactory as _};
+
+use super::Cli;
+
+/// Each heading, with its commands in display order.
+const GROUPS: [(&str, &[&str]); 4] = [
+    ("Simulate a scenario", &["run", "list", "explain", "new", "sweep", "explore", "shrink"]),
+    ("Test your own system", &["check", "verify", "test"]),
+    ("Evaluate strategies", &["compare", "campaign", "matrix", "mutants", "catalogue"]),
+    ("Publish results", &["merge", "artefact", "reproduce", "site"]),
+];
+
+/// Commands that are listed without a description.
+const OTHERS: [&str; 3] = ["completions", "man", "help"];
+
+/// Returns the parser with the grouped help, which clap has no built-in support for.
+pub(super) fn command() -> Command {
+    let cli = Cli::command();
+    let template = template(&cli);
+    cli.help_template(template)
+}
+
+fn template(cli: &Command) -> String {
+    let (header, literal) = (cli.get_styles().get_header(), cli.get_styles().get_literal());
+    let names = GROUPS.iter().flat_map(|(_, names)| *names);
+    let width = names.map(|name| name.len()).max().unwrap_or(0);
+    let mut groups = String::new();
+    for (heading, names) in GROUPS {
+        writeln!(groups, "\n{header}{heading}:{header:#}").expect("writing to a String cannot fail");
+        for name in names {
+            let about = cli.find_subcommand(name).and_then(Command::get_about).expect("a documented command");
+            writeln!(groups, "  {literal}{name:<width$}{literal:#}  {about}")
+                .expect("writing to a String cannot fail");
+        }
+    }
+    let options = cli.get_arguments().filter_map(|option| {
+        let value = option.get_value_names().filter(|_| option.get_action().takes_values());
+        let value = value.map_or(String::new(), |names| format!(" <{}>", names[0]));
+        Some(format!("--{}{value}", option.get_long()?))
+    });
+    let (others, options) = (OTHERS.join(", "), options.collect::<Vec<_>>().join(", "));
+    format!(
+        "{{about}}\n\n{{usage-heading}} anachron [OPTIONS] <COMMAND>\n{groups}\n\
+         {header}Other commands:{header:#} {others}\n\
+         {header}Options:{header:#} {options}, -h, -V{{after-help}}\n\n\
+         See `anachron help <COMMAND>` for details and `anachron man` for exit codes."
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_command_is_in_exactly_one_group() {
+        let mut cli = Cli::command();
+        cli.build();
+        let mut defined: Vec<&str> = cli.get_subcommands().map(Command::get_name).collect();
+        let mut listed: Vec<&str> =
+            GROUPS.iter().flat_map(|(_, names)| *names).chain(&OTHERS).copied().collect();
+        defined.sort_unstable();
+        listed.sort_unstable();
+        assert_eq!(listed, defined);
+    }
+
+    #[test]
+    fn the_overview_fits_in_80_columns() {
+        let help = command().render_long_help().to_string();
+        assert!(help.contains("\nSimulate a scenario:\n  run        Run a scenario once"), "{help}");
+        assert!(help.lines().all(|line| line.len() <= 80), "{help}");
+    }
+}

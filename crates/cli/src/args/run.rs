@@ -1,0 +1,144 @@
+//! Arguments of `run`.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+
+use anachron_experiment::measure::Own;
+use anachron_scenario::Change;
+use anachron_trace::Fingerprint;
+use clap::Args;
+
+use super::Budget;
+use super::values::{Expected, parse_change, parse_expected, parse_whole};
+
+pub(super) const HELP: &str = "\
+Examples:
+  anachron run lost-acked-write-on-failover
+  anachron run lost-acked-write-on-failover --variant raft
+  anachron run my-scenario.json --seed 42 --report run.html
+  anachron run lamport-1-5-1 --expect not-linearizable:stale-read
+  anachron run lost-acked-write-on-failover --bin ./node
+
+Exit codes: 0 linearizable, 1 violation, 2 invalid input, 3 undecided,
+4 replay differs, 5 no successful operations, 6 invariant, liveness or
+convergence failure";
+
+/// Arguments of `run`.
+#[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
+#[derive(Args, Debug)]
+pub(crate) struct RunArgs {
+    /// Built-in scenario (see `anachron list`) or scenario file
+    #[arg(value_name = "SCENARIO")]
+    pub story: OsString,
+    /// Variant to run [default: the first]
+    ///
+    /// In a built-in scenario, the first variant shows the problem. `anachron explain <SCENARIO>` lists the others.
+    #[arg(long, value_name = "NAME")]
+    pub variant: Option<String>,
+    /// Random seed [default: the variant's seed]
+    #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_whole)]
+    pub seed: Option<u64>,
+    /// Override a scenario field: cluster.network.latency=5ms
+    ///
+    /// May be repeated.
+    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
+    pub set: Vec<Change>,
+    /// Inject a known bug into the strategy
+    ///
+    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
+    pub weaken: Vec<String>,
+    /// A node program that replaces the strategy.
+    #[command(flatten)]
+    pub played: Played,
+    /// Also show the setup, replication log, events and statistics
+    #[arg(short, long)]
+    pub verbose: bool,
+    /// Draw the entire timeline, not just the relevant part
+    #[arg(long = "full", alias = "whole")]
+    pub whole: bool,
+    /// Print a step-by-step walkthrough instead of the timeline
+    #[arg(long, conflicts_with = "whole")]
+    pub steps: bool,
+
+    /// Also check weaker consistency levels
+    ///
+    /// Reports each consistency level with evidence.
+    #[arg(long, help_heading = "Checks")]
+    pub levels: bool,
+    /// Exit with 0 only if the run has this verdict
+    ///
+    /// The verdict is `linearizable`, `not-linearizable` or `undecided`. It may name an anomaly: `not-linearizable:stale-read`.
+    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected, help_heading = "Checks")]
+    pub expect: Option<Expected>,
+    /// Verify the certificate with an independent verifier
+    #[arg(long, help_heading = "Checks")]
+    pub verify: bool,
+
+    /// Report metrics: stale-reads,latency.read.ok.p99 or `all`
+    ///
+    /// `anachron list --metrics` lists the metrics.
+    #[arg(
+        long = "metric",
+        aliases = ["measure", "metrics", "measures"],
+        value_name = "NAMES",
+        value_delimiter = ',',
+        help_heading = "Metrics"
+    )]
+    pub measure: Vec<String>,
+    /// Define a custom metric: 'slow = took > 50ms where f = read'
+    ///
+    /// May be repeated. See docs/guides/measure-and-plot.md for the syntax.
+    #[arg(long, value_name = "NAME=EXPR", value_parser = Own::parse, help_heading = "Metrics")]
+    pub define: Vec<Own>,
+
+    /// Write an interactive HTML report
+    ///
+    /// The report shows this run and its explanation, alongside the scenario's other variants.
+    #[arg(long, value_name = "FILE", help_heading = "Files")]
+    pub report: Option<PathBuf>,
+    /// Omit the simulator from the report
+    ///
+    /// The report then takes about 150 KB instead of 3 MB, and its scenario cannot be edited.
+    #[arg(long, requires = "report", help_heading = "Files")]
+    pub small: bool,
+    /// Write the history as JSON Lines, for `anachron check`
+    #[arg(long, value_name = "FILE", help_heading = "Files")]
+    pub history: Option<PathBuf>,
+    /// Write every simulation event as JSON Lines
+    ///
+    /// Each line has the fields `at_ns`, `step` and `what`.
+    #[arg(long, value_name = "FILE", help_heading = "Files")]
+    pub trace: Option<PathBuf>,
+
+    /// Exit with 4 unless the run has this fingerprint
+    #[arg(long, value_name = "FINGERPRINT", help_heading = "Replay")]
+    pub expect_run: Option<Fingerprint>,
+    /// Engine version of the original run
+    ///
+    /// The replay command printed after each run includes it. With `--expect-run`, the default is 1.
+    #[arg(long, value_name = "VERSION", help_heading = "Replay")]
+    pub engine: Option<u32>,
+    /// Run twice, and exit with 4 if the runs differ
+    #[arg(long, help_heading = "Replay")]
+    pub self_check: bool,
+    /// Time, memory and thread limits.
+    #[command(flatten)]
+    pub budget: Budget,
+}
+
+/// A node program that replaces the scenario's strategy.
+#[derive(Args, Debug)]
+pub(crate) struct Played {
+    /// Use this node program instead of the built-in strategy
+    ///
+    /// The program must implement Maelstrom's protocol, as for `anachron test`.
+    #[arg(long, value_name = "PROGRAM")]
+    pub bin: Option<PathBuf>,
+    /// Arguments for the `--bin` program
+    ///
+    /// Put `--` before them if any starts with a dash.
+    // `program::play` rejects these without `--bin`, because it can tell whether the user meant `--variant`.
+    #[arg(value_name = "ARGS")]
+    pub arguments: Vec<OsString>,
+}

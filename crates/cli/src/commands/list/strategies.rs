@@ -1,0 +1,227 @@
+//! Lists the strategies and their modes, and describes a strategy in full.
+
+use anachron_experiment::campaign::story_of;
+use anachron_experiment::cost::Cost;
+use anachron_experiment::figures::{self, Figure, Figures, SIZES};
+use anachron_experiment::strategy::mode::{Clocks, Promise};
+use anachron_experiment::strategy::{STRATEGIES, StrategyEntry};
+use anachron_report::{Style, jsonl, text};
+use serde_json::json;
+
+use crate::args::Format;
+use crate::commands::paragraph;
+use crate::commands::table::table;
+use crate::exit::Failure;
+use crate::output::Output;
+use crate::source::{backticked, suggestion};
+
+pub(super) fn exists(name: &str) -> bool {
+    STRATEGIES.iter().any(|entry| entry.name == name)
+}
+
+/// Prints one line per strategy. The JSON output has every mode and strategy in full.
+pub(super) fn overview(output: &mut Output) -> Result<(), Failure> {
+    mode_objects(output)?;
+    let style = output.style;
+    let intro = format!(
+        "{} strategies. Use `anachron list --strategies <NAME>` for guarantees, costs, options and injectable bugs, or \
+         `anachron list --modes` for all modes.",
+        STRATEGIES.len()
+    );
+    output.text(&paragraph("", &intro, style))?;
+    let width = STRATEGIES.iter().map(|entry| entry.name.len()).max().unwrap_or(0);
+    let mut family = "";
+    for entry in &STRATEGIES {
+        if entry.family != family {
+            family = entry.family;
+            output.line(&format!("\n{}:", capitalized(family)))?;
+        }
+        let summary = text::sentence(&capitalized(entry.summary), style);
+        let summary = text::cut(&summary, style.width.saturating_sub(width + 4), style);
+        output.line(&format!("  {:<width$}  {summary}", entry.name))?;
+        output.object(|| strategy_object(entry))?;
+    }
+    Ok(())
+}
+
+/// Prints one line per mode.
+pub(super) fn modes(output: &mut Output) -> Result<(), Failure> {
+    let mut rows = vec![["mode", "strategy", "guarantee"].map(str::to_owned)];
+    for entry in &STRATEGIES {
+        rows.extend(
+            entry.modes.iter().map(|mode| [mode.name, entry.name, mode.promise.name()].map(str::to_owned)),
+        );
+    }
+    output.text(&table(&rows, output.style))?;
+    output.line("")?;
+    let more = "Run `anachron campaign <MODE>` to test a guarantee under random faults.";
+    output.text(&paragraph("", more, output.style))?;
+    mode_objects(output)
+}
+
+/// Describes the named strategies: their modes, options and injectable bugs.
+pub(super) fn describe(names: &[&str], output: &mut Output) -> Result<(), Failure> {
+    if let Some(unknown) = names.iter().find(|name| !exists(name)) {
+        return Err(not_found(unknown));
+    }
+    let figures = figures::all().map_err(Failure::internal)?;
+    for (index, entry) in STRATEGIES.iter().filter(|entry| names.contains(&entry.name)).enumerate() {
+        if index > 0 {
+            output.line("")?;
+        }
+        let modes: Vec<&Figures> = figures.iter().filter(|mode| mode.entry.name == entry.name).collect();
+        output.text(&description(entry, &modes, output.style))?;
+        output.object(|| strategy_object(entry))?;
+    }
+    Ok(())
+}
+
+fn not_found(name: &str) -> Failure {
+    let owner = STRATEGIES.iter().find(|entry| entry.modes.iter().any(|mode| mode.name == name));
+    let hint = match owner {
+        Some(entry) => format!("\nhint: `{name}` is a mode; try `anachron list --strategies {}`", entry.name),
+        None => suggestion(name.as_ref(), &STRATEGIES.map(|entry| entry.name)),
+    };
+    Failure::usage(format!("strategy {} not found{hint}", backticked(name.as_ref())))
+        .with_hint("run `anachron list --strategies` to see all strategies")
+}
+
+fn description(entry: &StrategyEntry, modes: &[&Figures], style: Style) -> String {
+    let mut out = paragraph("", &format!("{} ({})", entry.name, entry.family), style);
+    out += &paragraph("  ", &capitalized(entry.summary), style);
+    if !modes.is_empty() {
+        out += "\nModes:\n";
+        out.extend(modes.iter().map(|figures| mode_description(figures, style)));
+        let [small, large] = SIZES;
+        let legend = format!(
+            "Every mode tolerates network partitions and dropped, delayed, duplicated and reordered messages. Costs are per \
+             operation, between nodes and without faults: the paper's formula for n nodes, then measurements with {small} and \
+             {large} nodes."
+        );
+        out += "\n";
+        out += &paragraph("  ", &legend, style);
+    }
+    if !entry.options.is_empty() {
+        out += "\nOptions:\n";
+    }
+    for option in entry.options {
+        let values = format!("{} [default: {}]", option.values, option.default);
+        out += &paragraph(&format!("  {}: ", option.name), &values, style);
+        out += &paragraph("      ", option.meaning, style);
+    }
+    let bugs = (entry.weakenings)();
+    if !bugs.is_empty() {
+        out += "\nInjectable bugs (`--inject-bug <BUG>`):\n";
+    }
+    for bug in bugs {
+        out += &paragraph("  ", bug.name, style);
+        out += &paragraph("      ", bug.summary, style);
+    }
+    out
+}
+
+fn mode_description(figures: &Figures, style: Style) -> String {
+    let mode = figures.mode;
+    let faults = match mode.clocks {
+        Clocks::Anything => mode.crashes.words().to_owned(),
+        clocks => format!("{}; {clocks}", mode.crashes.words()),
+    };
+    let cost =
+        |figure: Figure| format!("messages: {}; round trips: {}", figure.messages(), figure.round_trips());
+    let rows = [
+        ("guarantee", mode.promise.name().to_owned()),
+        ("tolerates", faults),
+        ("write", cost(figures.write())),
+        ("read", cost(figures.read())),
+    ];
+    let mut out = paragraph("  ", mode.name, style);
+    out.extend(rows.iter().map(|(label, value)| paragraph(&format!("      {label:<9}  "), value, style)));
+    out
+}
+
+fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
+}
+
+/// Prints every mode as JSON. Measuring the costs takes simulations, so they are skipped for text output.
+fn mode_objects(output: &mut Output) -> Result<(), Failure> {
+    if output.format == Format::Jsonl {
+        for figures in figures::all().map_err(Failure::internal)? {
+            output.object(|| mode_object(&figures))?;
+        }
+    }
+    Ok(())
+}
+
+fn mode_object(figures: &Figures) -> String {
+    let Figures { entry, mode, .. } = figures;
+    let cost = |figure: Figure| {
+        let by_size = |costs: [Cost; SIZES.len()]| {
+            let of = |(nodes, cost): (u16, Cost)| json!({ "nodes": nodes, "messages": cost.messages, "delays": cost.delays });
+            SIZES.into_iter().zip(costs).map(of).collect::<Vec<_>>()
+        };
+        let (least, most) =
+            (figure.measured.map(|spread| spread.least), figure.measured.map(|spread| spread.most));
+        json!({
+            "formula": figure.paper.messages.text,
+            "paper": by_size(figure.expected()),
+            "measured": by_size(least),
+            "measured_at_most": by_size(most),
+        })
+    };
+    let violation = match mode.promise {
+        Promise::Linearizable => None,
+        Promise::Less { shown_by, .. } => Some(
+            json!({ "story": story_of(mode, shown_by.seed), "seed": shown_by.seed, "anomaly": shown_by.kind.name() }),
+        ),
+    };
+    jsonl::line(
+        "mode",
+        json!({
+            "name": mode.name,
+            "strategy": entry.name,
+            "family": entry.family,
+            "options": mode.options,
+            "promise": mode.promise.name(),
+            "violation": violation,
+            "nodes": mode.crashes.words(),
+            "clocks": mode.clocks.to_string(),
+            "clients": mode.retries.words(),
+            "at_rest": mode.at_rest.words(),
+            "write": cost(figures.write()),
+            "read": cost(figures.read()),
+            "source": mode.source,
+            "difference": mode.difference,
+        }),
+    )
+}
+
+fn strategy_object(entry: &StrategyEntry) -> String {
+    let options: Vec<_> = entry
+        .options
+        .iter()
+        .map(|option| {
+            json!({
+                "name": option.name,
+                "values": option.values,
+                "default": option.default,
+                "meaning": option.meaning,
+            })
+        })
+        .collect();
+    let bugs: Vec<_> = (entry.weakenings)()
+        .iter()
+        .map(|bug| json!({ "name": bug.name, "summary": bug.summary, "source": bug.source }))
+        .collect();
+    jsonl::line(
+        "strategy",
+        json!({
+            "name": entry.name,
+            "family": entry.family,
+            "summary": entry.summary,
+            "options": options,
+            "weakenings": bugs,
+        }),
+    )
+}
