@@ -1,11 +1,11 @@
 //! Lists the strategies and their modes, and describes a strategy in full.
 
 use anachron_experiment::campaign::story_of;
-use anachron_experiment::cost::Cost;
+use anachron_experiment::cost::{Cost, measure};
 use anachron_experiment::figures::{self, Figure, Figures, SIZES};
 use anachron_experiment::strategy::mode::{Clocks, Promise};
 use anachron_experiment::strategy::{STRATEGIES, StrategyEntry};
-use anachron_report::{Style, jsonl, text};
+use anachron_report::{Style, jsonl};
 use serde_json::json;
 
 use crate::args::Format;
@@ -14,6 +14,29 @@ use crate::commands::table::table;
 use crate::exit::Failure;
 use crate::output::Output;
 use crate::source::{backticked, suggestion};
+
+/// A description of each strategy that fits on one line. The full summary appears in [`describe`].
+const TAGLINES: [(&str, &str); 15] = [
+    ("single-leader", "One leader orders writes and ships its log to followers"),
+    ("in-sync-replicas", "The leader waits for all in-sync replicas, as in Kafka"),
+    ("multi-leader", "Every node accepts writes; conflicts are resolved later"),
+    ("lamport", "Last write wins, ordered by Lamport timestamps"),
+    ("leaderless", "Dynamo-style quorums with read repair and hinted handoff"),
+    ("abd", "Linearizable registers using majorities and write-back"),
+    ("total-order", "All nodes apply the same operations in the same order"),
+    ("chain", "Writes enter at the head, and the tail serves reads"),
+    ("craq", "Chain replication in which any member serves reads"),
+    ("raft", "An elected leader replicates its log to a majority"),
+    ("multi-paxos", "A stable leader runs Paxos for each slot of a log"),
+    ("viewstamped", "Viewstamped Replication: nodes take turns as the primary"),
+    ("transactions", "Optimistic transactions on top of a Raft log"),
+    ("lease-lock", "Locks with leases and fencing tokens"),
+    ("redlock", "Locks granted by a majority of independent nodes"),
+];
+
+fn tagline(name: &str) -> Option<&'static str> {
+    TAGLINES.iter().find(|(strategy, _)| *strategy == name).map(|(_, tagline)| *tagline)
+}
 
 pub(super) fn exists(name: &str) -> bool {
     STRATEGIES.iter().any(|entry| entry.name == name)
@@ -36,9 +59,8 @@ pub(super) fn overview(output: &mut Output) -> Result<(), Failure> {
             family = entry.family;
             output.line(&format!("\n{}:", capitalized(family)))?;
         }
-        let summary = text::sentence(&capitalized(entry.summary), style);
-        let summary = text::cut(&summary, style.width.saturating_sub(width + 4), style);
-        output.line(&format!("  {:<width$}  {summary}", entry.name))?;
+        let summary = tagline(entry.name).unwrap_or(entry.summary);
+        output.text(&paragraph(&format!("  {:<width$}  ", entry.name), summary, style))?;
         output.object(|| strategy_object(entry))?;
     }
     Ok(())
@@ -64,12 +86,15 @@ pub(super) fn describe(names: &[&str], output: &mut Output) -> Result<(), Failur
     if let Some(unknown) = names.iter().find(|name| !exists(name)) {
         return Err(not_found(unknown));
     }
-    let figures = figures::all().map_err(Failure::internal)?;
     for (index, entry) in STRATEGIES.iter().filter(|entry| names.contains(&entry.name)).enumerate() {
         if index > 0 {
             output.line("")?;
         }
-        let modes: Vec<&Figures> = figures.iter().filter(|mode| mode.entry.name == entry.name).collect();
+        let modes = entry.modes.iter().map(|mode| {
+            let [small, large] = SIZES.map(|nodes| measure(entry, mode, nodes).map_err(Failure::internal));
+            Ok(Figures { entry, mode, costs: [small?, large?] })
+        });
+        let modes = modes.collect::<Result<Vec<_>, Failure>>()?;
         output.text(&description(entry, &modes, output.style))?;
         output.object(|| strategy_object(entry))?;
     }
@@ -86,7 +111,7 @@ fn not_found(name: &str) -> Failure {
         .with_hint("run `anachron list --strategies` to see all strategies")
 }
 
-fn description(entry: &StrategyEntry, modes: &[&Figures], style: Style) -> String {
+fn description(entry: &StrategyEntry, modes: &[Figures], style: Style) -> String {
     let mut out = paragraph("", &format!("{} ({})", entry.name, entry.family), style);
     out += &paragraph("  ", &capitalized(entry.summary), style);
     if !modes.is_empty() {
@@ -94,7 +119,7 @@ fn description(entry: &StrategyEntry, modes: &[&Figures], style: Style) -> Strin
         out.extend(modes.iter().map(|figures| mode_description(figures, style)));
         let [small, large] = SIZES;
         let legend = format!(
-            "Every mode tolerates network partitions and dropped, delayed, duplicated and reordered messages. Costs are per \
+            "The guarantees also hold with network partitions and dropped, delayed, duplicated and reordered messages. Costs are per \
              operation, between nodes and without faults: the paper's formula for n nodes, then measurements with {small} and \
              {large} nodes."
         );
@@ -224,4 +249,17 @@ fn strategy_object(entry: &StrategyEntry) -> String {
             "weakenings": bugs,
         }),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_strategy_has_a_tagline_that_fits_in_80_columns() {
+        let indent = STRATEGIES.iter().map(|entry| entry.name.len()).max().unwrap_or(0) + 4;
+        for entry in &STRATEGIES {
+            assert!(tagline(entry.name).is_some_and(|line| indent + line.len() <= 80), "{}", entry.name);
+        }
+    }
 }
