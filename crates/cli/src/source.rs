@@ -65,7 +65,7 @@ impl Source {
         for change in changes {
             let wrong = |why: &str| {
                 // Hints keep their own lines; any other line feed comes from the input and is escaped.
-                let message = format!("cannot set `{change}`: {why}");
+                let message = format!("cannot set {}: {why}", backticked(change.to_string().as_ref()));
                 let lines = message.split("\nhint: ").map(|line| text::sentence(line, Style::default()));
                 Failure::usage(lines.collect::<Vec<_>>().join("\nhint: "))
             };

@@ -24,7 +24,11 @@ fn help() {
 fn the_version() {
     let version = concat!("anachron ", env!("CARGO_PKG_VERSION"), "\n");
     assert_eq!(anachron("-V").run().ends_with(0).stdout, version);
-    assert_eq!(anachron("--version").run().ends_with(0).stdout, format!("{version}engine {ENGINE}\n"));
+    let commit = option_env!("ANACHRON_COMMIT").map_or(String::new(), |commit| format!("commit {commit}\n"));
+    assert_eq!(
+        anachron("--version").run().ends_with(0).stdout,
+        format!("{version}engine {ENGINE}\n{commit}")
+    );
 }
 
 #[test]
