@@ -14,9 +14,12 @@ use anachron_experiment::strategy::{STRATEGIES, doubt};
 use anachron_experiment::{ENGINE, Experiment, campaign, matrix};
 use anachron_report::number::count;
 use anachron_report::{Style, text};
-use anachron_scenario::{Change, Piece, Scenario, ScenarioError, ScenarioErrors, Variant, nearest};
+use anachron_scenario::{
+    Change, Piece, Scenario, ScenarioError, ScenarioErrors, Variant, canonical_json, nearest,
+};
 use anachron_trace::{Fingerprint, FingerprintHasher};
 
+use crate::diagnostic::scenario_errors;
 use crate::exit::Failure;
 use crate::interrupt::at_the_mercy_of;
 use crate::library;
@@ -52,7 +55,8 @@ impl Source {
 
     /// Names what the file says, whatever its spaces and line feeds: two with one digest are one scenario.
     pub(crate) fn digest(&self) -> Fingerprint {
-        let content: serde_json::Value = serde_json::from_str(&self.text).expect("a scenario is JSON");
+        let content: serde_json::Value =
+            serde_json::from_str(&canonical_json(&self.text)).expect("a scenario is JSON");
         let mut hasher = FingerprintHasher::default();
         hasher.write(content.to_string().as_bytes());
         hasher.fingerprint()
@@ -71,13 +75,13 @@ impl Source {
             };
             text = change.text_of(&text).map_err(|why| wrong(&why))?;
             if let Err(errors) = Scenario::parse(&text) {
-                let said: Vec<String> =
-                    errors.iter().map(|error| format!("{}: {}", error.path, error.message)).collect();
-                return Err(wrong(&said.join("; ")));
+                let ScenarioError { path, message, .. } = errors.first();
+                return Err(wrong(&format!("{path}: {message}")));
             }
             options = format!("{options} --set {}", quoted(change.to_string().as_ref(), Style::default()));
         }
-        let mut scenario = Scenario::parse(&text).map_err(|errors| wrong(&self.name, &errors))?;
+        let mut scenario =
+            Scenario::parse_named(&text, &self.scenario.id).map_err(|errors| wrong(&self.name, &errors))?;
         for weakening in weakenings {
             for variant in &mut scenario.variants {
                 if !variant.strategy.weakenings.contains(weakening) {
@@ -189,7 +193,8 @@ pub(crate) fn find(named: &OsStr, style: Style) -> Result<Option<Source>, Failur
         text.remove(0);
     }
     text = measured::taken_in(&text, path)?;
-    let scenario = Scenario::parse(&text).map_err(|errors| wrong(&name, &errors))?;
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let scenario = Scenario::parse_named(&text, &stem).map_err(|errors| wrong(&name, &errors))?;
     if let Some(engine) = scenario.engine.filter(|&engine| engine != ENGINE) {
         note(&format!(
             "warning: {name} was written for engine version {engine}, but this build has version {ENGINE}; the same seed may \
@@ -244,17 +249,9 @@ fn not_text(file: &str, error: &FromUtf8Error) -> Failure {
     Failure::usage(format!("{file}:{line}:{column}: invalid UTF-8"))
 }
 
-/// Every error of a scenario file, each with its line and a caret.
+/// Reports every error in a scenario file, each with a source excerpt.
 fn wrong(file: &str, errors: &ScenarioErrors) -> Failure {
-    let said: Vec<String> =
-        errors.iter().map(|error| format!("{file}:{}", in_one_line(error.clone()))).collect();
-    Failure::usage(said.join("\nerror: "))
-}
-
-/// The error, whose message may quote names with line feeds in them.
-fn in_one_line(mut error: ScenarioError) -> ScenarioError {
-    error.message = text::sentence(&error.message, Style::default());
-    error
+    Failure::usage(scenario_errors(file, errors.iter()))
 }
 
 /// The variant that a reader names, or the story's first.
@@ -283,7 +280,7 @@ pub(crate) fn experiment(source: &Source, variant: &Variant) -> Result<Experimen
     let made = Experiment::with_strategies(program::strategies(), &source.scenario, variant);
     let experiment = made.map_err(|error| {
         let placed = source.place(variant, &error.fields(), error.message());
-        Failure::usage(format!("{}:{}", source.name, in_one_line(placed)))
+        Failure::usage(scenario_errors(&source.name, [&placed]))
     })?;
     have_room(&experiment, 1)?;
     if let Some(doubt) = doubt(&variant.strategy) {

@@ -45,6 +45,9 @@ impl<'a> Told<'a> {
     /// The sentence that stands in its place.
     pub fn outcome(&self, style: Style) -> Result<String, String> {
         let scenario = self.scenario;
+        if self.variant.notice.is_none() && scenario.notice.is_empty() {
+            return Ok(String::new());
+        }
         if self.original.is_some_and(|original| tells_of(scenario, self.variant, original)) {
             return Err(format!(
                 "The file is a changed copy of {}, with the texts of the original. What they say of the outcome is left out, \

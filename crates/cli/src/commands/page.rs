@@ -62,9 +62,11 @@ fn with_page<T>(shown: &[Told<'_>], open: usize, small: bool, take: impl FnOnce(
     // A page can't run a program.
     let can_change = !small && !program::is_named();
     // What the command line added stands in no file.
-    let is_in_the_text = Scenario::parse(&source.text).is_ok_and(|read| read == *scenario);
+    let is_in_the_text =
+        Scenario::parse_named(&source.text, &scenario.id).is_ok_and(|read| read == *scenario);
     let written = if is_in_the_text { None } else { scenario.to_json().ok() };
-    let changeable = Source::Story { text: written.as_ref().unwrap_or(&source.text), name: &source.name };
+    let text = written.unwrap_or_else(|| anachron_scenario::canonical_json(&source.text));
+    let changeable = Source::Story { text: &text, name: &source.name };
     take(&Page { title: scenario.title.clone(), views, open, source: can_change.then_some(changeable) })
 }
 

@@ -54,7 +54,7 @@ pub(crate) const CHAPTERS: &[(&str, &str)] = texts! {
 /// The other pages of `docs/` that the site has.
 const TEXTS: &[(&str, &str)] = texts! {
     "course/README.md" "course/glossary.md" "guides/teach-a-course.md" "guides/write-a-scenario.md"
-    "reference/models.md"
+    "reference/models.md" "reference/scenario-format.md"
 };
 
 /// What the chapters' commands read: each can be downloaded.

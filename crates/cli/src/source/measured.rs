@@ -11,28 +11,29 @@
 use std::fs;
 use std::path::Path;
 
-use anachron_scenario::parse_duration;
+use anachron_scenario::{parse_duration, strip_comments};
 
 use crate::exit::Failure;
 use crate::target::shown;
 
 /// The text with every named file's delays in the place of its name.
 pub(super) fn taken_in(text: &str, scenario: &Path) -> Result<String, Failure> {
-    let (mut out, mut rest) = (String::with_capacity(text.len()), text);
-    while let Some((before, after)) = rest.split_once("\"empirical\"") {
-        out += before;
-        out += "\"empirical\"";
+    // Offsets are the same in both texts.
+    let stripped = strip_comments(text);
+    let (mut out, mut rest, mut copied) = (String::with_capacity(text.len()), stripped.as_str(), 0);
+    while let Some((_, after)) = rest.split_once("\"empirical\"") {
         rest = after;
         if let Some((name, behind)) = file(after) {
             let path = scenario.with_file_name(name);
             let delays = fs::read_to_string(&path).map_err(|error| Failure::unreadable(&path, &error))?;
+            out += &text[copied..text.len() - after.len()];
             out += ": [";
             out += &list(&delays, &path)?;
             out.push(']');
-            rest = behind;
+            (rest, copied) = (behind, text.len() - behind.len());
         }
     }
-    Ok(out + rest)
+    Ok(out + &text[copied..])
 }
 
 /// The files that a text names so.

@@ -255,7 +255,7 @@ fn a_site_takes_the_stories_of_a_folder() {
         ("index", "the site has a file of its own that is called `index`"),
         ("schema", "the site has a file of its own that is called `schema`"),
         ("lamport-1-5-1", "another story is called `lamport-1-5-1`"),
-        ("../up", "is no name in kebab-case"),
+        ("../up", "invalid name `../up`"),
     ] {
         folder.file("class/stale.json", story.replacen("\"stale\"", &format!("\"{id}\""), 1));
         folder.anachron("site other --stories class").run().ends_with(2).notes(says);

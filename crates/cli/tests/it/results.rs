@@ -335,7 +335,7 @@ fn each_point_of_a_grid_has_the_same_seeds_and_replays() {
     folder.anachron(&replay).run().ends_with(1);
     for (vary, said) in [
         ("cluster.nods=3", "with cluster.nods=3: cluster.nods: "),
-        ("clients.d.timeout=1s", "there is no item `d`; expected `c`, or *"),
+        ("clients.d.timeout=1s", "array element `d` not found"),
         ("cluster.nodes=3,many", "with cluster.nodes=many: cluster.nodes: "),
         ("strategy.options.colour=red", "colour"),
     ] {

@@ -69,7 +69,10 @@ pub(super) fn referenced_files(root: &Path, scenario: &str) -> Result<Vec<String
         check_path(name).map_err(|why| Failure::usage(format!("{}: {why}", shown(scenario.as_ref()))))?;
         Ok(Path::new(scenario).with_file_name(name).to_string_lossy().replace('\\', "/"))
     };
-    measured::files(&String::from_utf8_lossy(&bytes)).iter().map(resolve).collect()
+    measured::files(&anachron_scenario::strip_comments(&String::from_utf8_lossy(&bytes)))
+        .iter()
+        .map(resolve)
+        .collect()
 }
 
 /// A private temporary directory in which commands run. It is removed when dropped.

@@ -257,7 +257,8 @@ impl<'w> Stream<'w> {
         let piece = match text {
             Ok(text) => text,
             Err(error) => {
-                return self.break_off(format!("expected {}, found {}", error.expected, error.found));
+                let hint = error.note.as_ref().map_or(String::new(), |note| format!("\nhint: {note}"));
+                return self.break_off(format!("expected {}, found {}{hint}", error.expected, error.found));
             }
         };
         self.has_looked = false;
