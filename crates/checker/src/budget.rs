@@ -26,9 +26,9 @@ pub enum Limit {
 impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Configurations => "the limit on configurations",
-            Self::Memory => "the limit on memory",
-            Self::Stopped => "the caller's limit on time",
+            Self::Configurations => "the state limit",
+            Self::Memory => "the memory limit",
+            Self::Stopped => "the time limit",
         })
     }
 }

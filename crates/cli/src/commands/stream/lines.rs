@@ -70,7 +70,7 @@ impl Lines {
                 Ok(())
             }
             Err(ParseError { column, expected, found, note, .. }) => {
-                let note = note.map_or(String::new(), |note| format!(" ({note})"));
+                let note = note.map_or(String::new(), |note| format!("\nhint: {note}"));
                 let why = format!("expected {expected}, found {found}{note}");
                 Err(Unreadable { line: self.reader.lines(), column: column as u64, why })
             }
