@@ -15,7 +15,8 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
     }
 
     let found = anachron::sweep(&scenario, "abd", 0..20, |_, _| ())?;
-    let (first, ()) = found.iter().find(|(outcome, ())| outcome.kind.is_some()).expect("the bug shows");
+    let (first, ()) =
+        found.iter().find(|(outcome, ())| outcome.kind.is_some()).expect("some seed should trigger the bug");
     let smallest = anachron::smallest(&scenario, "abd", first.seed)?;
     assert!(smallest.after.operations <= 10);
     println!("{}", smallest.scenario.to_json()?);

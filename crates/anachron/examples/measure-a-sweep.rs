@@ -14,7 +14,7 @@ pub(crate) fn main() -> Result<(), Box<dyn std::error::Error>> {
         let took = trial.run.history.records.iter().filter_map(|record| Some(record.end?.0 - record.call.0));
         took.max().unwrap_or(0) / 1_000_000
     })?;
-    assert!(slowest.iter().all(|(outcome, _)| outcome.kind.is_none()), "Raft keeps its promise");
+    assert!(slowest.iter().all(|(outcome, _)| outcome.kind.is_none()), "Raft should be linearizable");
     println!(
         "the slowest write of {} runs took {:?} ms",
         slowest.len(),

@@ -1,23 +1,24 @@
-//! Runs, judges and sweeps replicated stores in a simulated world: the front door for programs.
+//! Deterministic simulation and linearizability checking for replicated data stores.
 //!
 //! ```
 //! use anachron::{Operation, VirtualTime, script};
 //!
 //! let mut scenario = anachron::scenario(anachron::Model::Register, 3, "raft");
-//! let asks = script([(VirtualTime(1_000_000), Operation::Write(5.into())), (VirtualTime(9_000_000), Operation::Read)]);
-//! scenario.clients.push(scenario.cluster.client("A", asks));
+//! let workload = script([(VirtualTime(1_000_000), Operation::Write(5.into())), (VirtualTime(9_000_000), Operation::Read)]);
+//! scenario.clients.push(scenario.cluster.client("A", workload));
 //! let run = anachron::run(&scenario, "raft", 1).unwrap();
 //! assert!(run.is_linearizable());
 //! assert_eq!(run.history().records.len(), 2);
 //! ```
 //!
-//! - [`run`] gives a [`Run`]: its history, its trace, its verdict, and why it is not linearizable.
-//! - [`sweep`] runs many seeds on all cores, and takes a closure for what is to be measured.
-//! - [`smallest`] makes a failing run smaller.
-//! - A [`Scenario`] is read from a file's text by [`Scenario::parse`], and written by [`Scenario::to_json`].
+//! - [`run`] simulates one seed and returns a [`Run`] with its history, trace, verdict and explanation.
+//! - [`sweep`] runs many seeds in parallel and measures each run with a closure.
+//! - [`smallest`] shrinks a failing run.
+//! - [`Scenario::parse`] and [`Scenario::to_json`] convert a [`Scenario`] from and to JSON.
 //!
-//! The same engine, scenario, variant and seed give the same run on any machine. `docs/reference/rust.md` has three programs.
-//! Each part has a crate of its own below this one (`anachron-checker` judges histories and needs no simulator).
+//! The same engine version, scenario, variant and seed produce the same run on any machine. See `docs/reference/rust.md` for
+//! complete examples.
+//! Each component is also a separate crate. For example, `anachron-checker` checks histories without the simulator.
 
 #![warn(missing_docs)]
 
@@ -43,22 +44,22 @@ pub use anachron_scenario::{
 pub use anachron_vocabulary::{Endpoint, Key, NodeId, Operation, Value, VirtualDuration, VirtualTime};
 pub use anachron_world::{Distribution, Fault, Workload};
 
-/// Why a scenario can't be run.
+/// An error from running or shrinking a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Error {
-    /// It has no variant of this name.
+    /// The scenario has no variant with this name.
     NoVariant(String),
-    /// The variant, or its world, makes no sense.
+    /// The variant or its environment is invalid.
     Experiment(ExperimentError),
-    /// The run can't be made smaller.
+    /// The run cannot be shrunk.
     Shrink(ShrinkError),
 }
 
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoVariant(name) => write!(f, "the scenario has no variant `{name}`"),
+            Self::NoVariant(name) => write!(f, "variant `{name}` not found in the scenario"),
             Self::Experiment(error) => error.fmt(f),
             Self::Shrink(error) => error.fmt(f),
         }
@@ -67,7 +68,7 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-/// What became of one variant under one seed, with everything that happened.
+/// The result and full trace of running one variant with one seed.
 #[derive(Clone, Debug)]
 pub struct Run {
     /// The run and its verdict, with the certificate.
@@ -77,55 +78,55 @@ pub struct Run {
 }
 
 impl Run {
-    /// What the clients saw.
+    /// Returns the operations that the clients observed.
     pub fn history(&self) -> &History {
         &self.trial.run.history
     }
 
-    /// What an omniscient observer saw.
+    /// Returns every event of the simulation.
     pub fn trace(&self) -> &[Event] {
         &self.events
     }
 
-    /// Whether the history is linearizable, if that could be decided.
+    /// Returns the checker's verdict on the history.
     pub fn verdict(&self) -> Decision {
         self.trial.decision()
     }
 
-    /// True if some order explains what the clients saw.
+    /// Returns whether the checker found a linearization.
     pub fn is_linearizable(&self) -> bool {
         self.verdict() == Decision::Linearizable
     }
 
-    /// Why no order does.
+    /// Returns the explanation of the violation, if the history is not linearizable.
     pub fn explanation(&self) -> Option<&Explanation> {
         self.explanation.as_ref()
     }
 
-    /// What else went wrong: a broken invariant, clients that are not answered any more.
+    /// Returns the run's other failures, such as invariant violations and liveness failures.
     pub fn troubles(&self) -> &[Trouble] {
         &self.trial.troubles
     }
 
-    /// Names the run: equal for equal engine, scenario, variant and seed.
+    /// Returns the hash of the run, which is determined by the engine version, scenario, variant and seed.
     pub fn fingerprint(&self) -> Fingerprint {
         self.trial.run.fingerprint
     }
 }
 
-/// A scenario with one variant, which runs this strategy as it is by default, named after it. It has no clients yet, and lasts a
-/// second.
+/// Creates a one-second scenario with no clients. Its only variant is named after `strategy` and uses the default options.
 pub fn scenario(model: Model, nodes: usize, strategy: &str) -> Scenario {
     Scenario::new(model, nodes, strategy)
 }
 
-/// Operations on the scenario's first object, each called at its time, or once the one before has ended.
+/// Creates a workload on the scenario's first object. Each operation starts at its given time, or when the previous one
+/// finishes if that is later.
 pub fn script(operations: impl IntoIterator<Item = (VirtualTime, Operation)>) -> Workload {
     let scripted = |(at, operation)| ScriptedOperation { at, key: Key::from_index(0), operation, node: None };
     Workload::Script(operations.into_iter().map(scripted).collect())
 }
 
-/// A fault that begins at a time and ends at another one, or never.
+/// Schedules a fault from `at` to `until`, or permanently if `until` is `None`.
 pub fn fault(at: VirtualTime, until: Option<VirtualTime>, fault: Fault) -> ScheduledFault {
     let label = fault.label(&|end| end.to_string());
     ScheduledFault { at, until, fault, label }
@@ -139,10 +140,10 @@ fn lowered<'s>(scenario: &'s Scenario, variant: &str) -> Result<(&'s Variant, Ex
     Ok((variant, experiment))
 }
 
-/// Runs a variant under one seed, judges what its clients saw, and keeps everything that happened.
+/// Runs a variant with one seed, records its trace and checks its history.
 ///
 /// # Errors
-/// When there is no such variant, or it can't be run.
+/// Fails if the variant does not exist or is invalid.
 pub fn run(scenario: &Scenario, variant: &str, seed: u64) -> Result<Run, Error> {
     let (_, experiment) = lowered(scenario, variant)?;
     let (trial, events) = experiment.observed_trial(seed, Limits::default(), &AtomicBool::new(false));
@@ -150,11 +151,11 @@ pub fn run(scenario: &Scenario, variant: &str, seed: u64) -> Result<Run, Error> 
     Ok(Run { trial, events, explanation })
 }
 
-/// Runs a variant under every seed of a range, on all cores. `measure` says what is of interest in each run; what it says comes in
-/// the order of the seeds, with what became of each.
+/// Runs a variant with every seed in a range, using all cores. Returns each run's outcome and the value that `measure` computed
+/// for it, in seed order.
 ///
 /// # Errors
-/// When there is no such variant, or it can't be run.
+/// Fails if the variant does not exist or is invalid.
 pub fn sweep<M: Send + Clone>(
     scenario: &Scenario,
     variant: &str,
@@ -172,10 +173,10 @@ pub fn sweep<M: Send + Clone>(
     Ok(found)
 }
 
-/// The smallest story that still fails in the same way as a variant does under this seed.
+/// Shrinks a failing run to a small scenario that fails in the same way.
 ///
 /// # Errors
-/// When there is no such variant, it can't be run, or it does not fail.
+/// Fails if the variant does not exist or is invalid, or if the run does not fail.
 pub fn smallest(scenario: &Scenario, variant: &str, seed: u64) -> Result<Shrunk, Error> {
     let (variant, _) = lowered(scenario, variant)?;
     let settings = shrink::Settings::default();

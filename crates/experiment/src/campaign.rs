@@ -118,7 +118,7 @@ impl Finding {
 impl CampaignWorld {
     fn new(entry: &StrategyEntry, mode: &Mode, setting: Setting) -> Result<Self, ExperimentError> {
         let scenario = Scenario::parse(&story::text(entry, mode, setting, None))
-            .unwrap_or_else(|errors| panic!("the story of {} is no scenario: {errors}", mode.name));
+            .unwrap_or_else(|errors| panic!("invalid campaign scenario for mode `{}`: {errors}", mode.name));
         let experiment = Experiment::new(&scenario, &scenario.variants[0])?;
         Ok(Self { scenario, experiment })
     }
@@ -189,8 +189,8 @@ impl Campaign {
         let rest = run.rest.as_ref();
         let mut stuck = stuck(&run.history);
         match rest {
-            None => stuck.push("the run was cut off by its step limit".to_owned()),
-            Some(rest) if !rest.progressed => stuck.push("the last operation of all".to_owned()),
+            None => stuck.push("the run reached its step limit".to_owned()),
+            Some(rest) if !rest.progressed => stuck.push("the final liveness probe".to_owned()),
             Some(_) => {}
         }
         Finding {
@@ -216,7 +216,7 @@ impl Campaign {
 impl Finding {
     fn panicked(seed: u64, panic: &(dyn std::any::Any + Send), faults: usize) -> Self {
         let said = panic.downcast_ref::<String>().map(String::as_str);
-        let said = said.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no reason given");
+        let said = said.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("no panic message");
         Self {
             seed,
             fingerprint: None,
@@ -264,7 +264,7 @@ fn stuck(history: &History) -> Vec<String> {
     let open = history.records.iter().filter(|record| {
         is_late(history.client_name(record.client)) && !matches!(record.outcome, Known::Ok(_))
     });
-    open.map(|record| format!("{} of {}", record.operation.name(), history.client_name(record.client)))
+    open.map(|record| format!("{} by {}", record.operation.name(), history.client_name(record.client)))
         .collect()
 }
 

@@ -62,6 +62,16 @@ impl Oracle {
         }
     }
 
+    /// Returns the text to display for this check. [`name`](Self::name) is its stable JSON key.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::History => "history",
+            Self::Invariants => "invariant",
+            Self::Rest => "convergence",
+            Self::Progress => "liveness",
+        }
+    }
+
     /// True if it tells this run from a sound one.
     fn finds(self, mode: &Mode, finding: &Finding) -> bool {
         match self {
@@ -119,17 +129,14 @@ impl fmt::Display for Missed {
         let Self { runs, changed, later } = self;
         match later {
             Some(Later { mode, seed, by }) => {
-                write!(f, "Found with {} seeds of {}, by {}.", seed + 1, mode.name, by.name())
+                write!(f, "Found after {} seeds of {}, by the {} check.", seed + 1, mode.name, by.label())
             }
             None if *changed == 0 => {
-                write!(
-                    f,
-                    "All {runs} runs are the same with it and without, and more seeds don't show it either."
-                )
+                write!(f, "The bug changes none of the {runs} runs, and additional seeds do not expose it.")
             }
             None => write!(
                 f,
-                "It changes {changed} of {runs} runs, but breaks no promise, not even with more seeds."
+                "The bug changes {changed} of {runs} runs but violates no guarantee, even with additional seeds."
             ),
         }
     }

@@ -56,19 +56,23 @@ impl fmt::Display for Trouble {
         match self {
             Self::Broken(breach) => breach.fmt(f),
             Self::Silent { since } => {
-                write!(f, "no operation is answered after {since}, whichever node is asked")
+                write!(f, "no node responds to any operation after {since}")
             }
-            Self::Stuck => f.write_str("no operation completes once all faults are over"),
+            Self::Stuck => f.write_str("no operation completes after healing"),
             Self::LockedOut(clients) => {
-                let (are, had) = if clients.len() == 1 { ("is", "it had") } else { ("are", "they had") };
-                let names = clients.join(", ");
-                write!(f, "{names} {are} no longer answered once all faults are over, and {had} been before")
+                let receive = if clients.len() == 1 { "receives" } else { "receive" };
+                write!(
+                    f,
+                    "{} {receive} no response after healing, despite earlier responses",
+                    clients.join(", ")
+                )
             }
-            Self::Diverged => f.write_str("replicas disagree at rest"),
+            Self::Diverged => f.write_str("replicas do not converge after healing"),
             Self::Vanished(values) => {
                 let values: Vec<String> = values.iter().map(ToString::to_string).collect();
-                let are = if values.len() == 1 { "is" } else { "are" };
-                write!(f, "{} {are} gone at rest, and no other write had seen that", values.join(", "))
+                let (are, them) = if values.len() == 1 { ("is", "it") } else { ("are", "them") };
+                let values = values.join(", ");
+                write!(f, "{values} {are} lost after healing, although no later write superseded {them}")
             }
             Self::Unanswered(unanswered) => unanswered.fmt(f),
         }
@@ -172,9 +176,9 @@ pub(crate) fn beside(answering: &Answering, expected: &[Breach], troubles: &[Tro
     let Answering { called, answered, none_since } = *answering;
     let operations = if called == 1 { "1 operation".to_owned() } else { format!("{called} operations") };
     let mut first = match answered {
-        0 => format!("{operations}, none answered"),
-        all if all == called => format!("{operations}, all answered"),
-        some => format!("{operations}, {some} answered"),
+        0 => format!("{operations}, none completed"),
+        all if all == called => format!("{operations}, all completed"),
+        some => format!("{operations}, {some} completed"),
     };
     if let Some(since) = none_since.filter(|_| answered > 0) {
         first = format!("{first}, none after {}", moment(since));

@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
 use anachron_checker::{Budget, CheckOptions, Decision, Judgement, Model};
 use anachron_history::Answering;
-use anachron_scenario::{self as paper, Bounds, Endpoint, Expectation, Scenario, Variant, nearest};
+use anachron_scenario::{self as paper, Bounds, Endpoint, Expectation, Scenario, Variant};
 use anachron_sim::plan::FaultPlan;
 use anachron_sim::{ClientPlan, Run, World};
 use anachron_trace::{Chronicle, EVENTS_MAX, Event, Room, Trace};
@@ -18,7 +18,7 @@ use anachron_watch::meter::Meter;
 use crate::judge::{Limits, judge};
 use crate::measure::{self, Own, Seen};
 use crate::soundness::{Trouble, answering, beside, troubles};
-use crate::strategy::{OptionError, STRATEGIES, Strategy, StrategyEntry, configure};
+use crate::strategy::{OptionError, STRATEGIES, Strategy, StrategyEntry, configure, did_you_mean};
 use crate::watch::{Breach, Watch};
 
 /// A variant of a scenario, lowered and ready to run under any seed.
@@ -88,10 +88,8 @@ impl ExperimentError {
 }
 
 fn no_such_kind(name: &str) -> String {
-    let names: Vec<&str> = AnomalyKind::ALL.iter().map(|kind| kind.name()).collect();
-    let near = nearest(name, names.iter().copied())
-        .map_or(".".to_owned(), |near| format!("; did you mean `{near}`?"));
-    format!("there is no kind of anomaly `{name}`{near} There are {}", names.join(", "))
+    let hint = did_you_mean(name, AnomalyKind::ALL.iter().map(|kind| kind.name()));
+    format!("unknown anomaly kind `{name}`{hint}\nhint: run `anachron list --anomalies` to see them all")
 }
 
 impl std::error::Error for ExperimentError {}
@@ -172,7 +170,10 @@ impl Experiment {
         experiment.prepare_for(variant.expect.measures.iter().map(|bounds| &*bounds.measure));
         for Bounds { measure, .. } in &experiment.expect.measures {
             if !measure::names(&experiment, std::slice::from_ref(measure)).contains(measure) {
-                return Err(ExperimentError::World(format!("no run of this story measures `{measure}`")));
+                return Err(ExperimentError::World(format!(
+                    "metric `{measure}` is not available in this \
+                    scenario\nhint: run `anachron list --metrics` to see the built-in metrics"
+                )));
             }
         }
         Ok(experiment)

@@ -62,6 +62,24 @@ impl Property {
         }
     }
 
+    /// Returns the text to display for this property, such as `match index of n2`.
+    ///
+    /// Unlike [`shown`](Self::shown), which is a key in JSON traces, this text may change between releases.
+    pub fn label(&self, names: &dyn Naming) -> String {
+        match self {
+            Self::Matched(node) => format!("match index of {}", names.node(*node)),
+            Self::Fence(key) => format!("highest token for {}", names.key(*key)),
+            Self::Follows => "leader".to_owned(),
+            Self::Own("place") => "index".to_owned(),
+            Self::Own("decided places") => "decided up to".to_owned(),
+            Self::Own("agree up to") => "logs match up to".to_owned(),
+            Self::Own("updates held back") => "buffered updates".to_owned(),
+            Self::Own("asks") => "request".to_owned(),
+            Self::Own("holds") => "stored value".to_owned(),
+            other => other.shown(names),
+        }
+    }
+
     /// Its kind: `value`, `voted for`, `entry`. What is a strategy's own goes by the strategy's name for it.
     pub fn name(&self) -> &'static str {
         match self {
@@ -417,6 +435,15 @@ impl From<&str> for Datum {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn labels_are_independent_of_json_keys() {
+        let names = Names::new(["x"], ["A"]);
+        let matched = Property::Matched(NodeId(1));
+        assert_eq!(matched.label(&names), "match index of n2");
+        assert_eq!(matched.shown(&names), "n2 has up to");
+        assert_eq!(Property::Value(Key(0)).label(&names), "x");
+    }
 
     #[test]
     fn what_a_node_holds_reads_as_in_the_course() {

@@ -101,7 +101,7 @@ impl<R: Replica> Machine<R> {
 
     /// Starts the node with what its disk kept.
     pub fn boot(&mut self, config: &R::Config) -> Vec<Effect<R>> {
-        assert!(self.replica.is_none(), "a node boots only while it is down");
+        assert!(self.replica.is_none(), "cannot boot a node that is already running");
         let torn_tail = std::mem::take(&mut self.torn_tail);
         self.act(|replica, records, cx| *replica = Some(R::boot(config, Disk { records, torn_tail }, cx)))
     }

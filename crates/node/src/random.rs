@@ -60,7 +60,7 @@ impl Random {
     /// When `bound` is zero.
     #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
-        assert!(bound > 0, "no number is below zero");
+        assert!(bound > 0, "the upper bound must be greater than zero");
         u64::try_from((u128::from(self.bits()) * u128::from(bound)) >> 64).expect("below a 64-bit bound")
     }
 

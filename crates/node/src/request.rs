@@ -74,12 +74,12 @@ pub enum Refusal {
 impl fmt::Display for Refusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotLeader { leader: Some(leader) } => write!(f, "not the leader, ask {leader}"),
+            Self::NotLeader { leader: Some(leader) } => write!(f, "not the leader, try {leader}"),
             Self::NotLeader { leader: None } => f.write_str("not the leader"),
-            Self::LockState => f.write_str("the lock is not yours to take or to give back"),
-            Self::NoQuorum => f.write_str("too few replicas can be reached"),
-            Self::Unsupported => f.write_str("this strategy does not offer the operation"),
-            Self::Conflict => f.write_str("another transaction came first"),
+            Self::LockState => f.write_str("the lock's state does not permit this operation"),
+            Self::NoQuorum => f.write_str("no quorum is reachable"),
+            Self::Unsupported => f.write_str("operation not supported by this strategy"),
+            Self::Conflict => f.write_str("conflict with another transaction"),
         }
     }
 }

@@ -52,9 +52,13 @@ impl Transaction {
         let Operation::Interactive(Interactive::Snapshot(registers)) = asked else {
             return Next::End(Reply::Value(std::mem::take(&mut self.read).into_iter().collect()));
         };
-        let Reply::Value(Value::List(snapshot)) = reply else { panic!("{reply:?} is no snapshot") };
-        let [Value::Integer(place), values @ ..] = &**snapshot else { panic!("{reply:?} has no place") };
-        assert_eq!(values.len(), registers.len(), "a snapshot has one value for each register");
+        let Reply::Value(Value::List(snapshot)) = reply else {
+            panic!("expected a snapshot, found {reply:?}")
+        };
+        let [Value::Integer(place), values @ ..] = &**snapshot else {
+            panic!("the snapshot {reply:?} has no log index")
+        };
+        assert_eq!(values.len(), registers.len(), "a snapshot must contain one value per register");
         let held = |name: &str| {
             let found = registers.iter().position(|register| **register == *name);
             found.map_or(Value::Null, |index| values[index].clone())

@@ -27,7 +27,7 @@ pub struct FingerprintError;
 
 impl fmt::Display for FingerprintError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a run's fingerprint is 32 hexadecimal digits, as `run` prints it")
+        f.write_str("expected a fingerprint of 32 hexadecimal digits, as printed by `anachron run`")
     }
 }
 

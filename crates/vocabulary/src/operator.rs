@@ -56,7 +56,7 @@ impl fmt::Debug for OperatorCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Promote => f.write_str("Promote"),
-            Self::TransferLeadership { to } => write!(f, "Transfer to {to}"),
+            Self::TransferLeadership { to } => write!(f, "Transfer leadership to {to}"),
             Self::AddLearner { node } => write!(f, "Add learner {node}"),
             Self::AddVoter { node } => write!(f, "Add voter {node}"),
             Self::RemoveNode { node } => write!(f, "Remove {node}"),

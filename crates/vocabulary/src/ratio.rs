@@ -72,8 +72,7 @@ impl FromStr for Ratio {
 
     /// Reads `N/D`, or `0` or `1`.
     fn from_str(text: &str) -> Result<Self, RatioError> {
-        let wrong =
-            || RatioError(format!("`{text}` is not a probability; write it as a ratio such as 1/100"));
+        let wrong = || RatioError(format!("invalid probability `{text}`\nhint: use a ratio such as 1/100"));
         let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
         let number = |part: &str| part.trim().parse::<u32>().map_err(|_| wrong());
         Self::new(number(numerator)?, number(denominator)?)

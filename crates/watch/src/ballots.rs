@@ -9,42 +9,43 @@ use super::known::{Known, KnownNode, Seen, Topic};
 pub(super) const INVARIANTS: &[Invariant] = &[
     Invariant {
         name: "Ballots only rise",
-        says: "A node promises and accepts in no ballot below one in which it has promised or accepted.",
+        says: "An acceptor never promises or accepts a ballot lower than one that it has already promised or accepted.",
         source: "Lamport 2001, section 2.2 (P1a); van Renesse and Altinbuken 2015, section 3.1",
         about: &[Topic::Said],
         breach: falling_ballot,
     },
     Invariant {
         name: "One value a ballot",
-        says: "In one ballot, or view, one value is proposed for a place.",
+        says: "At most one value is proposed for a slot in each ballot or view.",
         source: "Lamport 2001, section 2.2",
         about: &[Topic::Said],
         breach: two_values_proposed,
     },
     Invariant {
         name: "What is chosen is proposed again",
-        says: "Once a majority has accepted a value, every later ballot proposes the same.",
+        says: "Once a majority has accepted a value for a slot, every higher ballot proposes that value.",
         source: "Lamport 2001, section 2.2 (P2b)",
         about: &[Topic::Said],
         breach: other_value_proposed,
     },
     Invariant {
         name: "One ballot a quorum",
-        says: "A value is chosen once a majority has accepted it in one and the same ballot.",
+        says: "A value is chosen only when a majority has accepted it in the same ballot.",
         source: "Lamport 2001, section 2.2",
         about: &[Topic::Said],
         breach: chosen_without_quorum,
     },
     Invariant {
         name: "One value a place",
-        says: "What is chosen for a place stays chosen.",
+        says: "At most one value is chosen for each slot.",
         source: "Lamport 2001, section 2.1",
         about: &[Topic::Said],
         breach: two_values_chosen,
     },
     Invariant {
         name: "Committed means held by enough",
-        says: "A primary commits what a majority has said to hold, in its view or, before a view change, in an earlier one.",
+        says: "A primary commits an operation only after a majority has acknowledged it, either in the \
+            current view or in an earlier one.",
         source: "Liskov and Cowling 2012, section 4.1",
         about: &[Topic::Said],
         breach: held_by_too_few,
@@ -60,12 +61,17 @@ fn falling_ballot(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let Seen::Said { node, claim } = *seen else { return None };
     let (ballot, does) = match *claim {
         Claim::Promises { ballot } => (ballot, "promises"),
-        Claim::Accepts { ballot, .. } => (ballot, "accepts in"),
+        Claim::Accepts { ballot, .. } => (ballot, "accepts a proposal in"),
         _ => return None,
     };
     let highest = known.node(node).ballot.filter(|highest| ballot < *highest)?;
     let shown = |(round, node)| format!("{round}.{}", known.name(node));
-    Some(format!("{} {does} ballot {} after {}", known.name(node), shown(ballot), shown(highest)))
+    Some(format!(
+        "{} {does} ballot {} after the higher ballot {}",
+        known.name(node),
+        shown(ballot),
+        shown(highest)
+    ))
 }
 
 fn two_values_proposed(known: &Known, seen: &Seen<'_>) -> Option<String> {
@@ -74,7 +80,7 @@ fn two_values_proposed(known: &Known, seen: &Seen<'_>) -> Option<String> {
     };
     let first = *known.proposed.get(&(place, ballot))?;
     (first != value)
-        .then(|| format!("{} proposes two values for place {place} in ballot {}", known.name(node), ballot.0))
+        .then(|| format!("{} proposes two values for slot {place} in ballot {}", known.name(node), ballot.0))
 }
 
 fn other_value_proposed(known: &Known, seen: &Seen<'_>) -> Option<String> {
@@ -89,7 +95,7 @@ fn other_value_proposed(known: &Known, seen: &Seen<'_>) -> Option<String> {
     };
     let ((_, first), _) = earlier.find(|(of, proposed)| **proposed != value && is_chosen(of))?;
     Some(format!(
-        "{} proposes another value for place {place} in ballot {} than a majority has accepted in ballot {}",
+        "{} proposes a value for slot {place} in ballot {} that differs from the value accepted by a majority in ballot {}",
         known.name(node),
         ballot.0,
         first.0
@@ -107,7 +113,11 @@ fn chosen_without_quorum(known: &Known, seen: &Seen<'_>) -> Option<String> {
                 known.accepted.get(&(place, ballot)).is_some_and(|all| all.contains(&acceptor));
             return (!has_accepted).then(|| {
                 let [node, acceptor] = [node, acceptor].map(|node| known.name(node));
-                format!("{node} counts {acceptor} for place {place} in ballot {}, and {acceptor} has not accepted there", ballot.0)
+                format!(
+                    "{node} counts {acceptor} towards the quorum for slot {place} in ballot {}, but \
+                    {acceptor} has not accepted that proposal",
+                    ballot.0
+                )
             });
         }
         _ => return None,
@@ -124,7 +134,8 @@ fn chosen_without_quorum(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let most = most.unwrap_or(0);
     (!is_majority(most, acceptors)).then(|| {
         format!(
-            "{} takes a value for chosen in place {place} that {most} of {acceptors} have accepted in one ballot",
+            "{} considers a value chosen for slot {place}, but only {most} of {acceptors} acceptors \
+             accepted it in the same ballot",
             known.name(node)
         )
     })
@@ -133,7 +144,7 @@ fn chosen_without_quorum(known: &Known, seen: &Seen<'_>) -> Option<String> {
 fn two_values_chosen(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let Seen::Said { node, claim: &Claim::Chosen { place, value, .. } } = *seen else { return None };
     let first = *known.chosen.get(&place)?;
-    (first != value).then(|| format!("{} tells of another value chosen for place {place}", known.name(node)))
+    (first != value).then(|| format!("{} reports a second chosen value for slot {place}", known.name(node)))
 }
 
 fn held_by_too_few(known: &Known, seen: &Seen<'_>) -> Option<String> {
@@ -152,7 +163,7 @@ fn held_by_too_few(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let held = views.map(in_view).max().unwrap_or(1);
     (!is_majority(held, holders)).then(|| {
         format!(
-            "{} commits up to place {up_to} in view {term}, held by {held} of {holders}",
+            "{} commits up to operation {up_to} in view {term}, but only {held} of {holders} replicas have acknowledged it",
             known.name(node)
         )
     })

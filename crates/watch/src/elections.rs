@@ -10,28 +10,28 @@ use super::known::{Known, Seen, Topic};
 pub(super) const INVARIANTS: &[Invariant] = &[
     Invariant {
         name: "Election Safety",
-        says: "At most one node leads in a term, an epoch, a view or a ballot.",
+        says: "There is at most one leader per term, epoch, view or ballot.",
         source: "Ongaro and Ousterhout 2014, Figure 3",
         about: &[Topic::Leads],
         breach: two_leaders,
     },
     Invariant {
         name: "One vote a term",
-        says: "A node votes for one candidate in a term, itself included, whatever it forgets in a crash.",
+        says: "A node votes for at most one candidate per term, even across restarts. A candidate's vote for itself counts.",
         source: "Ongaro and Ousterhout 2014, section 5.2",
         about: &[Topic::Said],
         breach: two_votes,
     },
     Invariant {
         name: "Elected by a majority",
-        says: "Who leads a term, a view or a ballot has the votes, or the promises, of a majority, each node's once.",
+        says: "The leader of a term, view or ballot has votes or promises from a majority of distinct nodes.",
         source: "Ongaro and Ousterhout 2014, section 5.2; Lamport 2001, section 2.2",
         about: &[Topic::Leads, Topic::Said],
         breach: elected_by_too_few,
     },
     Invariant {
         name: "Leader Completeness",
-        says: "What is committed is in the log of every leader of a later term.",
+        says: "A committed entry is present in the log of the leader of every later term.",
         source: "Ongaro and Ousterhout 2014, Figure 3",
         about: &[Topic::Leads, Topic::Committed],
         breach: incomplete_leader,
@@ -41,7 +41,7 @@ pub(super) const INVARIANTS: &[Invariant] = &[
 fn two_leaders(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let Seen::Leads { node, role, term } = *seen else { return None };
     let first = *known.offices.get(&(role, term)).filter(|first| **first != node)?;
-    Some(format!("{} and {} were both {role} of term {term}", known.name(first), known.name(node)))
+    Some(format!("{} and {} both became {role} in term {term}", known.name(first), known.name(node)))
 }
 
 fn two_votes(known: &Known, seen: &Seen<'_>) -> Option<String> {
@@ -53,7 +53,7 @@ fn two_votes(known: &Known, seen: &Seen<'_>) -> Option<String> {
     };
     let first = *known.votes.get(&(node, term)).filter(|first| **first != candidate)?;
     let [voter, first, candidate] = [node, first, candidate].map(|node| known.name(node));
-    Some(format!("{voter} votes for {candidate} in term {term}, and had voted for {first}"))
+    Some(format!("{voter} votes for {candidate} in term {term} after voting for {first}"))
 }
 
 fn elected_by_too_few(known: &Known, seen: &Seen<'_>) -> Option<String> {
@@ -67,7 +67,10 @@ fn elected_by_too_few(known: &Known, seen: &Seen<'_>) -> Option<String> {
             let set = known.node(node).log.voters().iter().find(is_short)?;
             let behind: Vec<NodeId> = set.iter().filter(voted).copied().collect();
             let [behind, set] = [&behind, set].map(|nodes| known.names(nodes));
-            Some(format!("{} leads term {term}, and of {set} it has the votes of {behind}", known.name(node)))
+            Some(format!(
+                "{} becomes leader of term {term} without a majority (votes: {behind}; voters: {set})",
+                known.name(node)
+            ))
         }
         Seen::Said { node, claim: &Claim::Proposes { ballot, acceptors, .. } } => {
             // The first view of all needs no election.
@@ -75,7 +78,7 @@ fn elected_by_too_few(known: &Known, seen: &Seen<'_>) -> Option<String> {
             let others = promised.iter().filter(|other| **other != node).count();
             (!is_majority(others + 1, acceptors)).then(|| {
                 format!(
-                    "{} proposes in ballot {}, which {} of {acceptors} have promised",
+                    "{} proposes in ballot {} with promises from only {} of {acceptors} acceptors",
                     known.name(node),
                     ballot.0,
                     others + 1
@@ -88,8 +91,12 @@ fn elected_by_too_few(known: &Known, seen: &Seen<'_>) -> Option<String> {
 
 fn incomplete_leader(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let lacks = |node, place, term| {
-        (!known.node(node).log.has(place, term))
-            .then(|| format!("{} leads without the committed entry {place} of term {term}", known.name(node)))
+        (!known.node(node).log.has(place, term)).then(|| {
+            format!(
+                "{} is leader, but its log is missing the committed entry at index {place} (term {term})",
+                known.name(node)
+            )
+        })
     };
     match *seen {
         Seen::Leads { node, term, .. } => {

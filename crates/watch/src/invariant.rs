@@ -64,15 +64,78 @@ pub struct Breach {
     pub times: u64,
 }
 
-/// `Election Safety is broken at 12 ms: n1 and n3 both lead term 4 (and 402 times more)`.
+/// `Invariant violated at 12 ms: n1 and n3 both became leader in term 4 (Election Safety, 403 violations)`.
 impl fmt::Display for Breach {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { invariant, at, text, times } = self;
-        write!(f, "{invariant} is broken at {at}: {text}")?;
-        match times {
-            0 | 1 => Ok(()),
-            2 => f.write_str(" (and once more)"),
-            _ => write!(f, " (and {} times more)", times - 1),
+        write!(f, "Invariant violated at {at}: {text} ({}", invariant_title(invariant))?;
+        if *times > 1 {
+            write!(f, ", {times} violations")?;
         }
+        f.write_str(")")
+    }
+}
+
+/// Returns the title to display for the invariant called `name`.
+///
+/// Names are stable identifiers, used in scenario files and JSON output. Titles may change between releases. An invariant without a
+/// separate title, such as one reported by a custom strategy, is displayed by its name.
+///
+/// ```
+/// use anachron_watch::invariant_title;
+///
+/// assert_eq!(invariant_title("Match index is held"), "Match Index Durability");
+/// assert_eq!(invariant_title("Election Safety"), "Election Safety");
+/// ```
+pub fn invariant_title(name: &str) -> &str {
+    TITLES.iter().find(|(known, _)| *known == name).map_or(name, |(_, title)| title)
+}
+
+/// Pairs of an invariant's name and its title.
+const TITLES: &[(&str, &str)] = &[
+    ("One vote a term", "One Vote per Term"),
+    ("Elected by a majority", "Election Quorum"),
+    ("Match index is held", "Match Index Durability"),
+    ("Committed means on enough disks", "Commit Durability"),
+    ("One configuration change at a time", "One Configuration Change at a Time"),
+    ("The latest configuration counts", "Latest Configuration in Effect"),
+    ("Ballots only rise", "Ballot Monotonicity"),
+    ("One value a ballot", "One Value per Ballot"),
+    ("What is chosen is proposed again", "Chosen Value Preservation"),
+    ("One ballot a quorum", "Single-Ballot Quorum"),
+    ("One value a place", "One Value per Slot"),
+    ("Committed means held by enough", "Commit Quorum"),
+    ("One write a name", "Version Uniqueness"),
+    (sequences::COMMITTED_STAYS, "Commit Index Monotonicity"),
+    ("Leases don't overlap", "Lease Exclusivity"),
+    ("One holder a token", "Fencing Token Uniqueness"),
+    ("Fences only rise", "Fencing Token Monotonicity"),
+    // Reported by Raft replicas, so it is not in `INVARIANTS`.
+    ("no answer before its round", "Heartbeat Round Order"),
+];
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn titles_are_distinct() {
+        let mut titles: Vec<&str> =
+            INVARIANTS.iter().copied().flatten().map(|known| invariant_title(known.name)).collect();
+        let count = titles.len();
+        titles.sort_unstable();
+        titles.dedup();
+        assert_eq!(titles.len(), count);
+    }
+
+    #[test]
+    fn a_violation_shows_its_time_cause_title_and_count() {
+        let text = "n1 votes twice".to_owned();
+        let once = Breach { invariant: "One vote a term", at: VirtualTime(30_000_000), text, times: 1 };
+        assert_eq!(once.to_string(), "Invariant violated at 30 ms: n1 votes twice (One Vote per Term)");
+        assert_eq!(
+            Breach { times: 3, ..once }.to_string(),
+            "Invariant violated at 30 ms: n1 votes twice (One Vote per Term, 3 violations)"
+        );
     }
 }

@@ -28,7 +28,7 @@ use anachron_node::Claim;
 use anachron_trace::{Attention, Audit, Event, Happening, Observer};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-pub use invariant::{Breach, INVARIANTS, Invariant};
+pub use invariant::{Breach, INVARIANTS, Invariant, invariant_title};
 pub use lookout::Lookout;
 
 use known::{Known, Seen};

@@ -8,35 +8,38 @@ use super::known::{Known, Seen, Topic};
 pub(super) const INVARIANTS: &[Invariant] = &[
     Invariant {
         name: "Log Matching",
-        says: "If two logs have an entry of one term at one place, they are the same up to there.",
+        says: "If two logs contain an entry with the same index and term, they are identical up to that index.",
         source: "Ongaro and Ousterhout 2014, Figure 3",
         about: &[Topic::Logged],
         breach: different_logs,
     },
     Invariant {
         name: "Match index is held",
-        says: "A leader takes another log for its own only as far as that node has the entries on disk.",
+        says: "A leader's matchIndex for a follower covers only entries that the follower has stored durably.",
         source: "Ongaro and Ousterhout 2014, Figure 2 (matchIndex)",
         about: &[Topic::Matched, Topic::Dropped],
         breach: not_held,
     },
     Invariant {
         name: "Committed means on enough disks",
-        says: "An entry is committed only once a majority of the voters, of both sets while two are joint, has it on disk.",
+        says: "An entry is committed only after a majority of the voters has stored it durably. Joint \
+            consensus requires a majority of both configurations.",
         source: "Ongaro and Ousterhout 2014, sections 5.3 and 6",
         about: &[Topic::Committed],
         breach: too_few_disks,
     },
     Invariant {
         name: "One configuration change at a time",
-        says: "A leader changes the members only after the last change, and an entry of its own term, are committed.",
+        says: "A leader starts a membership change only after the previous change and an entry from its own \
+            term are committed.",
         source: "Ongaro 2014, section 4.1; Ongaro 2015, \"bug in single-server membership changes\"",
         about: &[Topic::Logged],
         breach: change_too_early,
     },
     Invariant {
         name: "The latest configuration counts",
-        says: "A node goes by the latest configuration in its log, committed or not, and by the one before if it is cut off.",
+        says: "A node uses the latest configuration in its log, whether or not it is committed, and reverts \
+            to the previous one if that entry is truncated.",
         source: "Ongaro and Ousterhout 2014, section 6",
         about: &[Topic::Configured],
         breach: other_configuration,
@@ -52,16 +55,19 @@ fn different_logs(known: &Known, seen: &Seen<'_>) -> Option<String> {
     }
     let [holder, node] = [*holder, node].map(|node| known.name(node));
     Some(if is_other {
-        format!("{holder} and {node} have different entries {place} of term {}", entry.term)
+        format!("{holder} and {node} have different entries at index {place} in term {}", entry.term)
     } else {
-        format!("{holder} and {node} have entry {place} of term {}, and not the same before it", entry.term)
+        format!(
+            "{holder} and {node} have the same entry at index {place} (term {}), but their logs differ before it",
+            entry.term
+        )
     })
 }
 
 fn not_held(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let told = |leader: NodeId, follower: NodeId, place: u64, has: &str| {
         let [leader, follower] = [leader, follower].map(|node| known.name(node));
-        Some(format!("{leader} counts on {follower} for all up to entry {place}, and {follower} {has}"))
+        Some(format!("{leader}'s matchIndex for {follower} is {place}, but {follower}{has}"))
     };
     match *seen {
         // A node that has gone on to a later term owes the old leader nothing.
@@ -76,7 +82,11 @@ fn not_held(known: &Known, seen: &Seen<'_>) -> Option<String> {
                 return None;
             }
             let last = follows.log.durable.min(follows.log.last());
-            let has = if last < place { format!("has {last} on disk") } else { "has another one".to_owned() };
+            let has = if last < place {
+                format!("'s durable log ends at index {last}")
+            } else {
+                " has a different entry at that index".to_owned()
+            };
             told(leader, follower, place, &has)
         }
         Seen::Dropped { node, keep } => {
@@ -89,7 +99,7 @@ fn not_held(known: &Known, seen: &Seen<'_>) -> Option<String> {
             };
             let (leader, matched) =
                 known.nodes().find_map(|(leader, known)| Some((leader, counts(known)?)))?;
-            told(leader, node, matched, &format!("drops all behind {keep}"))
+            told(leader, node, matched, &format!(" truncates its log after index {keep}"))
         }
         _ => None,
     }
@@ -112,9 +122,9 @@ fn too_few_disks(known: &Known, seen: &Seen<'_>) -> Option<String> {
         return None;
     }
     let holders: Vec<NodeId> = short.iter().copied().filter(|voter| has(voter)).collect();
-    let on = if holders.is_empty() { "no disk".to_owned() } else { known.names(&holders) };
+    let on = if holders.is_empty() { "none".to_owned() } else { known.names(&holders) };
     Some(format!(
-        "{} takes entry {place} for committed, and of {} it is on {on}",
+        "{} commits index {place} before a majority has stored it (durable on: {on}; voters: {})",
         known.name(node),
         known.names(&short)
     ))
@@ -130,13 +140,13 @@ fn change_too_early(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let name = known.name(node);
     if before > leader.committed {
         return Some(format!(
-            "{name} changes the members with entry {place} before entry {before} is committed"
+            "{name} appends a membership change at index {place} before the change at index {before} is committed"
         ));
     }
     // What was committed in this very step may not be known yet: then it came after this entry, in the same term.
     let is_of_old_term = leader.log.term(leader.committed).is_some_and(|term| term != leader.term);
     is_of_old_term.then(|| {
-        format!("{name} changes the members before it has committed an entry of term {}", leader.term)
+        format!("{name} starts a membership change before it has committed an entry in term {}", leader.term)
     })
 }
 
@@ -147,6 +157,11 @@ fn other_configuration(known: &Known, seen: &Seen<'_>) -> Option<String> {
         voters.iter().map(|set| known.names(set)).collect::<Vec<_>>().join(" joint with ")
     };
     (latest != in_force).then(|| {
-        format!("{} goes by {}, and its log says {}", known.name(node), told(in_force), told(latest))
+        format!(
+            "{} uses the configuration {}, but the latest configuration in its log is {}",
+            known.name(node),
+            told(in_force),
+            told(latest)
+        )
     })
 }

@@ -12,7 +12,7 @@ pub(super) const COMMITTED_STAYS: &str = "What is committed stays committed";
 pub(super) const INVARIANTS: &[Invariant] = &[
     Invariant {
         name: "State Machine Safety",
-        says: "No two nodes apply different changes, or the same ones in another order.",
+        says: "All nodes apply the same updates in the same order.",
         source: "Ongaro and Ousterhout 2014, Figure 3; Défago, Schiper and Urbán 2004 (uniform total order); van Renesse and \
                  Schneider 2004, section 2.2",
         about: &[Topic::Applied],
@@ -20,14 +20,15 @@ pub(super) const INVARIANTS: &[Invariant] = &[
     },
     Invariant {
         name: "One write a name",
-        says: "A stamp, a dot or a number names one write, in all lives of the node that gives it.",
-        source: "Lamport 1978 (one event a stamp); Preguiça et al. 2010 (one write a dot)",
+        says: "A timestamp, dot or sequence number identifies exactly one write, even across restarts of \
+            the node that assigned it.",
+        source: "Lamport 1978 (timestamps are unique); Preguiça et al. 2010 (dots are unique)",
         about: &[Topic::Said],
         breach: shared_name,
     },
     Invariant {
         name: COMMITTED_STAYS,
-        says: "A node's commit point does not go back while it is up.",
+        says: "A node's commit index never decreases while the node is running.",
         source: "Ongaro and Ousterhout 2014, Figure 2 (commitIndex)",
         about: &[Topic::WentBack],
         breach: commit_went_back,
@@ -39,7 +40,7 @@ fn different_changes(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let (first_digest, first) = *known.applied.get(&changes)?;
     (first_digest != digest).then(|| {
         let [first, node] = [first, node].map(|node| known.name(node));
-        format!("{first} and {node} have applied different sequences of {changes} changes")
+        format!("{first} and {node} have applied different sequences of {changes} updates")
     })
 }
 
@@ -48,13 +49,13 @@ fn shared_name(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let (_, first) = *known.named.get(&name).filter(|(first, _)| *first != what)?;
     let [first_name, node_name] = [first, node].map(|node| known.name(node));
     Some(if first == node {
-        format!("{node_name} tells of two writes by one name")
+        format!("{node_name} reports two different writes with the same version")
     } else {
-        format!("{first_name} and {node_name} tell of two writes by one name")
+        format!("{first_name} and {node_name} report different writes with the same version")
     })
 }
 
 fn commit_went_back(known: &Known, seen: &Seen<'_>) -> Option<String> {
     let Seen::WentBack { node, before, commit } = *seen else { return None };
-    Some(format!("{} had committed {before}, and now {commit}", known.name(node)))
+    Some(format!("{}'s commit index decreases from {before} to {commit}", known.name(node)))
 }

@@ -313,7 +313,10 @@ impl Fault {
                 |from, to| Self::SlowMessages { from, to, messages: messages.clone(), extra: extra.clone() };
             let fault = on_links(of, &slow);
             if fault.endpoints().iter().any(|end| matches!(end, Endpoint::Client(_))) {
-                of.wrong("", "expected links between nodes: clients send requests only");
+                of.wrong(
+                    "",
+                    "this fault applies only to links between nodes, because clients send only requests",
+                );
             }
             fault
         }),
@@ -329,7 +332,7 @@ impl Fault {
             let duplicate = of.probability("duplicate");
             let fault = on_links(of, &|from, to| Self::Duplicating { from, to, duplicate });
             if fault.endpoints().iter().any(|end| matches!(end, Endpoint::Client(_))) {
-                of.wrong("", "links with clients never duplicate");
+                of.wrong("", "messages cannot be duplicated on client links");
             }
             fault
         }),
@@ -337,7 +340,7 @@ impl Fault {
             let duplicate = likely(of, "duplicate");
             let fault = on_links(of, &|from, to| Self::DelayedDuplicates { from, to, duplicate });
             if fault.endpoints().iter().any(|end| matches!(end, Endpoint::Client(_))) {
-                of.wrong("", "links with clients never duplicate");
+                of.wrong("", "messages cannot be duplicated on client links");
             }
             fault
         }),
@@ -352,7 +355,7 @@ impl Fault {
         ("crash", |of| {
             let (unsynced, wipe) = (of.unsynced(), of.flag("wipe"));
             if wipe && unsynced.is_some() {
-                of.wrong("unsynced", "a wiped disk keeps nothing; leave `unsynced` out");
+                of.wrong("unsynced", "`unsynced` cannot be used with `wipe`, which erases the entire disk\nhint: remove `unsynced`");
             }
             of.ends("restart");
             on_nodes(of, &|node| Self::Crash { node, tail: unsynced.unwrap_or_default(), wipe })
@@ -417,8 +420,8 @@ impl Fault {
         };
         Some(match self {
             Self::Partition { .. } => told("partition", vec![], "partition"),
-            Self::Isolate { .. } => told("isolate", vec![], "cut off"),
-            Self::Cut { .. } => told("cut", vec![], "cut"),
+            Self::Isolate { .. } => told("isolate", vec![], "isolated"),
+            Self::Cut { .. } => told("cut", vec![], "link down"),
             Self::Flapping { period, down, .. } => {
                 let fields = vec![("period", Field::Duration(*period)), ("down", Field::Probability(*down))];
                 told("flapping", fields, "flapping")
@@ -429,7 +432,7 @@ impl Fault {
             Self::SlowMessages { messages, extra, .. } => Told {
                 kind: "slow-messages",
                 fields: vec![("messages", Field::Word(messages)), ("extra", Field::Distribution(extra))],
-                shown: format!("{messages} slow").into(),
+                shown: format!("{messages} delayed").into(),
             },
             Self::Narrow { bytes_per_second: bytes, .. } => with(
                 "narrow-link",
@@ -438,27 +441,30 @@ impl Fault {
                 format!("{bytes} bytes/s"),
             ),
             Self::Lossy { drop, .. } => {
-                with("lossy", "drop", Field::Probability(*drop), format!("{drop} lost"))
+                with("lossy", "drop", Field::Probability(*drop), format!("{drop} dropped"))
             }
-            Self::Duplicating { duplicate, .. } => {
-                with("duplicating", "duplicate", Field::Probability(*duplicate), format!("{duplicate} twice"))
-            }
+            Self::Duplicating { duplicate, .. } => with(
+                "duplicating",
+                "duplicate",
+                Field::Probability(*duplicate),
+                format!("{duplicate} duplicated"),
+            ),
             Self::DelayedDuplicates { duplicate, .. } => {
-                let shown = format!("{duplicate} again later");
+                let shown = format!("{duplicate} duplicated with delay");
                 with("delayed-duplicates", "duplicate", Field::Probability(*duplicate), shown)
             }
             Self::Reordering { reorder, .. } => {
-                with("reordering", "reorder", Field::Probability(*reorder), format!("{reorder} held back"))
+                with("reordering", "reorder", Field::Probability(*reorder), format!("{reorder} reordered"))
             }
             Self::Crash { tail, wipe, .. } => {
-                let shown = if *wipe { "down, disk lost" } else { "down" };
+                let shown = if *wipe { "down, disk wiped" } else { "down" };
                 told("crash", vec![unsynced(tail), ("wipe", Field::Flag(*wipe))], shown)
             }
             Self::CrashWriting { tail, .. } => {
-                told("crash-writing", vec![unsynced(tail)], "down at its next write")
+                told("crash-writing", vec![unsynced(tail)], "crashes on next write")
             }
             Self::CrashSyncing { tail, .. } => {
-                told("crash-syncing", vec![unsynced(tail)], "down in its next sync")
+                told("crash-syncing", vec![unsynced(tail)], "crashes during next sync")
             }
             Self::Pause { .. } => told("pause", vec![], "paused"),
             Self::Busy { each, .. } => told("busy", vec![("each", Field::Distribution(each))], "busy"),
@@ -475,11 +481,11 @@ impl Fault {
             Self::SlowDisk { extra, .. } => {
                 told("slow-disk", vec![("extra", Field::Distribution(extra))], "disk slow")
             }
-            Self::LyingSync { .. } => told("lying-sync", vec![], "syncs lie"),
+            Self::LyingSync { .. } => told("lying-sync", vec![], "fsync not durable"),
             Self::DiskFull { .. } => told("disk-full", vec![], "disk full"),
-            Self::FailingWrite { .. } => told("failing-write", vec![], "a write fails"),
+            Self::FailingWrite { .. } => told("failing-write", vec![], "disk write fails"),
             Self::Rot { unnoticed, .. } => {
-                let shown = if *unnoticed { "a record rots unnoticed" } else { "a record rots" };
+                let shown = if *unnoticed { "silent disk corruption" } else { "disk corruption" };
                 told("rot", vec![("unnoticed", Field::Flag(*unnoticed))], shown)
             }
             Self::Together(_) | Self::AtLeader(_) | Self::AtRandom { .. } | Self::Acknowledged { .. } => {
@@ -554,7 +560,7 @@ fn on_links(of: &mut dyn Fields, fault: &dyn Fn(Vec<Endpoint>, Vec<Endpoint>) ->
 pub(crate) fn likely(of: &mut dyn Fields, field: &'static str) -> Ratio {
     let ratio = of.probability(field);
     if ratio.is_zero() {
-        of.wrong(field, "a fault that never shows is none; expected a probability above zero");
+        of.wrong(field, "the probability must be greater than zero");
     }
     ratio
 }

@@ -49,8 +49,8 @@ fn label_at_leader(each: &[Fault], name: &dyn Fn(Endpoint) -> String) -> String 
         }
         match ends.iter().filter(|end| matches!(end, Endpoint::Node(_)) && !is_leader(end)).count() {
             0 => {}
-            1 => words.push("another".to_owned()),
-            _ => words.push("others".to_owned()),
+            1 => words.push("follower".to_owned()),
+            _ => words.push("followers".to_owned()),
         }
         words.extend(ends.iter().filter(|end| matches!(end, Endpoint::Client(_))).map(|&end| name(end)));
         words.join(" ")

@@ -84,7 +84,7 @@ impl FaultPlan {
         clients: &[Vec<ClientId>],
         name: &dyn Fn(Endpoint) -> String,
     ) -> Vec<ScheduledFault> {
-        assert!(nodes > 0, "a cluster has at least one node");
+        assert!(nodes > 0, "the cluster must have at least one node");
         let mut schedule = Vec::new();
         for (number, planned) in self.kinds.iter().enumerate() {
             let Some(kind) = drawn(&planned.kind, seed, number) else { continue };

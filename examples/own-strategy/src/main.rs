@@ -50,7 +50,7 @@ fn run(text: &str, named: Option<&str>, seed: Option<u64>) -> Result<String, Str
     let scenario = scenario(text)?;
     let variant = match named {
         None => &scenario.variants[0],
-        Some(name) => scenario.variant(name).ok_or_else(|| format!("there is no variant `{name}`"))?,
+        Some(name) => scenario.variant(name).ok_or_else(|| format!("variant `{name}` not found"))?,
     };
     let experiment = experiment(text, &scenario, variant)?;
     let seed = seed.unwrap_or(variant.seed);
@@ -71,8 +71,8 @@ fn run(text: &str, named: Option<&str>, seed: Option<u64>) -> Result<String, Str
     let mut told = format!("{}: {}\n\n{}\n", variant.name, variant.title, timeline(&picture));
     told.push_str(&proof(&trial, explanation.as_ref(), &picture));
     if let Some(rest) = &trial.run.rest {
-        let agree = if rest.converged { "agree" } else { "disagree" };
-        writeln!(told, "\nat rest the hosts {agree}").expect(WRITES);
+        let agree = if rest.converged { "converge" } else { "diverge" };
+        writeln!(told, "\nreplicas {agree} after healing").expect(WRITES);
     }
     writeln!(told, "run {}", trial.run.fingerprint).expect(WRITES);
     Ok(told)
@@ -90,7 +90,7 @@ fn proof(trial: &Trial, explanation: Option<&Explanation>, picture: &Picture<'_>
             let sentences: Option<Vec<String>> =
                 explanation.map(|why| why.sentences.iter().map(ToString::to_string).collect());
             let violation = Violation {
-                headline: explanation.map_or("no order works", |why| why.headline.as_str()),
+                headline: explanation.map_or("no linearization exists", |why| why.headline.as_str()),
                 sentences: &sentences.unwrap_or_default(),
                 core: core.operations.len(),
                 operations: part.operations,
@@ -137,7 +137,7 @@ fn swept(text: &str, seeds: u64) -> Result<String, String> {
 
 fn obey(arguments: &[String]) -> Result<String, String> {
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    let number = |text: &str| text.parse().map_err(|_| format!("{text} is not a number"));
+    let number = |text: &str| text.parse().map_err(|_| format!("expected a number, found `{text}`"));
     let read = |path: &str| std::fs::read_to_string(path).map_err(|error| format!("{path}: {error}"));
     match arguments.as_slice() {
         ["run", path] => run(&read(path)?, None, None),
@@ -145,7 +145,8 @@ fn obey(arguments: &[String]) -> Result<String, String> {
         ["run", path, variant, seed] => run(&read(path)?, Some(variant), Some(number(seed)?)),
         ["sweep", path] => swept(&read(path)?, 200),
         ["sweep", path, seeds] => swept(&read(path)?, number(seeds)?),
-        _ => Err("own-strategy run FILE [VARIANT [SEED]], or own-strategy sweep FILE [SEEDS]".to_owned()),
+        _ => Err("usage: own-strategy run FILE [VARIANT [SEED]]\n       own-strategy sweep FILE [SEEDS]"
+            .to_owned()),
     }
 }
 

@@ -163,7 +163,7 @@ impl Replica for PrimaryBackup {
             host.apply(request.clone());
         }
         if !disk.records.is_empty() {
-            cx.note(|| format!("starts again with {} writes", disk.records.len()));
+            cx.note(|| format!("restarts with {} writes on disk", disk.records.len()));
             // Records that survived a process crash may still be only in the page cache.
             cx.sync();
             if cx.me() == PRIMARY {
@@ -198,7 +198,7 @@ impl Replica for PrimaryBackup {
     }
 
     fn on_operator(&mut self, _: OperatorCommand, cx: &mut Context<'_, Self>) {
-        cx.note(|| "knows no failover".to_owned());
+        cx.note(|| "does not support failover".to_owned());
     }
 
     fn view(&self) -> View {
@@ -207,7 +207,7 @@ impl Replica for PrimaryBackup {
 
     fn state(&self, state: &mut State) {
         if self.role == "primary" {
-            state.set("writes the backup has", self.backup_has);
+            state.set("acknowledged by backup", self.backup_has);
         }
         let log = self.log.iter().enumerate();
         state.log(0, log.map(|(row, request)| (row as u64 + 1, Datum::request(0, request))));

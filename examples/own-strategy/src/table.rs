@@ -10,20 +10,20 @@ use crate::primary_backup::{Config, PrimaryBackup, Reads};
 /// Every strategy that this program can run.
 pub(crate) static STRATEGIES: [StrategyEntry; 1] = [StrategyEntry {
     name: "primary-backup",
-    family: "primary and backup",
-    summary: "the primary orders writes, the backup answers them",
+    family: "primary-backup",
+    summary: "the primary orders writes and the backup acknowledges them",
     options: &[
         OptionDoc {
             name: "reads",
             values: "\"backup\" or \"any\"",
             default: "backup",
-            meaning: "whether the backup answers reads, or whichever host is asked",
+            meaning: "whether reads are served only by the backup or by either node",
         },
         OptionDoc {
             name: "resend_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how long the primary waits before it sends again what the backup may not have",
+            meaning: "how long the primary waits before it resends unacknowledged writes",
         },
     ],
     // What the campaign and the tables of Anachron's own strategies are made of.
@@ -39,12 +39,12 @@ fn weakenings() -> Vec<WeakeningDoc> {
     vec![
         WeakeningDoc {
             name: ANSWERS_TOO_SOON,
-            summary: "The primary answers a write, whether or not the backup has it.",
+            summary: "The primary acknowledges a write without waiting for the backup.",
             source: "Alsberg and Day 1976, section 4, on one-host resiliency",
         },
         WeakeningDoc {
             name: READS_BEFORE_SYNC,
-            summary: "A read shows a write that is not on the disk yet.",
+            summary: "A read returns a write that has not been synced to disk.",
             source: "this example",
         },
     ]
@@ -52,7 +52,7 @@ fn weakenings() -> Vec<WeakeningDoc> {
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     if options.nodes() != 2 {
-        return Err(options.wrong("name", "a primary and a backup are two nodes, no more and no fewer"));
+        return Err(options.wrong("name", "primary-backup replication requires exactly two nodes"));
     }
     let weak = |name: &str| options.weakenings().any(|on| on == name);
     Ok(Box::new(Configured::<PrimaryBackup>(Config {

@@ -145,13 +145,17 @@ pub(super) fn text(entry: &StrategyEntry, mode: &Mode, setting: Setting, weakeni
         (true, "raft") => [members(&names), promotions(&names)].concat(),
         (true, _) => promotions(&names[..usize::from(nodes)]),
     };
-    let who = if operator.is_empty() { "" } else { " An operator moves leadership about at fixed times." };
+    let who = if operator.is_empty() { "" } else { " An operator transfers leadership at fixed times." };
     let all = u16::try_from(names.len()).expect("nodes are numbered with 16 bits");
     let max_crashed = match mode.crashes {
         Crashes::Restart => all,
         Crashes::MinorityRestarts => (nodes - 1) / 2,
     };
-    let still = if parted.is_empty() { "" } else { " Then links stay cut, and clients ask once more." };
+    let still = if parted.is_empty() {
+        ""
+    } else {
+        " Finally, some links go down permanently and clients send another round of requests."
+    };
     // Nodes boot a moment late, so that no clock begins at zero.
     let mut faults = vec![json!({"at": "0ms", "crash": {"nodes": "nodes", "restart": "1ms"}})];
     faults.push(json!({"at": ms(times.unseated), "until": ms(times.unseated + 700), "isolate": "leader"}));
@@ -163,12 +167,13 @@ pub(super) fn text(entry: &StrategyEntry, mode: &Mode, setting: Setting, weakeni
     }
     json!({
         "id": story_id(mode, setting),
-        "title": format!("{} under everything that its fault model allows", mode.name),
+        "title": format!("Fault-injection campaign for {}", mode.name),
         "story": format!(
-            "Five clients, one of them with three operations open at once, and faults of many kinds drawn from the seed, until all is healed after 4.5 s.{who} Later clients ask each node again, \
-             and once more after a change of leader.{still}"
+            "Five clients send requests, one of them up to three at a time. Random faults of many kinds are \
+             injected for 4.5 s, and then all faults are healed.{who} Additional clients then send \
+             requests to every node, and repeat them after a leader change.{still}"
         ),
-        "notice": "Every seed is another run.",
+        "notice": "Each seed produces a different run.",
         "source": mode.source,
         "model": mode.object.model(),
         "duration": ms(if parted.is_empty() { times.parted } else { times.end }),

@@ -22,7 +22,7 @@ pub(super) fn missed(case: &Case<'_>, trial: &Trial) -> Vec<Missed> {
     let expect = &case.variant.expect;
     let mut notebook = Notebook { trial, missed: Vec::new() };
     if trial.run.step_limit_reached {
-        notebook.miss("verdict", "a run that ends", "a run that was cut off by its limit on steps");
+        notebook.miss("verdict", "a run that terminates", "a run that reached its step limit");
     }
     let wanted = match expect.verdict {
         ExpectedVerdict::Linearizable => Decision::Linearizable,
@@ -33,7 +33,7 @@ pub(super) fn missed(case: &Case<'_>, trial: &Trial) -> Vec<Missed> {
     let kind_name = kind.map_or("none", AnomalyKind::name);
     // Of a range, a seed may be one in which the faults leave nothing to see.
     if trial.seed == case.variant.seed && trial.run.history.observes_nothing() {
-        notebook.miss(OBSERVED, "an operation that is answered", "none");
+        notebook.miss(OBSERVED, "at least one successful operation", "none");
     } else if decision != wanted {
         let found = kind.map_or(decision.name().to_owned(), |kind| format!("{}: {kind}", decision.name()));
         notebook.note("verdict", wanted.name(), found, decision == Decision::Undecided);
@@ -45,27 +45,27 @@ pub(super) fn missed(case: &Case<'_>, trial: &Trial) -> Vec<Missed> {
         expect.verdict == ExpectedVerdict::Linearizable && case.variant.strategy.weakenings.is_empty();
     let is_expected = |breach: &&Breach| expect.breaks.iter().any(|name| name == breach.invariant);
     if let Some(breach) = trial.broken().find(|breach| !is_expected(breach)).filter(|_| is_sound) {
-        notebook.miss("invariants", "none broken", breach.to_string());
+        notebook.miss("invariants", "no invariant violations", breach.to_string());
     }
     if let Some(name) =
         expect.breaks.iter().find(|name| trial.broken().all(|breach| breach.invariant != name.as_str()))
     {
-        notebook.miss("breaks", format!("{name} is broken"), "it holds");
+        notebook.miss("breaks", format!("a violation of the invariant `{name}`"), "no such violation");
     }
     if expect.falls_silent == Some(true) && silent_since(&trial.run, case.experiment.world.duration).is_none()
     {
-        notebook.miss("falls_silent", "no client is answered in the end", "clients are answered to the end");
+        notebook.miss("falls_silent", "the cluster to stop responding", "responses until the end of the run");
     }
     for available in &expect.available {
         let found = completed(&trial.run.history, available);
         if found.is_none_or(|(completed, called)| !fits(available.completes, completed, called)) {
             let wanted = format!(
-                "{} of the operations called from {} on completes by {}",
+                "{} of the operations called at or after {} to complete by {}",
                 available.completes.name(),
                 available.from,
                 available.by
             );
-            let found = found.map_or("there is no such operation".to_owned(), |(completed, called)| {
+            let found = found.map_or("no operations in that interval".to_owned(), |(completed, called)| {
                 format!("{completed} of {called}")
             });
             notebook.miss("available", wanted, found);
@@ -84,10 +84,10 @@ pub(super) fn missed(case: &Case<'_>, trial: &Trial) -> Vec<Missed> {
     let rest = trial.run.rest.as_ref();
     let answer = |yes: Option<bool>, words: [&str; 2]| match yes {
         Some(yes) => words[usize::from(!yes)].to_owned(),
-        None => "nobody asked: `afterwards.heal` is false".to_owned(),
+        None => "no result, because `afterwards.heal` is false".to_owned(),
     };
-    let converges = ["replicas agree at rest", "replicas disagree at rest"];
-    let progresses = ["clients are answered after healing", "some clients are not answered after healing"];
+    let converges = ["replicas converge after healing", "replicas diverge after healing"];
+    let progresses = ["requests succeed after healing", "some requests fail after healing"];
     let all_answered = rest.map(|rest| rest.progressed && trial.run.asked.locked_out.is_empty());
     for (field, wanted, found, words) in [
         ("converges", expect.converges, rest.map(|rest| rest.converged), converges),
@@ -117,12 +117,7 @@ pub(super) fn missed_by_proof(
             Ok(()) | Err(Flaw::Undecided) => {}
             Err(flaw) => {
                 let undecided = flaw == Flaw::TooBig;
-                notebook.note(
-                    "certificate",
-                    "a certificate that proves the verdict",
-                    flaw.to_string(),
-                    undecided,
-                );
+                notebook.note("certificate", "a valid certificate", flaw.to_string(), undecided);
             }
         }
     }
@@ -152,7 +147,7 @@ pub(super) fn missed_by_proof(
     if let Some(wanted) = expect.k_atomicity {
         let found = match &grades.k_atomicity {
             Measure::Least { value, .. } => value.to_string(),
-            Measure::Never(_) => "no k is enough".to_owned(),
+            Measure::Never(_) => "not k-atomic for any k".to_owned(),
             Measure::NotDefined(why) => why.to_string(),
             Measure::Undecided { at_least, .. } => format!("at least {at_least}"),
         };
@@ -178,7 +173,7 @@ fn out_of_bounds(bounds: &Bounds, sums: &Sums) -> Option<(String, String)> {
     let Some(found) =
         sums.statistics(std::slice::from_ref(measure)).into_iter().find(|one| one.name == *measure)
     else {
-        return Some((wanted, "nothing to measure".to_owned()));
+        return Some((wanted, "no samples".to_owned()));
     };
     let value = found.estimate.value;
     #[allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss)]

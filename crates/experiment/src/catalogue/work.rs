@@ -77,8 +77,11 @@ pub fn verify(
             {
                 verification.missed.push(Missed {
                     field: "seeds",
-                    expected: format!("as expected for at least one seed of {}..{}", range.from, range.to),
-                    found: "for none; this is the first".to_owned(),
+                    expected: format!(
+                        "the expected result for at least one seed in {}..{}",
+                        range.from, range.to
+                    ),
+                    found: "no such seed (the first seed is shown)".to_owned(),
                     ..example
                 });
             }
@@ -202,7 +205,7 @@ fn never(case: &Case<'_>, trial: &Trial) -> Missed {
     let what = expect.kind.as_deref().unwrap_or(expect.verdict.name());
     Missed {
         field: "seeds",
-        expected: format!("never {what}"),
+        expected: format!("no seed with the result {what}"),
         found: what.to_owned(),
         undecided: false,
         seed: trial.seed,

@@ -63,7 +63,7 @@ impl Guarantee {
             Self::Convergence => "replicas converge",
             Self::MinorityReads => "reads in a minority",
             Self::MinorityWrites => "writes in a minority",
-            Self::Crashes => "survives f crashes",
+            Self::Crashes => "tolerates f crashes",
         }
     }
 

@@ -118,7 +118,7 @@ impl World {
         let variants: Vec<Json> = self.modes().map(|(entry, mode)| variant(entry, mode)).collect();
         let mut story = json!({
             "id": self.id(),
-            "source": "reports/catalogue.md, the matrix of strategies and guarantees",
+            "source": "The guarantee matrix in reports/catalogue.md",
             "model": self.object().model(),
             "cluster": {
                 "nodes": self.cluster.names(NODES),
@@ -144,7 +144,7 @@ impl World {
     /// When the story is no scenario; no world is like that.
     pub(super) fn scenario(self) -> Scenario {
         Scenario::parse(&self.text())
-            .unwrap_or_else(|errors| panic!("{} is no scenario: {errors}", self.id()))
+            .unwrap_or_else(|errors| panic!("invalid scenario `{}`: {errors}", self.id()))
     }
 
     fn modes(self) -> impl Iterator<Item = (&'static StrategyEntry, &'static Mode)> {
@@ -171,9 +171,12 @@ impl World {
         let only_few = self.modes().any(|(_, mode)| mode.crashes == Crashes::MinorityRestarts);
         let minority = NODES / 2;
         json!({
-            "title": "Sessions under all faults that every strategy's model allows",
-            "story": "Five nodes that replicate, or give locks, and sessions each at home at a node. Faults of every kind are drawn from the seed until 4.5 s; then all is healed.",
-            "notice": "Nothing here is scripted but what is asked: every seed is another run, and under one seed every strategy meets the same faults.",
+            "title": "Client sessions under faults that every strategy should tolerate",
+            "story": "Five nodes act as replicas or lock servers, and each client session is attached to \
+                one node. Random faults of every kind are injected for 4.5 s, and then all faults are \
+                healed.",
+            "notice": "Only the client operations are scripted. Each seed produces a different run, and all \
+                strategies face the same faults for a given seed.",
             "clients": sessions,
             "fault_plan": {
                 "from": "300ms", "until": "4500ms", "max_down": minority,
@@ -224,11 +227,12 @@ impl World {
         let rest: Vec<&String> = outside.iter().chain(&others).collect();
         let (inside, outside) = (inside.join(" and "), outside.join(", "));
         json!({
-            "title": format!("Is a minority available? {inside} cut off"),
-            "story": format!("From 1 s on {inside} can't reach {outside}. A client asks {} from 2.5 s on.", homes.join(" and ")),
-            "notice": "Whether the clients in the minority get answers before the story ends at 4.5 s.",
+            "title": format!("Availability of a minority: {inside} partitioned"),
+            "story": format!("At 1 s, a partition separates {inside} from {outside}. Starting at 2.5 s, \
+                clients send requests to {}.", homes.join(" and ")),
+            "notice": "The test is whether clients on the minority side receive responses before the scenario ends at 4.5 s.",
             "clients": clients,
-            "faults": [{"at": "1s", "partition": [cut_off, rest], "label": "cut off"}],
+            "faults": [{"at": "1s", "partition": [cut_off, rest], "label": "partition"}],
             "duration": "4500ms",
             "afterwards": {"heal": false},
         })
@@ -246,9 +250,10 @@ impl World {
             clients.push(self.asker(home, 6_000 + 600 * nth));
         }
         json!({
-            "title": format!("Does it survive the crash of {}?", down.join(", ")),
-            "story": format!("At 1 s {} crash and stay down. Clients ask each of {} at 3 s and again at 6 s.", down.join(", "), homes.join(", ")),
-            "notice": "Whether what is asked from 6 s on is answered, wherever it is asked.",
+            "title": format!("Availability after the crash of {}", down.join(", ")),
+            "story": format!("At 1 s, a permanent crash takes down {}. Clients send requests to each of {} \
+                at 3 s and again at 6 s.", down.join(", "), homes.join(", ")),
+            "notice": "The test is whether every remaining node responds to the requests sent at 6 s or later.",
             "clients": clients,
             "faults": [{"at": "1s", "crash": down}],
             "duration": "9s",

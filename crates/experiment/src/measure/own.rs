@@ -82,14 +82,15 @@ impl Own {
     /// # Errors
     /// What is wrong with it.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let (name, rest) = text.split_once('=').ok_or("expected NAME = VALUE, as in slow = took > 50ms")?;
+        let (name, rest) =
+            text.split_once('=').ok_or("expected `NAME = EXPRESSION`, for example `slow = took > 50ms`")?;
         let name = name.trim();
         let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
         if name.is_empty() || !name.chars().all(is_plain) {
-            return Err(format!("`{name}` is no name: letters, digits, `-` and `_`"));
+            return Err(format!("invalid metric name `{name}`\nhint: use only letters, digits, `-` and `_`"));
         }
         if MEASURES.iter().any(|doc| doc.name == name) {
-            return Err(format!("there is a measure `{name}` already"));
+            return Err(format!("metric `{name}` already exists"));
         }
         let tokens = tokens(rest)?;
         let of_events = tokens.windows(2).any(|pair| pair == ["of", "events"]);
@@ -104,14 +105,17 @@ impl Own {
         };
         if kind == Kind::Text || taken == Taken::Sum && kind == Kind::Truth {
             let known: Vec<&str> = fields.iter().map(|(name, _)| *name).collect();
-            return Err(format!("that is nothing to measure; the fields are {}", known.join(", ")));
+            return Err(format!(
+                "the expression is not numeric\nhint: the available fields are {}",
+                known.join(", ")
+            ));
         }
         if parser.takes("of") && !parser.takes("events") {
-            return Err("behind `of` stands `events`; without it, a measure is of operations".to_owned());
+            return Err("expected `events` after `of`\nhint: omit `of` to measure operations".to_owned());
         }
         let condition = parser.takes("where").then(|| parser.condition()).transpose()?;
         match parser.tokens.first() {
-            Some(more) => Err(format!("`{more}` stands where nothing is expected")),
+            Some(more) => Err(format!("unexpected `{more}` after the expression")),
             None => Ok(Self {
                 text: text.to_owned(),
                 name: name.to_owned(),

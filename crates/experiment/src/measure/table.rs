@@ -75,74 +75,78 @@ const fn weighed(doc: MeasureDoc) -> MeasureDoc {
 
 /// Every measure, by name.
 pub const MEASURES: [MeasureDoc; 19] = [
-    of_run("broken-invariants", "runs in which nodes did what their protocol rules out", |trial| {
+    of_run("broken-invariants", "fraction of runs that violate a protocol invariant", |trial| {
         share(trial.troubles.iter().any(|trouble| matches!(trouble, Trouble::Broken(_))).into(), 1)
     }),
-    weighed(of_run(
-        "bytes",
-        "bytes of content in messages between nodes, for each operation called",
-        |trial| for_each_operation(trial, trial.seen.bytes),
-    )),
-    of_clients("completed", "operations that returned a result, of those called", completed),
+    weighed(of_run("bytes", "payload bytes sent between nodes, per operation", |trial| {
+        for_each_operation(trial, trial.seen.bytes)
+    })),
+    of_clients("completed", "fraction of operations that returned a result", completed),
     of_run(
         "completed.majority",
-        "the same, of those called during a partition at a node on its larger side",
+        "fraction of operations that returned a result, among those sent to the majority side of a partition",
         |trial| completed_on(trial, Side::Majority),
     ),
     of_run(
         "completed.minority",
-        "the same, of those called during a partition at a node that it cuts off",
+        "fraction of operations that returned a result, among those sent to the minority side of a partition",
         |trial| completed_on(trial, Side::Minority),
     ),
-    of_run("diverged", "runs after which replicas disagreed at rest", |trial| {
+    of_run("diverged", "fraction of runs in which replicas did not converge after healing", |trial| {
         share((!trial.run.rest.as_ref()?.converged).into(), 1)
     }),
-    many(of_run("election", "time from the loss of a leader to the next one", |trial| {
+    many(of_run("election", "time from the loss of a leader until a new leader takes over", |trial| {
         times(&trial.seen.elections)
     })),
     many(MeasureDoc {
         source: Source::Latency,
-        ..of_clients("latency", "time from call to return, by operation and outcome: latency.read.ok", |_| {
-            None
-        })
+        ..of_clients(
+            "latency",
+            "time from call to return, by operation and outcome, such as latency.read.ok",
+            |_| None,
+        )
     }),
     many(of_run(
         "leaderless",
-        "time of a run without a leader that is up and not cut off, once there was one",
+        "time per run without a live, reachable leader, counted after the first leader takes over",
         |trial| if trial.seen.has_led { times(&[trial.seen.leaderless]) } else { None },
     )),
-    weighed(of_run("messages", "messages between nodes, for each operation called", |trial| {
+    weighed(of_run("messages", "messages sent between nodes, per operation", |trial| {
         for_each_operation(trial, trial.seen.messages)
     })),
     many(of_clients(
         "outage",
-        "the longest time of a run for which clients asked, and none got an answer",
+        "longest interval per run in which clients sent requests and none received a response",
         longest_outage,
     )),
-    of_clients("stale-by-2", "reads whose value had certainly been overwritten by 2 writes or more", |all| {
+    of_clients("stale-by-2", "fraction of reads that are provably stale by at least 2 writes", |all| {
         all.stale(2)
     }),
-    of_clients("stale-by-3", "the same, by 3 writes or more", |all| all.stale(3)),
-    of_clients("stale-by-4", "the same, by 4 writes or more", |all| all.stale(4)),
+    of_clients("stale-by-3", "fraction of reads that are provably stale by at least 3 writes", |all| {
+        all.stale(3)
+    }),
+    of_clients("stale-by-4", "fraction of reads that are provably stale by at least 4 writes", |all| {
+        all.stale(4)
+    }),
     of_clients(
         "stale-reads",
-        "reads of a value that had certainly been overwritten when they began",
+        "fraction of reads whose value was provably overwritten before the read began",
         |all| all.stale(1),
     ),
-    of_run("stuck", "runs after which no operation completed, with all faults over", |trial| {
+    of_run("stuck", "fraction of runs in which no operation completed after healing", |trial| {
         share((!trial.run.rest.as_ref()?.progressed).into(), 1)
     }),
     many(of_clients(
         "time-behind",
-        "for how long the value of a read had certainly been overwritten; 0 if it was fresh",
+        "lower bound on the time since the value of a read was overwritten; 0 for a fresh read",
         |all| all.of_reads(Observed::Times, |behind| behind.time),
     )),
     many(of_clients(
         "versions-behind",
-        "by how many writes the value of a read had certainly been overwritten",
+        "lower bound on the number of writes by which a read is stale",
         |all| all.of_reads(Observed::Counts, |behind| behind.versions),
     )),
-    of_run("violations", "runs whose history is not linearizable, of those decided", |trial| {
+    of_run("violations", "fraction of decided runs whose history is not linearizable", |trial| {
         let decision = trial.decision();
         share((decision == Decision::NotLinearizable).into(), (decision != Decision::Undecided).into())
     }),

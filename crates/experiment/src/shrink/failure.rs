@@ -6,7 +6,7 @@ use anachron_checker::explain::AnomalyKind;
 
 use super::story::sentence;
 use crate::soundness::Trouble;
-use crate::watch::INVARIANTS;
+use crate::watch::{INVARIANTS, invariant_title};
 use crate::{Experiment, Trial};
 
 /// How a run fails.
@@ -44,8 +44,8 @@ impl Failure {
 
     /// As a headline begins: `Stale read`.
     pub(super) fn title(self) -> String {
-        let trouble = || sentence(self.trouble.unwrap_or_default());
-        let breaks = || self.breaks.map(|name| format!("{} is broken", sentence(name)));
+        let trouble = || sentence(describe_failure(self.trouble.unwrap_or_default()));
+        let breaks = || self.breaks.map(|name| format!("{} violated", sentence(invariant_title(name))));
         self.anomaly.map(|kind| kind.title().to_owned()).or_else(breaks).unwrap_or_else(trouble)
     }
 
@@ -55,12 +55,12 @@ impl Failure {
         let breaks = self.breaks.map(|name| {
             let known = INVARIANTS.iter().copied().flatten().find(|known| known.name == name);
             let says = known.map_or(String::new(), |known| format!(" {}", known.says));
-            format!("{} is broken.{says}", sentence(name))
+            format!("Invariant violated: {}.{says}", invariant_title(name))
         });
         let trouble = self.trouble.map(|trouble| match trouble {
-            "diverged" => "Replicas disagree at rest.".to_owned(),
-            "vanished" => "A write is gone that no other had seen.".to_owned(),
-            _ => "Clients are no longer answered.".to_owned(),
+            "diverged" => "The replicas do not converge after healing.".to_owned(),
+            "vanished" => "A write is lost even though no later write superseded it.".to_owned(),
+            _ => "Clients stop receiving responses.".to_owned(),
         });
         anomaly.into_iter().chain(breaks).chain(trouble).collect::<Vec<_>>().join(" ")
     }
@@ -71,12 +71,22 @@ impl Failure {
     }
 }
 
-/// `stale read, Leader Completeness is broken`
+/// Returns a noun phrase for the run failure with the given [`Trouble::name`].
+fn describe_failure(name: &str) -> &str {
+    match name {
+        "diverged" => "replica divergence",
+        "vanished" => "lost write",
+        "silent" | "stuck" | "locked-out" | "unanswered" => "liveness failure",
+        other => other,
+    }
+}
+
+/// `stale read, Leader Completeness violated`
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let anomaly = self.anomaly.map(|kind| kind.title().to_lowercase());
-        let breaks = self.breaks.map(|name| format!("{name} is broken"));
-        let trouble = self.trouble.map(str::to_owned);
+        let breaks = self.breaks.map(|name| format!("a violation of the invariant `{name}`"));
+        let trouble = self.trouble.map(|name| describe_failure(name).to_owned());
         let all: Vec<String> = anomaly.into_iter().chain(breaks).chain(trouble).collect();
         f.write_str(&all.join(", "))
     }

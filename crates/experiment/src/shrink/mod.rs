@@ -166,12 +166,12 @@ impl fmt::Display for ShrinkError {
         match self {
             Self::Experiment(error) => error.fmt(f),
             Self::Sound => f.write_str(
-                "this run does not fail: it is linearizable, breaks no invariant, and its clients are answered",
+                "nothing to shrink: the run is linearizable, violates no invariant and has no liveness failure",
             ),
             Self::Undecided => f.write_str(
-                "this run was not decided within its time and memory, so it is not known whether it fails",
+                "cannot shrink an undecided run: the checker reached its time or memory limit",
             ),
-            Self::Interrupted => f.write_str("interrupted before anything was found"),
+            Self::Interrupted => f.write_str("interrupted before a failing scenario was found"),
         }
     }
 }

@@ -77,7 +77,7 @@ pub(super) fn told_plainly(original: &Scenario, mut story: Scenario, failure: Fa
 }
 
 fn made_from(original: &Scenario, story: &Scenario) -> String {
-    format!("Made smaller from seed {} of `{}`.", story.variants[0].seed, original.id)
+    format!("Shrunk from `{}`, seed {}.", story.variants[0].seed, original.id)
 }
 
 /// A failing story with one variant, in words that hold for it whatever it was made from. Where a known bug is the cause, a second
@@ -114,8 +114,8 @@ pub(crate) fn labelled(
         && !trial.run.history.observes_nothing()
     {
         let expect = expectation(&experiment, &trial);
-        let (name, title) = ("sound".to_owned(), "The same without the bug".to_owned());
-        let notice = Some("No answer is wrong, and no rule is broken.".to_owned());
+        let (name, title) = ("sound".to_owned(), "Without the injected bug".to_owned());
+        let notice = Some("The history is linearizable and no invariant is violated.".to_owned());
         let expect = Expectation { converges: None, ..expect };
         story.variants.push(Variant { name, title, notice, expect, ..sound });
     }
@@ -254,7 +254,7 @@ fn plot(scenario: &Scenario) -> String {
     }
     let faults: Vec<String> = scenario.faults.iter().map(|fault| fault.label.clone()).collect();
     if !faults.is_empty() {
-        told.push(format!("What goes wrong: {}.", faults.join("; ")));
+        told.push(format!("Faults: {}.", faults.join("; ")));
     }
     told.join(" ")
 }
@@ -262,9 +262,12 @@ fn plot(scenario: &Scenario) -> String {
 fn deed(operation: &Operation) -> String {
     match operation {
         Operation::Read => "reads".to_owned(),
-        Operation::CompareAndSet { expected, new } => format!("replaces {expected} by {new}"),
-        Operation::Acquire => "takes the lock".to_owned(),
-        Operation::Release => "gives the lock back".to_owned(),
+        Operation::CompareAndSet { expected, new } => {
+            format!("attempts a compare-and-set from {expected} to {new}")
+        }
+        Operation::Contains(value) => format!("checks for {value}"),
+        Operation::Acquire => "acquires the lock".to_owned(),
+        Operation::Release => "releases the lock".to_owned(),
         Operation::Interactive(part) => format!("runs a transaction ({part})"),
         other => format!("{}s{}", other.name(), other.arguments_shown(ToString::to_string)),
     }
@@ -282,7 +285,7 @@ fn notice(scenario: &Scenario, failure: Failure, found: Option<&(Experiment, Tri
             if record.operation.is_read() {
                 let number = 1 + earlier(records, id);
                 let client = scenario.endpoint_name(Endpoint::Client(record.client));
-                said.push(format!("{client} gets {{{client}#{number}}}."));
+                said.push(format!("{client} reads {{{client}#{number}}}."));
             }
         }
     }

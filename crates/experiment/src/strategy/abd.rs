@@ -8,12 +8,13 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "abd",
     family: "leaderless",
-    summary: "atomic registers without a leader: ask a majority, take the highest stamp, write it back to a majority; a retry at another node is another write",
+    summary: "leaderless atomic registers: query a majority, pick the highest timestamp and write it back \
+        to a majority; a retry at another node counts as a new write",
     options: &[OptionDoc {
         name: "resend_interval",
         values: "a duration",
         default: "100ms",
-        meaning: "how long a coordinator waits for its majority before it asks again",
+        meaning: "how long a coordinator waits for a majority before it resends its request",
     }],
     modes: &[Mode {
         name: "abd",

@@ -8,7 +8,8 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const CHAIN: StrategyEntry = StrategyEntry {
     name: "chain",
     family: "chain",
-    summary: "chain replication: updates enter at the head and are committed by the tail, which answers reads; one of the nodes is no part of the chain: the master, which replaces members",
+    summary: "chain replication: updates enter at the head, and the tail commits them and serves reads; one \
+        node outside the chain is the master, which replaces failed members",
     options: OPTIONS,
     modes: &[Mode {
         name: "chain",
@@ -22,7 +23,8 @@ pub(super) const CHAIN: StrategyEntry = StrategyEntry {
 pub(super) const CRAQ: StrategyEntry = StrategyEntry {
     name: "craq",
     family: "chain",
-    summary: "chain replication with reads at any member, which asks the tail for the version of an object that is dirty; one of the nodes is the master",
+    summary: "chain replication with apportioned queries: any member serves reads, and asks the tail for \
+        the committed version if the object is dirty; one node is the master",
     options: OPTIONS,
     modes: &[Mode {
         name: "craq",
@@ -41,7 +43,8 @@ const CHAIN_MODE: Mode = Mode {
     write: PaperCost { messages: Formula::DOWN_AND_UP_THE_CHAIN, delays: Formula::DOWN_THE_CHAIN },
     read: PaperCost::LOCAL,
     difference: Some(
-        "the paper's servers stop when they are taken out of the chain; here a read asks the master whether the epoch is the newest",
+        "the paper assumes that a server stops when it is removed from the chain; this implementation \
+         confirms the current epoch with the master on each read",
     ),
     ..Mode::BASE
 };
@@ -51,25 +54,26 @@ const OPTIONS: &[OptionDoc] = &[
         name: "master",
         values: "a node",
         default: "the last node",
-        meaning: "who watches the others and makes the configurations; it keeps no objects and must not stay away",
+        meaning: "the node that detects failures and reconfigures the chain; it stores no objects and must \
+            eventually recover from any crash",
     },
     OptionDoc {
         name: "heartbeat_interval",
         values: "a duration",
         default: "50ms",
-        meaning: "how often a node tells the master that it lives",
+        meaning: "how often a node sends a heartbeat to the master",
     },
     OptionDoc {
         name: "suspicion_timeout",
-        values: "a duration above the heartbeat interval",
+        values: "a duration longer than the heartbeat interval",
         default: "300ms",
-        meaning: "how long the master does not hear of a member before it takes it out of the chain",
+        meaning: "how long the master waits for a heartbeat before it removes a member from the chain",
     },
     OptionDoc {
         name: "resend_interval",
         values: "a duration",
         default: "100ms",
-        meaning: "how long a node waits before it says again what was not answered",
+        meaning: "how long a node waits for a response before it resends a message",
     },
 ];
 

@@ -21,7 +21,7 @@ pub fn doubt(named: &anachron_scenario::Strategy) -> Option<String> {
     {
         let name = &named.name;
         return Some(format!(
-            "{name}: with r = 1 a read compares no answers, so background read repair finds nothing to do"
+            "{name}: background read repair has no effect with r = 1, because a read has only one response to compare"
         ));
     }
     let shortest = |name: &str| -> Option<VirtualDuration> {
@@ -34,7 +34,8 @@ pub fn doubt(named: &anachron_scenario::Strategy) -> Option<String> {
     let (name, patience) = PATIENCE.iter().find_map(|name| Some((name, shortest(name)?)))?;
     (heartbeat >= patience).then(|| {
         format!(
-            "{}: the heartbeat_interval is {heartbeat}, and after {patience} without one ({name}) a node may want another leader",
+            "{}: `heartbeat_interval` ({heartbeat}) is not shorter than `{name}` ({patience}), so nodes may \
+             try to replace a healthy leader",
             named.name
         )
     })

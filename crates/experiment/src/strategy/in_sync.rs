@@ -10,73 +10,78 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "in-sync-replicas",
     family: "single leader",
-    summary: "a leader waits for all followers that are in sync, as Kafka's does; a controller keeps the list and names the leader",
+    summary: "Kafka-style replication: the leader waits for all in-sync replicas; a controller maintains \
+        the in-sync set and appoints the leader",
     options: &[
         OptionDoc {
             name: "reads",
             values: "\"leader\", \"confirmed\" or \"any\"",
             default: "leader",
-            meaning: "whether the leader answers reads from what it knows, or once the controller has confirmed that it leads still, or whichever node is asked; all below the high watermark",
+            meaning: "who serves reads: the leader from its local state, the leader after the controller \
+                confirms its leadership, or any replica; reads never go past the high watermark",
         },
         OptionDoc {
             name: "min_in_sync",
             values: "a number from 1 to the number of replicas",
             default: "1",
-            meaning: "with fewer in-sync replicas writes are refused (min.insync.replicas)",
+            meaning: "minimum number of in-sync replicas required to accept a write (min.insync.replicas)",
         },
         OptionDoc {
             name: "durability",
             values: "\"sync-then-acknowledge\" or \"acknowledge-then-sync\"",
             default: "sync-then-acknowledge",
-            meaning: "whether a node has a write when it is on its disk, or when it is in its memory, as Kafka's brokers do",
+            meaning: "whether a node acknowledges a write after syncing it to disk, or as soon as it is in \
+                memory, as Kafka brokers do",
         },
         OptionDoc {
             name: "lag_timeout",
             values: "a duration",
             default: "300ms",
-            meaning: "how long a follower may lack what the leader has before it falls out of the in-sync set (replica.lag.time.max.ms)",
+            meaning: "how long a follower may lag behind the leader before it is removed from the in-sync \
+                set (replica.lag.time.max.ms)",
         },
         OptionDoc {
             name: "controller",
             values: "a node",
             default: "the last node",
-            meaning: "who keeps the list of in-sync replicas and names the leader; it keeps no objects and must not stay away",
+            meaning: "the node that maintains the in-sync set and appoints the leader; it stores no objects \
+                and must eventually recover from any crash",
         },
         OptionDoc {
             name: "initial_leader",
-            values: "a node that is not the controller",
+            values: "a node other than the controller",
             default: "the first such node",
-            meaning: "who leads at first",
+            meaning: "the initial leader",
         },
         OptionDoc {
             name: "heartbeat_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how often a replica tells the controller that it lives",
+            meaning: "how often a replica sends a heartbeat to the controller",
         },
         OptionDoc {
             name: "session_timeout",
-            values: "a duration above the heartbeat interval",
+            values: "a duration longer than the heartbeat interval",
             default: "300ms",
-            meaning: "after how much silence the controller takes a replica for dead",
+            meaning: "how long the controller waits for a heartbeat before it considers a replica failed",
         },
         OptionDoc {
             name: "fetch_interval",
             values: "a duration",
             default: "100ms",
-            meaning: "how long a node waits before it asks again what was not answered",
+            meaning: "how long a node waits for a response before it resends a request",
         },
         OptionDoc {
             name: "entries_per_message",
             values: "a number from 1 to 1000000",
             default: "64",
-            meaning: "how many log entries one message may carry",
+            meaning: "maximum number of log entries per message",
         },
         OptionDoc {
             name: "sessions",
-            values: "true or false",
+            values: "a boolean",
             default: "true",
-            meaning: "whether a retry under the same request id runs once",
+            meaning: "whether retries with the same request ID are deduplicated",
         },
     ],
     modes: MODES,
@@ -107,7 +112,8 @@ const MODES: &[Mode] = &[
 ];
 
 const MODE: Mode = Mode {
-    source: "Kafka 4.0 documentation, 4.7 Replication: fetched, and fetched again for the high watermark; one of the n nodes is the controller",
+    source: "Kafka 4.0 documentation, 4.7 Replication: one fetch for the entry and another to advance the \
+        high watermark; one of the n nodes is the controller",
     keeps_commits: true,
     goes_on: Some(GoesOn::Keeper),
     write: PaperCost { messages: Formula::FETCHED_TWICE, delays: Formula::TWO },

@@ -14,7 +14,8 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "leaderless",
     family: "leaderless",
-    summary: "no leader: any node takes a write and sends it to the key's homes; quorums, siblings, repair, hints",
+    summary: "Dynamo-style replication: any node coordinates a write and sends it to the key's replicas, \
+        with quorums, siblings, read repair and hinted handoff",
     options: &[
         VERSIONS,
         CONTEXT,
@@ -41,7 +42,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
 pub(super) const LAMPORT: StrategyEntry = StrategyEntry {
     name: "lamport",
     family: "leaderless",
-    summary: "no leader: any node takes a write, stamps it with its Lamport clock, and the highest stamp wins",
+    summary: "leaderless replication with Lamport timestamps: any node accepts a write, and the highest timestamp wins",
     options: &[
         REPLICAS,
         R,
@@ -65,106 +66,113 @@ const VERSIONS: OptionDoc = OptionDoc {
     name: "versions",
     values: "\"lamport\", \"wall-clock\", \"hybrid\", \"version-vector\", \"client-vector\" or \"dotted\"",
     default: "dotted",
-    meaning: "how versions are told apart: by a stamp, and the greater one wins; or by a version vector with an entry a node, with one a client, or dotted, and concurrent writes are kept as siblings",
+    meaning: "how versions are ordered: by timestamp (last write wins), or by a per-node, per-client or \
+        dotted version vector that keeps concurrent writes as siblings",
 };
 
 const CONTEXT: OptionDoc = OptionDoc {
     name: "context",
     values: "\"coordinator\" or \"client\"",
     default: "coordinator",
-    meaning: "what a write replaces under vectors: all that its coordinator holds, or what its client last read through that coordinator",
+    meaning: "which versions a write supersedes when version vectors are used: all versions stored by its \
+        coordinator, or those that the client last read through that coordinator",
 };
 
 const SIBLINGS: OptionDoc = OptionDoc {
     name: "siblings",
     values: "\"all\", \"one\" or \"union\"",
     default: "all",
-    meaning: "what a read makes of siblings: a list of all, one of them, or the union of sets; with \"union\" a key is a set that can be added to and removed from",
+    meaning: "how a read resolves siblings: return all of them, one of them, or their set union; with \
+        \"union\", each key is a set that supports add and remove",
 };
 
 const REPLICAS: OptionDoc = OptionDoc {
     name: "n",
     values: "a number from 1 to the number of nodes",
     default: "all nodes",
-    meaning: "how many nodes hold each key",
+    meaning: "number of replicas of each key",
 };
 
 const R: OptionDoc = OptionDoc {
     name: "r",
     values: "a number from 1 to n",
     default: "1",
-    meaning: "for how many answers a read waits, that of the coordinator included; all nodes that hold the key are asked",
+    meaning: "read quorum: the number of responses that a read waits for, including the coordinator's; the \
+        request goes to all replicas of the key",
 };
 
 const W: OptionDoc = OptionDoc {
     name: "w",
     values: "a number from 1 to n",
     default: "1",
-    meaning: "how many nodes must have a write before it is acknowledged, the coordinator included",
+    meaning: "write quorum: the number of replicas, including the coordinator, that must store a write \
+        before it is acknowledged",
 };
 
 const QUORUMS: OptionDoc = OptionDoc {
     name: "quorums",
     values: "\"strict\" or \"sloppy\"",
     default: "strict",
-    meaning: "whether nodes that stand in for homes that can't be reached count for r and w",
+    meaning: "whether fallback replicas, which replace unreachable preferred replicas, count towards r and w",
 };
 
 const HINT_AFTER: OptionDoc = OptionDoc {
     name: "hint_after",
     values: "a duration",
     default: "never",
-    meaning: "how long a coordinator waits for a home before another node keeps the write for it",
+    meaning: "how long a coordinator waits for a preferred replica before it sends the write to a fallback replica as a hint",
 };
 
 const HANDOFF_INTERVAL: OptionDoc = OptionDoc {
     name: "handoff_interval",
     values: "a duration",
     default: "100ms",
-    meaning: "how often a node brings what it keeps for others",
+    meaning: "how often a node tries to deliver its stored hints",
 };
 
 const READ_REPAIR: OptionDoc = OptionDoc {
     name: "read_repair",
     values: "\"never\", \"background\" or \"blocking\"",
     default: "never",
-    meaning: "background: of the nodes that a read waited for, it sends what it found to those that answered with something older; blocking: it \
-              returns once w nodes are known to have that, and sends it to all that are not",
+    meaning: "background: a read sends the newest version to those replicas in its quorum that returned an \
+        older one; blocking: a read sends it to every replica not known to have it, and returns once w \
+        replicas are known to have it",
 };
 
 const GOSSIP_INTERVAL: OptionDoc = OptionDoc {
     name: "gossip_interval",
     values: "a duration",
     default: "never",
-    meaning: "how often a node compares what it has with another one, drawn at random",
+    meaning: "how often a node runs anti-entropy with a random peer",
 };
 
 const ANTI_ENTROPY: OptionDoc = OptionDoc {
     name: "anti_entropy",
     values: "\"everything\" or \"merkle-trees\"",
     default: "everything",
-    meaning: "how it compares: it sends all it has, or they exchange digests and then what differs",
+    meaning: "how anti-entropy compares replicas: by sending all data, or by exchanging Merkle tree hashes \
+        and sending only the differences",
 };
 
 const TOMBSTONE_GRACE: OptionDoc = OptionDoc {
     name: "tombstone_grace",
-    values: "a duration, longer than any message is under way",
-    default: "for ever",
-    meaning: "how long a deletion is remembered at the least, before the nodes agree to forget it",
+    values: "a duration longer than the maximum message delay",
+    default: "forever",
+    meaning: "minimum time for which a tombstone is kept before the replicas agree to purge it",
 };
 
 const RESEND_INTERVAL: OptionDoc = OptionDoc {
     name: "resend_interval",
     values: "a duration",
     default: "100ms",
-    meaning: "how long a coordinator waits for its quorum before it asks again",
+    meaning: "how long a coordinator waits for a quorum before it resends its request",
 };
 
 const REQUEST_TIMEOUT: OptionDoc = OptionDoc {
     name: "request_timeout",
     values: "a duration",
     default: "never",
-    meaning: "how long a coordinator waits for its quorum before it tells the client that it can't say",
+    meaning: "how long a coordinator waits for a quorum before it reports an unknown outcome to the client",
 };
 
 /// How versions are told apart.
@@ -200,7 +208,7 @@ const MODES: &[Mode] = &[
         options: r#"{"versions": "dotted", "siblings": "one", "r": $majority, "w": $majority, "read_repair": "blocking", "gossip_interval": "100ms"}"#,
         promise: Promise::less(Level::Eventual, 0, AnomalyKind::StaleRead),
         difference: Some(
-            "blocking read repair also stores what was read at the nodes whose answers the read did not wait for",
+            "blocking read repair also writes the result to replicas that were not part of the read quorum",
         ),
         ..MAJORITIES
     },

@@ -23,66 +23,68 @@ const LOCK_NODES: OptionDoc = OptionDoc {
     name: "lock_nodes",
     values: "a number from 1 to 1000",
     default: "all but the last three",
-    meaning: "how many nodes, the first ones, give locks; the next is the resource, all others are workers",
+    meaning: "number of lock servers, which are the first nodes of the cluster; the next node is the \
+        resource and the rest are workers",
 };
 
 const TTL: OptionDoc = OptionDoc {
     name: "ttl",
-    values: "a duration above 2 ms",
+    values: "a duration longer than 2 ms",
     default: "500ms",
-    meaning: "how long a lock lasts that is not renewed",
+    meaning: "how long a lock remains valid unless it is renewed",
 };
 
 const WORK_TIME: OptionDoc = OptionDoc {
     name: "work_time",
-    values: "a duration below the time to live",
+    values: "a duration shorter than ttl",
     default: "5ms",
-    meaning: "how long a worker works between reading the resource and writing to it",
+    meaning: "how long a worker takes between reading the resource and writing to it",
 };
 
 const RETRY_DELAY: OptionDoc = OptionDoc {
     name: "retry_delay",
     values: "a duration",
     default: "20ms",
-    meaning: "how long a worker waits before it asks again for a lock that it did not get; with Redlock, at most",
+    meaning: "how long a worker waits before it retries a failed lock acquisition; for Redlock, the maximum delay",
 };
 
 const RESEND_INTERVAL: OptionDoc = OptionDoc {
     name: "resend_interval",
     values: "a duration",
     default: "50ms",
-    meaning: "how long a worker waits before it says again what was not answered",
+    meaning: "how long a worker waits for a response before it resends a message",
 };
 
 pub(super) const LEASES: StrategyEntry = StrategyEntry {
     name: "lease-lock",
     family: "locks and leadership",
-    summary: "workers change a shared resource under locks with leases and fencing tokens, which any replicated register gives",
+    summary: "workers update a shared resource under a lease with a fencing token; the lock service can be \
+        built on any replicated register",
     options: &[
         LOCK_NODES,
         OptionDoc {
             name: "service",
             values: "\"raft\", \"multi-paxos\", \"viewstamped\" or \"sequencer\"",
             default: "raft",
-            meaning: "what the lock nodes run; the first of them leads at first",
+            meaning: "the replication protocol of the lock servers; the first server is the initial leader",
         },
         OptionDoc {
             name: "resource",
             values: "\"checks-token\" or \"trusts-lock\"",
             default: "checks-token",
-            meaning: "whether the resource refuses whoever comes with an older token than it has seen",
+            meaning: "whether the resource rejects requests whose fencing token is lower than the highest it has seen",
         },
         OptionDoc {
             name: "election_timeout",
             values: "a pair of durations",
             default: "[\"150ms\", \"300ms\"]",
-            meaning: "how long a lock node waits for a leader, where there is one; the shorter one where it is not drawn",
+            meaning: "the range of the lock servers' election timeout; protocols with a fixed timeout use the lower bound",
         },
         OptionDoc {
             name: "heartbeat_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how often a leader of the lock nodes says that it is there",
+            meaning: "how often the leader of the lock servers sends heartbeats",
         },
         TTL,
         WORK_TIME,
@@ -97,14 +99,15 @@ pub(super) const LEASES: StrategyEntry = StrategyEntry {
 pub(super) const REDLOCK: StrategyEntry = StrategyEntry {
     name: "redlock",
     family: "locks and leadership",
-    summary: "workers change a shared resource under locks from a majority of independent nodes, as Redis' Redlock has it",
+    summary: "Redis's Redlock: workers update a shared resource under a lock acquired from a majority of independent nodes",
     options: &[
         LOCK_NODES,
         OptionDoc {
             name: "restart",
             values: "\"empty\", \"persisted\" or \"delayed\"",
             default: "empty",
-            meaning: "what a lock node knows after a crash: nothing; all; nothing, and it stays away until all has run out",
+            meaning: "how a lock server restarts: with no locks, with its locks restored from disk, or with \
+                no locks but only after all earlier locks have expired",
         },
         TTL,
         WORK_TIME,
@@ -146,8 +149,8 @@ const LEASE_MODES: &[Mode] = &[
 
 const LEASE: Mode = Mode {
     options: r#"{"lock_nodes": $nodes, "ttl": "150ms", "work_time": "30ms", "service": "raft"}"#,
-    source: "Kleppmann 2016: the record is read, swapped when the lock is taken and when it is given back; the resource is read and \
-             written",
+    source: "Kleppmann 2016: one read of the lock record, one compare-and-set each to acquire and release \
+        it, and one read and one write of the resource",
     write: PaperCost { messages: Formula::THREE_ROUNDS_AND_VISITS, delays: Formula::TWELVE },
     cluster: Cluster::Locks,
     object: Object::List,
@@ -176,8 +179,8 @@ const REDLOCK_MODES: &[Mode] = &[
 
 const REDLOCK_MODE: Mode = Mode {
     options: r#"{"lock_nodes": $nodes, "ttl": "150ms", "work_time": "30ms", "retry_delay": "100ms", "restart": "empty"}"#,
-    source: "Redis documentation, Distributed Locks with Redis: all nodes are asked for the key, and told to delete it; the resource \
-             is read and written",
+    source: "Redis documentation, Distributed Locks with Redis: the key is set and deleted on every node, \
+        and the resource is read and written once",
     write: PaperCost { messages: Formula::ALL_TWICE_AND_VISITS, delays: Formula::SIX },
     promise: Promise::less(Level::OnTime, 37, AnomalyKind::LostAppend),
     cluster: Cluster::Locks,

@@ -31,6 +31,7 @@ use crate::watch::Watch;
 
 pub use doubts::doubt;
 pub use mode::Mode;
+pub(crate) use options::did_you_mean;
 pub use options::{OptionDoc, OptionError, Options};
 
 /// A strategy with its settings, ready to run in any world.
@@ -216,10 +217,13 @@ pub fn configure(
 ) -> Result<Box<dyn Strategy>, OptionError> {
     let Some(entry) = table.iter().find(|entry| entry.name == named.name) else {
         let known: Vec<&str> = table.iter().map(|entry| entry.name).collect();
-        return Err(OptionError {
-            option: "name".to_owned(),
-            message: format!("there is no strategy `{}`; there are {}", named.name, known.join(", ")),
-        });
+        let suggestion = did_you_mean(&named.name, known.iter().copied());
+        let message = format!(
+            "unknown strategy `{}`{suggestion}\nhint: the available strategies are {}",
+            named.name,
+            known.join(", ")
+        );
+        return Err(OptionError { option: "name".to_owned(), message });
     };
     let options = Options::new(entry, scenario, named)?;
     (entry.configure)(&options)

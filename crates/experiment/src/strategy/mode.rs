@@ -302,6 +302,15 @@ impl Promise {
             Self::Less { level, .. } => level.name(),
         }
     }
+
+    /// Returns the text to display for this guarantee. [`name`](Self::name) is its stable JSON value.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Less { level: Level::OnTime, .. } => "linearizable under timing assumptions",
+            Self::Less { level: Level::Nothing, .. } => "none",
+            other => other.name(),
+        }
+    }
 }
 
 impl Level {
@@ -410,7 +419,9 @@ impl fmt::Display for Clocks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Anything => f.write_str("any clocks"),
-            Self::DriftWithin(ppm) => write!(f, "drift within the bound that is set, here {}%", ppm / 10_000),
+            Self::DriftWithin(ppm) => {
+                write!(f, "clock drift within the configured bound ({}%)", ppm / 10_000)
+            }
         }
     }
 }
@@ -432,6 +443,14 @@ impl Retries {
         match self {
             Self::SameRequest => "ask again",
             Self::GiveUp => "give up",
+        }
+    }
+
+    /// Returns the text to display for this retry policy. [`words`](Self::words) is its stable JSON value.
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::SameRequest => "retry",
+            Self::GiveUp => "do not retry",
         }
     }
 }

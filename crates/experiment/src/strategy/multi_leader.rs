@@ -13,43 +13,46 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-leader",
     family: "multi-leader",
-    summary: "every node is a leader: it takes a write, answers at once and tells the others; conflicts are resolved later",
+    summary: "every node is a leader: it acknowledges a write immediately and replicates it asynchronously; \
+        conflicts are resolved later",
     options: &[
         OptionDoc {
             name: "conflicts",
             values: "\"lamport\", \"wall-clock\", \"hybrid\", \"version-vector\", \"dotted\" or \"last-applied\"",
             default: "lamport",
-            meaning: "what becomes of two writes of one key: the greater stamp wins; or both are kept as siblings, told apart by vectors; or nobody asks, and what is applied last stays",
+            meaning: "how conflicting writes to a key are resolved: the highest timestamp wins, version \
+                vectors keep both as siblings, or conflicts go undetected and the last write applied wins",
         },
         OptionDoc {
             name: "siblings",
             values: "\"all\", \"one\" or \"union\"",
             default: "all",
-            meaning: "how a read merges siblings: a list of all, one of them, or the union of sets; with \"union\" a key is a set that can be added to and removed from",
+            meaning: "how a read resolves siblings: return all of them, one of them, or their set union; \
+                with \"union\", each key is a set that supports add and remove",
         },
         OptionDoc {
             name: "topology",
             values: "\"all-to-all\", \"star\" or \"circle\"",
             default: "all-to-all",
-            meaning: "who sends updates to whom",
+            meaning: "the replication topology along which updates are sent",
         },
         OptionDoc {
             name: "hub",
             values: "a node",
-            default: "the first",
-            meaning: "who stands in the middle of the star",
+            default: "the first node",
+            meaning: "the central node of the star topology",
         },
         OptionDoc {
             name: "delivery",
             values: "\"arrival\", \"fifo\" or \"causal\"",
             default: "arrival",
-            meaning: "in which order updates are applied: as they arrive, in the order of each leader, or each after all that its leader had applied before",
+            meaning: "the order in which updates are applied: order of arrival, FIFO order per leader, or causal order",
         },
         OptionDoc {
             name: "resend_interval",
             values: "a duration",
             default: "100ms",
-            meaning: "how long a leader waits for a confirmation before it sends again what a neighbour lacks",
+            meaning: "how long a leader waits for an acknowledgement before it resends updates to a neighbour",
         },
     ],
     modes: MODES,

@@ -9,44 +9,45 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "multi-paxos",
     family: "consensus",
-    summary: "Multi-Paxos: a majority promises a ballot once, then accepts a value for each slot of the log",
+    summary: "Multi-Paxos: a leader runs phase 1 once per ballot, then has a majority accept a value for each log slot",
     options: &[
         OptionDoc {
             name: "reads",
             values: "\"log\" or \"local\"",
             default: "log",
-            meaning: "how reads are answered; local, from any node's memory, is not linearizable",
+            meaning: "how reads are served: through the log, or from any node's local state (not linearizable)",
         },
         OptionDoc {
             name: "election_timeout",
             values: "a pair of durations",
             default: "[\"150ms\", \"300ms\"]",
-            meaning: "how long a node waits for a leader before it asks for promises, drawn anew each time",
+            meaning: "the range of the randomized timeout after which a node that has not heard from a leader starts phase 1",
         },
         OptionDoc {
             name: "heartbeat_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how often a leader says that it is there, and sends again what was not answered",
+            meaning: "how often the leader sends heartbeats and resends unacknowledged messages",
         },
         OptionDoc {
             name: "check_quorum",
-            values: "true or false",
+            values: "a boolean",
             default: "true",
-            meaning: "a node asks whether others miss the leader too before it asks for promises, and a leader that hears of \
-                      no majority steps down; without that, one cut link can stop the cluster for as long as it lasts",
+            meaning: "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
+                contact with a majority; if disabled, a single failed link can block progress until it \
+                recovers",
         },
         OptionDoc {
             name: "initial_leader",
             values: "a node",
             default: "none",
-            meaning: "a node that asks for promises as soon as it first boots",
+            meaning: "a node that starts phase 1 immediately on its first boot",
         },
         OptionDoc {
             name: "decisions_per_message",
             values: "a number from 1 to 1000000",
             default: "64",
-            meaning: "how many decisions one message may carry to a node that missed them",
+            meaning: "maximum number of decisions per catch-up message",
         },
     ],
     modes: &[

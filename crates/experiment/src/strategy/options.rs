@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use anachron_scenario::{Scenario, parse_duration};
+use anachron_scenario::{Scenario, nearest, parse_duration};
 use anachron_vocabulary::{Initial, NodeId, Value, VirtualDuration};
 use serde_json::Value as Json;
 
@@ -48,6 +48,26 @@ impl fmt::Display for OptionError {
 
 impl std::error::Error for OptionError {}
 
+/// Returns a hint line that suggests the candidate closest to `name`, or an empty string if none is close.
+pub(crate) fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = &'a str> + Clone) -> String {
+    nearest(name, candidates.clone())
+        .or_else(|| candidates.find(|candidate| name.len() >= 3 && candidate.starts_with(name)))
+        .map_or(String::new(), |near| format!("\nhint: did you mean `{near}`?"))
+}
+
+/// Returns the hint lines for `name`, which is not among a strategy's `valid` options or bugs.
+fn name_hints(entry: &StrategyEntry, name: &str, valid: &[&str]) -> String {
+    let suggestion = did_you_mean(name, valid.iter().copied());
+    if valid.is_empty() {
+        "\nhint: this strategy has none".to_owned()
+    } else if super::find(entry.name).is_some() {
+        format!("{suggestion}\nhint: run `anachron list --strategies {}` to see them all", entry.name)
+    } else {
+        // `anachron list` does not know about custom strategies.
+        format!("{suggestion}\nhint: valid names are {}", valid.join(", "))
+    }
+}
+
 /// The options of one variant. Every accessor names the option, so that an error can.
 pub struct Options<'s> {
     entry: &'static StrategyEntry,
@@ -68,17 +88,15 @@ impl<'s> Options<'s> {
         let known = |name: &str| entry.options.iter().any(|option| option.name == name);
         if let Some(option) = named.options.keys().find(|name| !known(name)) {
             let options: Vec<&str> = entry.options.iter().map(|option| option.name).collect();
-            let message = format!("{} has no option `{option}`; it has {}", entry.name, options.join(", "));
+            let hints = name_hints(entry, option, &options);
+            let message = format!("strategy `{}` has no option named `{option}`{hints}", entry.name);
             return Err(OptionError { option: option.clone(), message });
         }
         let weakenings = (entry.weakenings)();
         if let Some(wrong) = named.weakenings.iter().find(|name| weakenings.iter().all(|w| w.name != *name)) {
             let own: Vec<&str> = weakenings.iter().map(|weakening| weakening.name).collect();
-            let message = if own.is_empty() {
-                format!("{} has no weakenings, so none named `{wrong}`", entry.name)
-            } else {
-                format!("{} has no weakening `{wrong}`; it has {}", entry.name, own.join(", "))
-            };
+            let hints = name_hints(entry, wrong, &own);
+            let message = format!("strategy `{}` has no injectable bug named `{wrong}`{hints}", entry.name);
             return Err(OptionError { option: "weakenings".to_owned(), message });
         }
         Ok(Self { entry, scenario, named })
@@ -130,7 +148,7 @@ impl<'s> Options<'s> {
     }
 
     fn unexpected(&self, name: &'static str, found: &Json, expected: &str) -> OptionError {
-        self.wrong(name, format!("{found} is not {expected}"))
+        self.wrong(name, format!("expected {expected}, found {found}"))
     }
 
     /// A duration.
@@ -174,7 +192,13 @@ impl<'s> Options<'s> {
             Some(Json::Array(pair)) if pair.len() == 2 => {
                 let range = (self.one_duration(name, &pair[0])?, self.one_duration(name, &pair[1])?);
                 if range.0 > range.1 {
-                    return Err(self.wrong(name, format!("{} is above {}", range.0, range.1)));
+                    return Err(self.wrong(
+                        name,
+                        format!(
+                            "invalid range: the lower bound {} exceeds the upper bound {}",
+                            range.0, range.1
+                        ),
+                    ));
                 }
                 Ok(range)
             }
@@ -212,7 +236,7 @@ impl<'s> Options<'s> {
     /// When it is there and is neither.
     pub fn flag(&self, name: &'static str, default: bool) -> Result<bool, OptionError> {
         let Some(json) = self.get(name) else { return Ok(default) };
-        json.as_bool().ok_or_else(|| self.unexpected(name, json, "true or false"))
+        json.as_bool().ok_or_else(|| self.unexpected(name, json, "a boolean"))
     }
 
     /// A whole number in a range, or nothing.
@@ -229,7 +253,7 @@ impl<'s> Options<'s> {
         match found {
             Some(number) if range.contains(&number) => Ok(Some(number)),
             _ => {
-                let expected = format!("a whole number from {} to {}", range.start(), range.end());
+                let expected = format!("an integer from {} to {}", range.start(), range.end());
                 Err(self.unexpected(name, json, &expected))
             }
         }
@@ -246,7 +270,7 @@ impl<'s> Options<'s> {
         let found = found.map(NodeId::from_index);
         found
             .map(Some)
-            .ok_or_else(|| self.unexpected(name, json, &format!("a node; there are {}", names.join(", "))))
+            .ok_or_else(|| self.unexpected(name, json, &format!("a node name ({})", names.join(", "))))
     }
 
     /// A list of nodes by their names; empty when it is not there.
@@ -262,9 +286,9 @@ impl<'s> Options<'s> {
         list.iter()
             .map(|one| {
                 let found = one.as_str().and_then(|text| names.iter().position(|node| node == text));
-                found.map(NodeId::from_index).ok_or_else(|| {
-                    self.unexpected(name, one, &format!("a node; there are {}", names.join(", ")))
-                })
+                found
+                    .map(NodeId::from_index)
+                    .ok_or_else(|| self.unexpected(name, one, &format!("a node name ({})", names.join(", "))))
             })
             .collect()
     }

@@ -9,76 +9,79 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "raft",
     family: "consensus",
-    summary: "Raft: one leader a term, elected by a majority; an entry counts once a majority has it",
+    summary: "Raft: a majority elects one leader per term, and an entry is committed once a majority has stored it",
     options: &[
         OptionDoc {
             name: "reads",
             values: "\"log\", \"read-index\", \"lease\", \"follower-read-index\", \"leader-memory\" or \"local\"",
             default: "read-index",
-            meaning: "how reads are answered; from the leader's memory (the weakening raft-read-leader-memory) and \
-                      local, from any node's, are not linearizable",
+            meaning: "how reads are served; \"leader-memory\" (the same as the injected bug \
+                raft-read-leader-memory) and \"local\", which reads any node's state, are not linearizable",
         },
         OptionDoc {
             name: "election_timeout",
             values: "a pair of durations",
             default: "[\"150ms\", \"300ms\"]",
-            meaning: "how long a node waits for a leader before it stands for election, drawn anew each time",
+            meaning: "the range of the randomized timeout after which a node that has not heard from a \
+                leader starts an election",
         },
         OptionDoc {
             name: "heartbeat_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how often a leader speaks to its followers when it has nothing to say",
+            meaning: "how often an idle leader sends heartbeats",
         },
         OptionDoc {
             name: "pre_vote",
-            values: "true or false",
+            values: "a boolean",
             default: "true",
-            meaning: "a node asks whether it could win before it starts a term; without that, one node that does not hear \
-                      the leader can unseat leader after leader",
+            meaning: "whether a node checks that it could win an election before it increments its term; if \
+                disabled, a node that cannot hear from the leader can depose one leader after another",
         },
         OptionDoc {
             name: "check_quorum",
-            values: "true or false",
+            values: "a boolean",
             default: "true",
-            meaning: "a leader that hears of no majority steps down, and nobody votes against a leader just heard of; \
-                      without that, a leader that is heard and hears nobody stops the cluster for as long as that lasts",
+            meaning: "whether a leader steps down when it loses contact with a majority, and nodes ignore \
+                vote requests while they have a live leader; if disabled, a leader that can send but not \
+                receive blocks progress until its links recover",
         },
         OptionDoc {
             name: "clock_drift_bound_ppm",
             values: "a number from 0 to 999999, in parts per million",
             default: "10000",
-            meaning: "how far clocks may be off in rate: 10000 is 1 %; leases are shorter by it, and safe within it",
+            meaning: "the assumed maximum clock drift (10000 is 1%); leases are shortened by this margin \
+                and are safe only within it",
         },
         OptionDoc {
             name: "snapshot_after",
             values: "a number from 1 to 1000000, in log entries",
             default: "never",
-            meaning: "after so many entries a node takes a snapshot and drops its log",
+            meaning: "number of log entries after which a node takes a snapshot and compacts its log",
         },
         OptionDoc {
             name: "voters",
             values: "a list of nodes",
-            default: "all that are no learners",
-            meaning: "who votes at first; a node that is neither voter nor learner waits to be taken in",
+            default: "all nodes except learners",
+            meaning: "the initial voters; a node that is neither a voter nor a learner waits to be added",
         },
         OptionDoc {
             name: "learners",
             values: "a list of nodes",
             default: "none",
-            meaning: "who receives everything at first and decides nothing",
+            meaning: "the initial learners, which replicate the log but do not vote",
         },
         OptionDoc {
             name: "initial_leader",
             values: "a node",
             default: "none",
-            meaning: "a node that stands for election as soon as it first boots",
+            meaning: "a node that starts an election immediately on its first boot",
         },
         OptionDoc {
             name: "entries_per_message",
             values: "a number from 1 to 1000000",
             default: "64",
-            meaning: "how many log entries one message may carry",
+            meaning: "maximum number of log entries per message",
         },
     ],
     modes: MODES,

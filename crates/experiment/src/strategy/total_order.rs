@@ -13,48 +13,50 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "total-order",
     family: "total order broadcast",
-    summary: "all nodes apply the same operations in the same order; a sequencer, Lamport's stamps or the log of a \
-              consensus protocol agree on it",
+    summary: "all nodes apply the same operations in the same order, which is determined by a sequencer, \
+        Lamport timestamps or a consensus log",
     options: &[
         OptionDoc {
             name: "protocol",
             values: "\"sequencer\", \"lamport-1978\", \"raft\" or \"multi-paxos\"",
             default: "sequencer",
-            meaning: "who orders: one node, and the next one when it dies; stamps that everybody has to acknowledge; or \
-                      the log of a consensus protocol, which n1 leads first",
+            meaning: "how messages are ordered: by a sequencer that the next node replaces if it fails, by \
+                Lamport timestamps that every node acknowledges, or by a consensus log with n1 as the \
+                initial leader",
         },
         OptionDoc {
             name: "reads",
             values: "\"local\" or \"broadcast\"",
             default: "broadcast",
-            meaning: "whether a node answers a read from what it has, or puts it in the order like a write",
+            meaning: "whether a read is served from local state or broadcast and ordered like a write",
         },
         OptionDoc {
             name: "failover",
             values: "\"automatic\" or \"none\"",
             default: "automatic",
-            meaning: "whether the next sequencer takes over from a silent one; without, a dead sequencer blocks; consensus \
-                      always takes over",
+            meaning: "whether the next node takes over from an unresponsive sequencer; with \"none\", a \
+                sequencer crash blocks progress; consensus protocols always fail over",
         },
         OptionDoc {
             name: "suspicion_timeout",
-            values: "a duration above the resend interval",
+            values: "a duration longer than the resend interval",
             default: "300ms",
-            meaning: "how long a node that waits goes without a word from the sequencer before it suspects it; over \
-                      consensus, the shortest time without a word from the leader before it stands",
+            meaning: "how long a node with pending requests waits for the sequencer before it suspects a \
+                failure; with a consensus protocol, the minimum election timeout",
         },
         OptionDoc {
             name: "check_quorum",
-            values: "true or false",
+            values: "a boolean",
             default: "true",
-            meaning: "a sequencer is given up only when a majority waits for it in vain; without that, one cut link can drive \
-                      the cluster from sequencer to sequencer; consensus always asks a majority",
+            meaning: "whether replacing the sequencer requires a majority to suspect it; if disabled, a \
+                single failed link can cause repeated failovers; consensus protocols always require a \
+                majority",
         },
         OptionDoc {
             name: "resend_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how long a node waits before it says again what was not answered",
+            meaning: "how long a node waits for a response before it resends a message",
         },
     ],
     modes: MODES,
@@ -76,7 +78,7 @@ const MODES: &[Mode] = &[
     Mode {
         name: "total-order-lamport-1978",
         options: r#"{"protocol": "lamport-1978"}"#,
-        source: "Lamport 1978, pp. 560-562, with acknowledgements to everybody",
+        source: "Lamport 1978, pp. 560-562, with acknowledgements broadcast to all nodes",
         goes_on: Some(GoesOn::All),
         write: LAMPORT,
         read: LAMPORT,
@@ -112,26 +114,26 @@ const MODES: &[Mode] = &[
 
 const RAFT: Mode = Mode {
     options: r#"{"protocol": "raft"}"#,
-    source: "Chandra and Toueg 1996, section 7; Ongaro and Ousterhout 2014, section 5.3; asked at the leader",
+    source: "Chandra and Toueg 1996, section 7; Ongaro and Ousterhout 2014, section 5.3; requests go to the leader",
     goes_on: Some(GoesOn::Majority),
     ..Mode::BASE
 };
 
 const MULTI_PAXOS: Mode = Mode {
     options: r#"{"protocol": "multi-paxos"}"#,
-    source: "Chandra and Toueg 1996, section 7; van Renesse and Altinbuken 2015, section 3; asked at the leader",
+    source: "Chandra and Toueg 1996, section 7; van Renesse and Altinbuken 2015, section 3; requests go to the leader",
     goes_on: Some(GoesOn::Hub),
     write: ORDERED,
     read: ORDERED,
     difference: Some(
-        "a heartbeat that comes due while an entry is under way carries it once more; its answers wait for the same syncs as \
-         the first ones, and are counted with them",
+        "a heartbeat sent while an entry is in flight carries that entry again; its responses wait for the \
+         same disk syncs as the original responses and are included in the count",
     ),
     ..Mode::BASE
 };
 
 const SEQUENCER: Mode = Mode {
-    source: "Défago, Schiper and Urbán 2004: fixed sequencer, uniform; asked at the sequencer",
+    source: "Défago, Schiper and Urbán 2004: uniform fixed sequencer; requests go to the sequencer",
     goes_on: Some(GoesOn::Majority),
     write: ORDERED,
     read: ORDERED,
@@ -158,7 +160,11 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     let reads = [("local", Reads::Local), ("broadcast", Reads::Broadcast)];
     let takes_over = options.choice("failover", &[("automatic", true), ("none", false)], true)?;
     if !takes_over && matches!(protocol, Protocol::Raft | Protocol::MultiPaxos) {
-        return Err(options.wrong("failover", "a consensus protocol elects a new leader; leave this out"));
+        return Err(options.wrong(
+            "failover",
+            "failover cannot be configured for a consensus protocol, which \
+            always elects a new leader\nhint: remove the `failover` option",
+        ));
     }
     let patience = usual.suspicion_timeout.expect("the usual cluster has a failover");
     let patience = options.duration("suspicion_timeout", patience)?;

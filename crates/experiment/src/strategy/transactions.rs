@@ -10,40 +10,41 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry};
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "transactions",
     family: "consensus",
-    summary: "transactions over Raft's log: each reads a snapshot, and its commit is one entry, which is validated when it \
-              is applied",
+    summary: "optimistic transactions over a Raft log: each transaction reads a snapshot and commits with \
+        one log entry, which is validated when it is applied",
     options: &[
         OptionDoc {
             name: "validate",
             values: "\"nothing\", \"writes\" or \"reads\"",
             default: "reads",
-            meaning: "what must not have changed since the snapshot: nothing is checked, and updates are lost; what the \
-                      transaction writes (snapshot isolation: write skew is possible); what it reads, too (serializable)",
+            meaning: "what is checked for conflicts at commit: nothing (allows lost updates), the write set \
+                (snapshot isolation, which allows write skew), or the read set as well (serializable)",
         },
         OptionDoc {
             name: "snapshots",
             values: "\"latest\" or \"local\"",
             default: "latest",
-            meaning: "whether a snapshot takes a place in the log, and so holds all that was committed before, or is what the \
-                      asked node has, which may be old",
+            meaning: "whether a snapshot is ordered through the log, and so includes every earlier commit, \
+                or is taken from the node's local state, which may be stale",
         },
         OptionDoc {
             name: "election_timeout",
             values: "a pair of durations",
             default: "[\"150ms\", \"300ms\"]",
-            meaning: "how long a node waits for a leader before it stands for election, drawn anew each time",
+            meaning: "the range of the randomized timeout after which a node that has not heard from a \
+                leader starts an election",
         },
         OptionDoc {
             name: "heartbeat_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how often a leader speaks to its followers when it has nothing to say",
+            meaning: "how often an idle leader sends heartbeats",
         },
         OptionDoc {
             name: "initial_leader",
             values: "a node",
             default: "none",
-            meaning: "a node that stands for election as soon as it first boots",
+            meaning: "a node that starts an election immediately on its first boot",
         },
     ],
     modes: &[

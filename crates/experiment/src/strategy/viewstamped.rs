@@ -9,32 +9,35 @@ use super::{BuiltIn, OptionDoc, OptionError, Options, Strategy, StrategyEntry, W
 pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     name: "viewstamped",
     family: "consensus",
-    summary: "Viewstamped Replication: nodes take turns as the primary; a majority of memories holds the log",
+    summary: "Viewstamped Replication: the primary rotates with each view, and the log is kept in memory on \
+        a majority of replicas",
     options: &[
         OptionDoc {
             name: "reads",
             values: "\"log\" or \"local\"",
             default: "log",
-            meaning: "how reads are answered; local, from any node's memory, is not linearizable",
+            meaning: "how reads are served: through the log, or from any node's local state (not linearizable)",
         },
         OptionDoc {
             name: "view_change_timeout",
             values: "a pair of durations",
             default: "[\"150ms\", \"300ms\"]",
-            meaning: "how long a node waits for the primary before it goes on to the next view, drawn anew each time",
+            meaning: "the range of the randomized timeout after which a replica that has not heard from the \
+                primary starts a view change",
         },
         OptionDoc {
             name: "heartbeat_interval",
             values: "a duration",
             default: "50ms",
-            meaning: "how often a primary says that it is there, and sends again what was not answered",
+            meaning: "how often the primary sends heartbeats and resends unacknowledged messages",
         },
         OptionDoc {
             name: "check_quorum",
-            values: "true or false",
+            values: "a boolean",
             default: "true",
-            meaning: "a node asks whether others miss the primary too before it goes on to the next view, and a primary that \
-                      hears of no majority gives up; without that, one cut link can stop the cluster for as long as it lasts",
+            meaning: "whether a replica runs a pre-vote before a view change and a primary steps down when \
+                it loses contact with a majority; if disabled, a single failed link can block progress \
+                until it recovers",
         },
     ],
     modes: &[

@@ -166,7 +166,7 @@ impl<R: Replica> Cluster<R> {
             Effect::ReplyAfterSync { position, to, answer } if *position > synced => {
                 self.mention(|_| {
                     let (request, answer) = (readable::request(*to), readable::answer(answer));
-                    format!("{node} waits for sync {} to answer {request} {answer}", position.0)
+                    format!("{node} waits for sync {} to respond to {request} {answer}", position.0)
                 });
             }
             Effect::SetTimer { timer, after } => {
@@ -194,7 +194,11 @@ impl<R: Replica> Cluster<R> {
                 }
             }
             Output::Reply { to, answer } => {
-                self.tell(&format!("{node} answers {} {}", readable::request(to), readable::answer(&answer)));
+                self.tell(&format!(
+                    "{node} responds to {} {}",
+                    readable::request(to),
+                    readable::answer(&answer)
+                ));
                 self.answers.push((node, to, answer));
             }
             Output::Note(text) => {
@@ -203,7 +207,7 @@ impl<R: Replica> Cluster<R> {
             }
             Output::Broken { invariant, text } => {
                 let text = self.names.readable(&text);
-                self.tell(&format!("{node} finds {invariant} broken: {text}"));
+                self.tell(&format!("{node} reports a violation of {invariant}: {text}"));
             }
         }
     }
@@ -257,7 +261,7 @@ impl<R: Replica> Cluster<R> {
             }
             _ => {
                 let all: Vec<&str> = found.iter().map(|(_, full)| full.as_str()).collect();
-                return Err(format!("{node} has set several such timers: {}", all.join(", ")));
+                return Err(format!("more than one timer on {node} matches: {}", all.join(", ")));
             }
         }
         Ok(())
@@ -289,7 +293,7 @@ impl<R: Replica> Cluster<R> {
             return;
         }
         if self.machine(node).syncing.is_empty() {
-            self.tell(&format!("{node} has no sync under way"));
+            self.tell(&format!("{node} has no sync in progress"));
             return;
         }
         self.complete_sync(node);
@@ -329,7 +333,7 @@ impl<R: Replica> Cluster<R> {
         match lost {
             _ if tail == Tail::Wiped => self.tell(&format!("{node} crashes and loses its disk")),
             0 => self.tell(&format!("{node} crashes")),
-            _ => self.tell(&format!("{node} crashes and loses {lost} {records} it had not synced")),
+            _ => self.tell(&format!("{node} crashes and loses {lost} unsynced {records}")),
         }
     }
 }

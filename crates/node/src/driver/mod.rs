@@ -180,13 +180,13 @@ impl<R: Replica> Driver<R> {
         let cluster = &mut self.cluster;
         for node in command.nodes() {
             if usize::from(node.0) >= cluster.machines.len() {
-                return Err(format!("there is no {node}; the last node is n{}", cluster.machines.len()));
+                return Err(format!("node {node} not found: the last node is n{}", cluster.machines.len()));
             }
         }
         match command {
             Command::Boot(nodes) => match nodes {
                 Nodes::All => cluster.all().filter(|&node| !cluster.is_up(node)).collect::<Vec<_>>(),
-                Nodes::One(node) if cluster.is_up(node) => return Err(format!("{node} is up already")),
+                Nodes::One(node) if cluster.is_up(node) => return Err(format!("{node} is already running")),
                 Nodes::One(node) => vec![node],
             }
             .into_iter()
@@ -197,7 +197,8 @@ impl<R: Replica> Driver<R> {
                 for deliveries in 0.. {
                     if deliveries == DELIVERIES_MAX {
                         return Err(format!(
-                            "still not quiet after {DELIVERIES_MAX} deliveries; deliver link by link instead"
+                            "messages are still in flight after {DELIVERIES_MAX} deliveries\nhint: deliver \
+                             messages on one link at a time"
                         ));
                     }
                     if !cluster.deliver_oldest() {

@@ -18,13 +18,13 @@ pub(super) fn answer(answer: &Answer) -> String {
         Answer::Ok(Reply::Answer(true)) => "ok, swapped".to_owned(),
         Answer::Ok(Reply::Answer(false)) => "ok, not swapped".to_owned(),
         Answer::Refused(Refusal::NotLeader { leader: Some(leader) }) => {
-            format!("refused: not the leader, try {leader}")
+            format!("rejected: not the leader, try {leader}")
         }
-        Answer::Refused(Refusal::NotLeader { leader: None }) => "refused: not the leader".to_owned(),
-        Answer::Refused(why @ Refusal::Conflict) => format!("refused: {why}"),
-        Answer::Refused(Refusal::LockState) => "refused: the lock's state forbids it".to_owned(),
-        Answer::Refused(Refusal::NoQuorum) => "refused: no quorum".to_owned(),
-        Answer::Refused(Refusal::Unsupported) => "refused: unsupported".to_owned(),
+        Answer::Refused(Refusal::NotLeader { leader: None }) => "rejected: not the leader".to_owned(),
+        Answer::Refused(why @ Refusal::Conflict) => format!("rejected: {why}"),
+        Answer::Refused(Refusal::LockState) => "rejected: invalid lock state".to_owned(),
+        Answer::Refused(Refusal::NoQuorum) => "rejected: no quorum".to_owned(),
+        Answer::Refused(Refusal::Unsupported) => "rejected: unsupported".to_owned(),
         Answer::Unknown => "unknown".to_owned(),
     }
 }

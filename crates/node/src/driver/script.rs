@@ -118,7 +118,7 @@ impl Command {
             ["crash", at] => Self::Crash { node: node(at)?, tail: Tail::Lost },
             ["crash", at, "keep"] => Self::Crash { node: node(at)?, tail: Tail::Kept },
             ["crash", at, "keep", count] => {
-                let count = count.parse().map_err(|_| format!("`{count}` is no number of records"))?;
+                let count = count.parse().map_err(|_| format!("invalid record count `{count}`"))?;
                 Self::Crash { node: node(at)?, tail: Tail::KeptFirst(count) }
             }
             ["crash", at, "wipe"] => Self::Crash { node: node(at)?, tail: Tail::Wiped },
@@ -138,10 +138,11 @@ impl Command {
             ["show", "answers"] => Self::Show(Show::Answers),
             [first, ..] if COMMANDS.split(", ").any(|known| known == first) => {
                 return Err(format!(
-                    "`{first}` is not used like this; see the table in anachron_node::driver"
+                    "invalid arguments for `{first}`\nhint: see the command table in the documentation of \
+                     `anachron_node::driver`"
                 ));
             }
-            _ => return Err(format!("unknown command; the commands are {COMMANDS}")),
+            _ => return Err(format!("unknown command\nhint: valid commands are {COMMANDS}")),
         })
     }
 
@@ -191,7 +192,7 @@ fn words(line: &str) -> Result<Vec<String>, String> {
         open ^= c == '"';
         words.last_mut().expect("a word was begun").push(c);
     }
-    if open { Err("a quote is not closed".to_owned()) } else { Ok(words) }
+    if open { Err("unterminated string".to_owned()) } else { Ok(words) }
 }
 
 fn numbered(word: &str, letter: char) -> Option<u32> {
@@ -202,7 +203,7 @@ fn node(word: &str) -> Result<NodeId, String> {
     numbered(word, 'n')
         .and_then(|index| u16::try_from(index).ok())
         .map(NodeId)
-        .ok_or_else(|| format!("`{word}` is no node; nodes are n1, n2, …"))
+        .ok_or_else(|| format!("invalid node `{word}`\nhint: nodes are named n1, n2, …"))
 }
 
 fn some_nodes(word: &str) -> Result<Nodes, String> {
@@ -215,20 +216,21 @@ fn request_id(word: &str) -> Result<RequestId, String> {
         .and_then(|(client, serial)| {
             Some(RequestId { client: ClientId(numbered(client, 'c')?), serial: serial.parse().ok()? })
         })
-        .ok_or_else(|| format!("`{word}` is no request; write client and count as c1#1"))
+        .ok_or_else(|| {
+            format!("invalid request ID `{word}`\nhint: give the client and the sequence number, as in c1#1")
+        })
 }
 
 fn which(rest: &[&str]) -> Result<Which, String> {
     match rest {
         [] => Ok(Which::At(0)),
         ["all"] => Ok(Which::All),
-        [index] => index
-            .parse::<usize>()
-            .ok()
-            .and_then(|index| index.checked_sub(1))
-            .map(Which::At)
-            .ok_or_else(|| format!("`{index}` is no place in the queue; 1 is the oldest message")),
-        _ => Err("at most one place in the queue can be named".to_owned()),
+        [index] => {
+            index.parse::<usize>().ok().and_then(|index| index.checked_sub(1)).map(Which::At).ok_or_else(
+                || format!("invalid queue position `{index}`\nhint: the oldest message is at position 1"),
+            )
+        }
+        _ => Err("expected at most one queue position".to_owned()),
     }
 }
 
@@ -264,7 +266,7 @@ fn operation_on<'a>(words: &[&'a str]) -> Result<(&'a str, Operation), String> {
             let (snapshot, steps) = (whole_number(snapshot)?, steps(&words[2..])?);
             Ok((first, Operation::Interactive(Interactive::Commit { snapshot, steps })))
         }
-        _ => Err(format!("no operation that can be asked for; write {OPERATIONS}")),
+        _ => Err(format!("invalid operation\nhint: use {OPERATIONS}")),
     }
 }
 
@@ -277,7 +279,10 @@ fn steps(mut words: &[&str]) -> Result<Arc<[Step]>, String> {
             ["r", name, ref rest @ ..] => (Step::Read(name.into()), rest),
             ["w", name, new, ref rest @ ..] => (Step::Write(name.into(), value(new)), rest),
             _ => {
-                return Err(format!("`{}` is no step of a transaction; write r x or w x 1", words.join(" ")));
+                return Err(format!(
+                    "invalid transaction step `{}`\nhint: use `r x` or `w x 1`",
+                    words.join(" ")
+                ));
             }
         };
         steps.push(step);
@@ -296,7 +301,7 @@ fn operator_command(words: &[&str]) -> Result<OperatorCommand, String> {
             let voters = voters.iter().map(|word| node(word)).collect::<Result<_, _>>()?;
             OperatorCommand::SetVoters { voters }
         }
-        _ => return Err(format!("no command that an operator can give; write {OPERATOR_COMMANDS}")),
+        _ => return Err(format!("invalid operator command\nhint: use {OPERATOR_COMMANDS}")),
     })
 }
 
@@ -311,12 +316,16 @@ fn value(word: &str) -> Value {
 }
 
 fn whole_number(word: &str) -> Result<i64, String> {
-    word.parse().map_err(|_| format!("`{word}` is no whole number"))
+    word.parse().map_err(|_| format!("expected an integer, found `{word}`"))
 }
 
 /// A signed duration in nanoseconds.
 fn duration(word: &str) -> Result<i64, String> {
-    let wrong = || format!("`{word}` is no duration; write +5ms or -5ms (ns, us, ms, s)");
+    let wrong = || {
+        format!(
+            "invalid duration `{word}`\nhint: use a sign and a unit (ns, us, ms or s), as in +5ms or -5ms"
+        )
+    };
     let digits = word.trim_end_matches(char::is_alphabetic);
     let unit: i64 = match &word[digits.len()..] {
         "ns" => 1,
@@ -330,7 +339,10 @@ fn duration(word: &str) -> Result<i64, String> {
 
 fn forward(word: &str) -> Result<i64, String> {
     match duration(word)? {
-        by if by < 0 => Err("a monotonic clock never goes back; use `wall` for the wall clock".to_owned()),
+        by if by < 0 => {
+            Err("a monotonic clock cannot move backwards\nhint: use `wall` to adjust the wall clock"
+                .to_owned())
+        }
         by => Ok(by),
     }
 }

@@ -39,7 +39,7 @@ impl Config {
     /// A sentence that says what to change.
     pub fn check(&self) -> Result<(), &'static str> {
         if self.resend_interval == VirtualDuration::ZERO {
-            return Err("the resend interval must be above zero, or a coordinator does nothing else");
+            return Err("`resend_interval` must be greater than zero");
         }
         Ok(())
     }

@@ -54,7 +54,11 @@ impl Abd {
             self.end_query(open, cx);
         } else {
             cx.note(|| {
-                format!("{}: asks what the others hold; it holds {:?}", name(id), self.registers.get(key))
+                format!(
+                    "{}: queries the other replicas; its local version is {:?}",
+                    name(id),
+                    self.registers.get(key)
+                )
             });
             ask(&open, cx);
             self.desk.put(open);
@@ -86,7 +90,7 @@ impl Abd {
     fn end_query(&mut self, open: Open<Work>, cx: &mut Context<'_, Self>) {
         let Open { id, key, work: Work { writes, phase }, .. } = open;
         let Phase::Query { newest, at } = phase else { unreachable!("only a query ends") };
-        cx.note(|| format!("{}: the newest that it has heard of is {newest:?}, at {at}", name(id)));
+        cx.note(|| format!("{}: the newest version is {newest:?}, from {at}", name(id)));
         let stamped = match &writes {
             Some(content) => {
                 // Greater than any stamp of a write that was complete when this one began: each is at a majority,
@@ -151,7 +155,7 @@ impl Abd {
     fn end_store(&mut self, id: RequestId, cx: &mut Context<'_, Self>) {
         let Some(open) = self.desk.take_if_reached(id) else { return };
         let Phase::Store { stamped, .. } = open.work.phase else { unreachable!("only a store ends") };
-        cx.note(|| format!("{}: a majority has {:?}", name(id), stamped.stamp));
+        cx.note(|| format!("{}: a majority has stored {:?}", name(id), stamped.stamp));
         let reply =
             if open.work.writes.is_some() { Reply::Done } else { Reply::Value(stamped.content.value()) };
         self.answer(id, reply, cx);

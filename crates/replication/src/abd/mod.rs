@@ -79,7 +79,7 @@ impl Replica for Abd {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check() {
-            panic!("an ABD node can't run: {why}");
+            panic!("invalid ABD configuration: {why}");
         }
         let mut node = Self {
             config: Told(config.clone()),

@@ -5,23 +5,23 @@ use crate::common::weakenings;
 weakenings! {
     NoWriteBack: "abd-no-write-back",
         "DDIA Fig 9-6; Attiya, Bar-Noy and Dolev 1995, §3; scylla#29387",
-        "A read answers what it found without making sure that a majority has it.";
+        "A read returns its value without writing it back to a majority.";
     AsyncWriteBack: "abd-async-write-back",
         "scylla#28125 (a proposal)",
-        "A read answers first and writes back afterwards.";
+        "A read returns before its write-back completes.";
     WriterSkipsQuery: "abd-writer-skips-query",
         "Lynch and Shvartsman 1997",
-        "A writer stamps by its own counter, without asking a majority what the newest stamp is.";
+        "A writer takes its timestamp from a local counter instead of querying a majority for the highest timestamp.";
     NoTagTiebreak: "abd-no-tag-tiebreak",
         "cockroach#168541, super-productivity#9024, ai-memory#344",
-        "Of two writes with one counter each node keeps the one it saw first.";
+        "Timestamp ties are not broken by node ID, so each replica keeps whichever write arrived first.";
     HalfIsMajority: "abd-half-is-majority",
         "Attiya, Bar-Noy and Dolev 1995, section 3: any two majorities have a processor in common",
-        "Of an even number of nodes a half counts as a majority, so two quorums may have no node in common.";
+        "In a cluster of even size, half of the nodes count as a majority, so two quorums may not intersect.";
     StoreWithoutCompare: "abd-store-without-compare",
         "Attiya, Bar-Noy and Dolev 1995",
-        "A replica stores whatever arrives last, however old it is.";
+        "A replica stores every write that arrives, even if it already has a newer one.";
     FoundBeforeSync: "abd-found-before-sync",
-        "a bug that this project once had; the rule of every log: raft-ack-before-fsync",
-        "A replica tells a reader of a write that its disk does not have yet, and may give its stamp again after a crash.";
+        "Found in Anachron's own implementation; analogous to raft-ack-before-fsync",
+        "A replica exposes a write to a reader before syncing it, and may reuse its timestamp after a crash.";
 }

@@ -59,18 +59,16 @@ impl Config {
     /// A sentence that says what to change.
     pub fn check(&self, nodes: usize) -> Result<(), &'static str> {
         if nodes < 2 {
-            return Err("a chain takes two nodes at least: the master and one that keeps the objects");
+            return Err("chain replication requires at least 2 nodes: the master and one replica");
         }
         if self.master.is_some_and(|master| master.index() >= nodes) {
-            return Err("the master must be one of the cluster's nodes");
+            return Err("`master` must be a node of the cluster");
         }
         if self.heartbeat_interval == VirtualDuration::ZERO || self.resend_interval == VirtualDuration::ZERO {
-            return Err("intervals must be above zero, or a node does nothing else");
+            return Err("all intervals must be greater than zero");
         }
         if self.suspicion_timeout <= self.heartbeat_interval {
-            return Err(
-                "the suspicion time-out must be above the heartbeat interval, or everybody is suspected",
-            );
+            return Err("`suspicion_timeout` must be longer than `heartbeat_interval`");
         }
         Ok(())
     }

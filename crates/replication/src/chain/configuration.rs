@@ -30,7 +30,7 @@ impl Configuration {
     /// The next configuration: these members, the last of them perhaps without the state.
     #[must_use]
     pub fn next(&self, chain: Vec<NodeId>, joining: Option<NodeId>) -> Self {
-        assert!(!chain.is_empty(), "somebody has to keep the data");
+        assert!(!chain.is_empty(), "a chain must have at least one member");
         assert!(joining.is_none_or(|node| chain.len() > 1 && chain.last() == Some(&node)));
         Self { epoch: Epoch(self.epoch.0 + 1), chain: chain.into(), joining }
     }

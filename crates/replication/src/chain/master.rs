@@ -130,7 +130,7 @@ impl Master {
         self.current = self.current.next(chain, joining);
         cx.append(Record::Configured(self.current.clone()));
         cx.sync();
-        cx.note(|| format!("makes {:?}", self.current));
+        cx.note(|| format!("reconfigures the chain to {:?}", self.current));
         for peer in cx.peers() {
             self.inform(peer, cx);
         }

@@ -61,7 +61,7 @@ impl Chain {
         if configuration.epoch <= self.configuration.epoch {
             return;
         }
-        cx.note(|| format!("learns of {configuration:?}"));
+        cx.note(|| format!("receives the configuration {configuration:?}"));
         cx.append(Record::Configured(configuration.clone()));
         self.configure(configuration);
         if !self.configuration.has(self.me) {
@@ -247,7 +247,7 @@ impl Chain {
         if self.complete {
             return self.acknowledge(cx);
         }
-        cx.note(|| format!("takes over {state:?} and {} more", updates.len()));
+        cx.note(|| format!("installs {state:?} and {} more updates", updates.len()));
         let record = Record::Transferred { state: Arc::clone(&state), updates: Arc::clone(&updates) };
         let position = cx.append(record);
         self.history.replace(&state, &updates, position);

@@ -156,7 +156,7 @@ impl Replica for Chain {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check(cx.nodes()) {
-            panic!("a chain can't run: {why}");
+            panic!("invalid chain replication configuration: {why}");
         }
         let master = config.master(cx.nodes());
         let mut node = Self {

@@ -33,7 +33,7 @@ impl CausalClock for Dotted {
     }
 
     fn after(past: VersionVector, dot: Dot) -> Self {
-        assert!(!past.covers(dot), "a write can't have been seen before it is made: {dot:?} in {past:?}");
+        assert!(!past.covers(dot), "a write cannot be in its own causal past: {dot:?} is in {past:?}");
         Self { dot, past }
     }
 

@@ -128,14 +128,14 @@ impl Config {
     pub fn check(&self, nodes: usize) -> Result<(), &'static str> {
         let replicas = self.replicas.map_or(nodes, usize::from);
         if !(1..=nodes).contains(&replicas) {
-            return Err("the number of replicas must be at least 1 and at most the number of nodes");
+            return Err("the number of replicas must be between 1 and the number of nodes");
         }
         let possible = 1..=replicas;
         if !possible.contains(&usize::from(self.read_quorum)) {
-            return Err("the read quorum must be at least 1 and at most the number of replicas");
+            return Err("the read quorum must be between 1 and the number of replicas");
         }
         if !possible.contains(&usize::from(self.write_quorum)) {
-            return Err("the write quorum must be at least 1 and at most the number of replicas");
+            return Err("the write quorum must be between 1 and the number of replicas");
         }
         let durations = [
             Some(self.resend_interval),
@@ -146,16 +146,16 @@ impl Config {
             self.request_timeout,
         ];
         if durations.contains(&Some(VirtualDuration::ZERO)) {
-            return Err("intervals and time-outs must be above zero, or a node does nothing else");
+            return Err("all intervals and timeouts must be greater than zero");
         }
         if self.quorums == Quorums::Sloppy && self.hint_after.is_none() {
-            return Err(
-                "sloppy quorums count the nodes that keep a write for a home: set hint_after as well",
-            );
+            return Err("sloppy quorums require hinted handoff\nhint: set `hint_after`");
         }
         let starts_empty = self.initial_value == Value::Null && self.own_initial.is_empty();
         if self.tombstone_grace.is_some() && !starts_empty {
-            return Err("a key whose tombstone is gone reads as never written: registers must start at null");
+            return Err(
+                "`tombstone_grace` requires an initial value of null, because a purged key reads as never written",
+            );
         }
         Ok(())
     }

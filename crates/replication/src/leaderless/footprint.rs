@@ -104,7 +104,7 @@ fn bytes<V: Versioning>(crowd: Crowd, actors: Actors) -> usize {
 /// The table of some crowds, as text: one line each, bytes by kind.
 pub fn table(crowds: &[Crowd]) -> String {
     let heads = ["nodes", "writers", "lamport", "vector", "wall clock", "hybrid", "client vector", "dotted"];
-    let mut text = String::from("bytes of metadata that say when a value was written\n");
+    let mut text = String::from("bytes of version metadata per value\n");
     let line = |text: &mut String, cells: &[String]| {
         for (cell, head) in cells.iter().zip(heads) {
             write!(text, "{cell:>width$}  ", width = head.len()).expect("writing to a string");

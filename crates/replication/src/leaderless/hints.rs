@@ -110,7 +110,9 @@ impl<V: Versioning> Leaderless<V> {
                         *stand_in = Some(node);
                         let versions = followed.versions.clone();
                         cx.note(|| {
-                            format!("asks {node} to keep {versions:?} for {home}, which does not answer")
+                            format!(
+                                "sends {versions:?} to {node} as a hint for {home}, which is not responding"
+                            )
                         });
                         let hinted = Message::Hinted { id, key, versions, home };
                         cx.send_after_sync(cx.appended(), node, hinted);
@@ -159,7 +161,7 @@ impl<V: Versioning> Leaderless<V> {
         self.hints.keep(home, key, versions, self.config.order());
         self.append(Record::Hint { home, key, versions: versions.clone() }, cx);
         let pending = self.hints.len();
-        cx.note(|| format!("keeps {versions:?} for {home}; hints pending: {pending}"));
+        cx.note(|| format!("stores {versions:?} as a hint for {home}; hints pending: {pending}"));
         self.hand_off_later(cx);
     }
 
@@ -204,7 +206,7 @@ impl<V: Versioning> Leaderless<V> {
         if self.hints.kept.get(&(home, key)).is_some_and(|kept| kept.mark() == mark) {
             self.end_hint(home, key, cx);
             let pending = self.hints.len();
-            cx.note(|| format!("has handed over what it kept for {home}; hints pending: {pending}"));
+            cx.note(|| format!("completes a hinted handoff to {home}; hints pending: {pending}"));
         }
     }
 

@@ -117,7 +117,7 @@ impl<V: Versioning> Replica for Leaderless<V> {
 
     fn boot(config: &Config, disk: Disk<'_, Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check(cx.nodes()) {
-            panic!("a leaderless node can't run: {why}");
+            panic!("invalid leaderless configuration: {why}");
         }
         let named = disk.records.iter().find_map(|record| match record {
             Record::Disk(name) => Some(*name),

@@ -21,7 +21,7 @@ impl<V: Versioning> Leaderless<V> {
             if !held.clone().merge(merged, order) {
                 continue;
             }
-            cx.note(|| format!("repairs {node}, which holds {held:?}, with {merged:?}"));
+            cx.note(|| format!("sends {merged:?} to repair {node}, which has {held:?}"));
             if *node == cx.me() {
                 self.receive(key, merged, cx);
             } else {

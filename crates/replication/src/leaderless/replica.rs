@@ -48,13 +48,13 @@ impl<V: Versioning> Leaderless<V> {
         if self.registers.store(key, versions, self.config.storing()) {
             let held = self.registers.get(key).clone();
             if held != *versions {
-                cx.note(|| format!("holds {held:?}"));
+                cx.note(|| format!("stores {held:?}"));
             }
             self.append(Record::Holds { key, versions: held }, cx);
             self.watch_tombstone(key, cx);
         } else if self.registers.get(key).mark() != versions.mark() {
             let held = self.registers.get(key);
-            cx.note(|| format!("drops {versions:?}, because it holds {held:?}"));
+            cx.note(|| format!("discards {versions:?} in favour of {held:?}"));
         }
     }
 

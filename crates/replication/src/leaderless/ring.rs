@@ -18,7 +18,7 @@ impl Ring {
     pub(super) fn new(nodes: usize, replicas: Option<u16>) -> Self {
         let nodes = u32::try_from(nodes).expect("node ids have 16 bits");
         let replicas = replicas.map_or(nodes, u32::from);
-        assert!((1..=nodes).contains(&replicas), "{replicas} homes among {nodes} nodes");
+        assert!((1..=nodes).contains(&replicas), "cannot place {replicas} replicas on {nodes} nodes");
         Self { nodes, replicas }
     }
 

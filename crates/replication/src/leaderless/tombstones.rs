@@ -74,7 +74,7 @@ impl<V: Versioning> Leaderless<V> {
         for key in old {
             if self.weak(Weakening::TombstoneGcEarly) {
                 let tombstone = self.registers.get(key).clone();
-                cx.note(|| format!("forgets {tombstone:?}, whoever has not heard of it"));
+                cx.note(|| format!("purges {tombstone:?} without checking that every replica has it"));
                 self.purge(key, &tombstone, cx);
             } else {
                 self.bury(key, cx);
@@ -92,7 +92,7 @@ impl<V: Versioning> Leaderless<V> {
         let versions = self.registers.get(key).clone();
         let missing: Vec<NodeId> = cx.peers().filter(|peer| !tombstone.buried_at.contains(peer)).collect();
         if missing.is_empty() {
-            cx.note(|| format!("forgets {versions:?}: every replica has had it"));
+            cx.note(|| format!("purges {versions:?}, which every replica has received"));
             let stored = tombstone.stored;
             for peer in cx.peers().collect::<Vec<_>>() {
                 cx.send_after_sync(stored, peer, Message::Purge { key, versions: versions.clone() });

@@ -76,29 +76,32 @@ impl Settings {
         if self.lock_nodes == 0 {
             return Err((
                 "lock_nodes",
-                "no node is left to give locks: besides one for the resource and two for workers there must be at least one more",
+                "the cluster is too small: it needs at least one lock server in addition to the resource and two workers",
             ));
         }
         if nodes < usize::from(self.lock_nodes) + 2 {
             return Err((
                 "lock_nodes",
-                "behind the lock nodes there must be a node for the resource and one for a worker",
+                "too many lock servers: the cluster also needs a node for the resource and at least one worker",
             ));
         }
         if self.ttl <= self.drift_allowance() {
             return Err((
                 "ttl",
-                "a lock must last longer than the allowance for drifting clocks, a hundredth and 2 ms",
+                "the lock's time to live must exceed the clock drift allowance (1% plus 2 ms)",
             ));
         }
         if self.ttl - self.drift_allowance() <= self.work_time {
-            return Err(("work_time", "a lock must last longer than the work under it"));
+            return Err((
+                "work_time",
+                "`work_time` must be shorter than `ttl` minus the clock drift allowance",
+            ));
         }
         if self.resend_interval == VirtualDuration::ZERO || self.retry_delay == VirtualDuration::ZERO {
-            return Err(("resend_interval", "pauses must be above zero, or a worker does nothing else"));
+            return Err(("resend_interval", "`resend_interval` and `retry_delay` must be greater than zero"));
         }
         if self.method == Method::Redlock && self.checks_token {
-            return Err(("resource", "Redlock gives no tokens that a resource could check"));
+            return Err(("resource", "Redlock does not issue fencing tokens for the resource to check"));
         }
         Ok(())
     }

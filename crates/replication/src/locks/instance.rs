@@ -114,7 +114,9 @@ impl Replica for Instance {
             node.silent_until = cx.now() + config.ttl;
             let until = node.silent_until;
             cx.note(|| {
-                format!("stays away until {until} by its clock: what it has granted before runs out by then")
+                format!(
+                    "delays its restart until {until} local time, when all earlier locks will have expired"
+                )
             });
         }
         cx.sync();
@@ -130,7 +132,7 @@ impl Replica for Instance {
         let now = cx.wall_clock();
         if self.held.get(&key).is_some_and(|held| held.expires <= now) {
             self.delete(key, cx);
-            cx.note(|| "a lock has run out".to_owned());
+            cx.note(|| "expires a lock".to_owned());
         }
         let answer = match operation {
             Operation::Claim(value) => {

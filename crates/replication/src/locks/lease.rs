@@ -259,7 +259,7 @@ impl Lease {
         }
         let takes_over = standing.owner.is_some();
         if takes_over {
-            cx.note(|| "finds a lease that has run out and takes the lock over".to_owned());
+            cx.note(|| "finds an expired lease and takes over the lock".to_owned());
         }
         let keeps_token = takes_over && errand.settings.weak(Weakening::TokenReused);
         let token = if keeps_token { standing.token } else { standing.token + 1 };
@@ -281,7 +281,7 @@ impl Lease {
         self.until = since + (errand.settings.ttl - errand.settings.drift_allowance());
         let (token, until) = (standing.token, self.until);
         cx.set_timer(errand.alarm(Alarm::Renew), VirtualDuration(errand.settings.ttl.0 / 3));
-        cx.note(|| format!("holds the lock until {until} by its clock, token {token}"));
+        cx.note(|| format!("holds the lock until {until} local time, with token {token}"));
     }
 
     /// What the third field says in the next record.
@@ -300,7 +300,7 @@ impl Lease {
     fn loses<L: Replica>(&mut self, cx: &mut Context<'_, Guarded<L>>) -> News {
         self.held = None;
         self.until = VirtualTime::ZERO;
-        cx.note(|| "has lost its lease to somebody".to_owned());
+        cx.note(|| "has lost its lease to another worker".to_owned());
         News::Lost
     }
 

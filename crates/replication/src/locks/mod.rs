@@ -142,7 +142,7 @@ impl<L: Replica> Replica for Guarded<L> {
     fn boot(config: &Self::Config, disk: Disk<'_, Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         let Config { settings, lock_service } = config;
         if let Err((setting, why)) = settings.check(cx.nodes()) {
-            panic!("a cluster with locks can't run: {setting}: {why}");
+            panic!("invalid lock configuration: {setting}: {why}");
         }
         let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
         let layout = Layout { lock_nodes: settings.lock_nodes, nodes };

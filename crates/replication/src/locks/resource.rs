@@ -138,7 +138,9 @@ impl Resource {
         let Some(token) = visit.token.filter(|_| self.checks_token) else { return Ok(()) };
         let fence = self.fences.get(&key).copied();
         if fence.is_some_and(|fence| token < fence) {
-            cx.note(|| format!("rejects token {token}: has seen {}", fence.unwrap_or(token)));
+            cx.note(|| {
+                format!("rejects token {token}: it has already seen token {}", fence.unwrap_or(token))
+            });
             return Err(Message::Rejected { visit });
         }
         if raises && fence != Some(token) {

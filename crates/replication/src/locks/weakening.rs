@@ -6,28 +6,28 @@ use crate::common::weakenings;
 weakenings! {
     TokenReused: "lock-token-not-increased",
         "Kleppmann 2016: a token is a number that increases every time a client acquires the lock",
-        "Who takes over a lease that has run out gets the token of the one before.";
+        "A worker that takes over an expired lease receives the same fencing token as the previous holder.";
     WallClockExpiry: "lock-expiry-by-wall-clock",
         "Kubernetes client-go, package leaderelection: clock skew; Burrows 2006 (Chubby), section 2.8",
-        "A lease says until when it lasts by its holder's wall clock, and others compare that with their own.";
+        "A lease's expiry time comes from the holder's wall clock, and other workers compare it with their own clocks.";
     TakeoverUnwatched: "lock-takeover-of-a-renewed-lease",
-        "etcd#15247, etcd#12528, etcd#16822: an expiry that was decided long ago revokes a lease that was renewed since",
-        "Who has waited for a lease to run out takes over whatever is there by then, renewed or not.";
+        "etcd#15247, etcd#12528, etcd#16822: a stale expiry decision revokes a lease that has since been renewed",
+        "A worker that has waited for a lease to expire takes over the lock even if the lease has since been renewed.";
     LeaseFromAnswer: "lock-lease-from-answer",
         "Gray and Cheriton 1989, section 3: the holder's term must end before the grantor's",
-        "A holder counts its lease from when it heard of the grant, not from when it asked.";
+        "A holder measures its lease from when it received the grant instead of when it sent the request.";
     ReadUnfenced: "resource-read-without-token",
         "Kleppmann 2016: the storage takes an active role in checking tokens",
-        "The resource checks tokens when it is written to, and takes no note of them when it is read.";
+        "The resource checks fencing tokens on writes but ignores them on reads.";
     FenceInMemory: "resource-fence-in-memory",
-        "Kleppmann 2016, with a restart of the storage in between",
-        "The resource forgets the greatest token it has seen when it restarts.";
+        "Kleppmann 2016, extended with a restart of the storage service",
+        "The resource does not persist the highest fencing token, so it loses the token on restart.";
     ElapsedIgnored: "redlock-elapsed-ignored",
         "Redis documentation, Distributed Locks with Redis, steps 3 and 4",
-        "A Redlock client counts the lock's validity from when it has the majority, not from when it began to ask.";
+        "A Redlock client does not subtract the time spent acquiring the lock from the lock's validity time.";
     DeleteAny: "redlock-delete-without-compare",
         "Redis documentation, Distributed Locks with Redis: removing a lock that was created by another client",
-        "A Redlock client gives the lock back by deleting the key, also if another client holds it by now.";
+        "A Redlock client releases the lock by deleting the key, even if another client has since acquired it.";
 }
 
 impl Weakening {

@@ -269,7 +269,7 @@ impl Worker {
                 cx.set_timer(super::Timer::Job(client, Alarm::Work), self.settings.work_time);
             }
         } else {
-            cx.note(|| "has too little of its lease left to do the work".to_owned());
+            cx.note(|| "has too little time left on its lease to do the work".to_owned());
             self.release_and_begin_anew(client, cx);
         }
     }
@@ -426,7 +426,7 @@ impl Worker {
             Stage::Writing { .. } => cx.reply(id, Answer::Unknown),
             _ => return,
         }
-        cx.note(|| "does not reach the resource and gives the lock back".to_owned());
+        cx.note(|| "cannot reach the resource and releases the lock".to_owned());
         self.release(client, None, cx);
     }
 

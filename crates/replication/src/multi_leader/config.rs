@@ -61,12 +61,10 @@ impl Config {
     /// A sentence that says what to change.
     pub fn check(&self, nodes: usize) -> Result<(), &'static str> {
         if self.resend_interval == VirtualDuration::ZERO {
-            return Err("the resend interval must be above zero, or a leader does nothing else");
+            return Err("`resend_interval` must be greater than zero");
         }
         match self.topology {
-            Topology::Star { hub } if hub.index() >= nodes => {
-                Err("the hub of the star must be one of the nodes")
-            }
+            Topology::Star { hub } if hub.index() >= nodes => Err("`hub` must be a node of the cluster"),
             _ => Ok(()),
         }
     }

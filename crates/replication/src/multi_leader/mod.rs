@@ -149,13 +149,15 @@ impl<V: Versioning> MultiLeader<V> {
         let ready = self.inbox.take_in(update.clone());
         if ready.is_empty() {
             let (dot, seen, applied) = (update.dot, &update.seen, self.inbox.applied());
-            cx.note(|| format!("holds {dot:?} back, which has seen {seen:?}: here is {applied:?}"));
+            cx.note(|| {
+                format!("buffers {dot:?}, which depends on {seen:?}; it has applied only {applied:?}")
+            });
         }
         for update in ready {
             self.apply(&update);
             let held = self.registers.get(update.key);
             if *held != update.versions {
-                cx.note(|| format!("{:?} arrives, and it holds {held:?}", update.versions));
+                cx.note(|| format!("receives {:?} and stores {held:?}", update.versions));
             }
         }
     }
@@ -199,7 +201,7 @@ impl<V: Versioning> Replica for MultiLeader<V> {
 
     fn boot(config: &Config, disk: Disk<'_, Self::Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check(cx.nodes()) {
-            panic!("a leader can't run: {why}");
+            panic!("invalid multi-leader configuration: {why}");
         }
         let named = disk.records.iter().find_map(|record| match record {
             Record::Disk(name) => Some(*name),

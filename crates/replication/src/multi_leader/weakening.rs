@@ -5,17 +5,19 @@ use crate::common::weakenings;
 weakenings! {
     LamportNotMergedOnReceive: "lamport-not-merged-on-receive",
         "Lamport 1978, rule IR2",
-        "A leader's clock does not move past the stamps it receives, so its next write may be stamped as old.";
+        "A leader does not advance its Lamport clock when it receives a timestamp, so its next write may be \
+         ordered before an earlier one.";
     NoTagTiebreak: "abd-no-tag-tiebreak",
         "DDIA figure 5-12; cockroach#168541, super-productivity#9024",
-        "Of two writes with one counter each leader keeps its own for ever.";
+        "Timestamp ties are not broken by node ID, so each leader keeps its own write and the replicas never converge.";
     WallClock: "lww-wall-clock",
         "Jepsen: Cassandra; Kingsbury, The trouble with timestamps; DDIA figure 8-3",
-        "Writes are stamped by the wall clock: one from a leader whose clock is behind is dropped as old.";
+        "Writes use wall-clock timestamps, so a write from a leader whose clock is behind is discarded as stale.";
     ConcurrentDropped: "siblings-concurrent-dropped",
-        "Kingsbury, Jepsen: Riak (2013), allow_mult=false; Dynamo section 4.4: a version is forgotten if another descends from it",
-        "Of two versions that don't know of each other only one is kept.";
+        "Kingsbury, Jepsen: Riak (2013), allow_mult=false; Dynamo section 4.4: a version may be discarded \
+         only if another descends from it",
+        "Only one of two concurrent versions is kept.";
     VvActorReuse: "vv-actor-reuse",
         "riak_kv#679, riak_kv#726",
-        "A leader whose disk is lost counts its updates from one again, and the others take them for old ones.";
+        "A leader that loses its disk restarts its update counter, so the other leaders discard its new updates as duplicates.";
 }

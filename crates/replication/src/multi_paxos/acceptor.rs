@@ -63,7 +63,11 @@ impl Acceptor {
 
     /// Obeys no ballot below this one from now on. The record behind `position` says so.
     pub(super) fn promise(&mut self, ballot: Ballot, position: Position) {
-        assert!(ballot >= self.promised, "a promise of {} is broken by {ballot}", self.promised);
+        assert!(
+            ballot >= self.promised,
+            "promised ballot {} but accepted the lower ballot {ballot}",
+            self.promised
+        );
         (self.promised, self.promise_position) = (ballot, position);
     }
 
@@ -110,7 +114,7 @@ impl MultiPaxos {
         if ballot > promised {
             self.give_way_to(ballot, None, cx);
             self.promise(ballot, cx);
-            cx.note(|| format!("promises {candidate} ballot {ballot}"));
+            cx.note(|| format!("promises ballot {ballot} to {candidate}"));
         }
         // A candidate that has just been promised something is given time to make use of it.
         self.arm_election_timer(cx);

@@ -22,7 +22,7 @@ impl Command {
     /// As an observer sees it, in a ballot of this round.
     pub(super) fn shown(&self, round: u64) -> Datum {
         match self {
-            Self::NoOp => Datum::own(round, "nothing"),
+            Self::NoOp => Datum::own(round, "no-op"),
             Self::Client(request) => Datum::request(round, request),
             Self::Submitted(submission) => Datum::request(round, &submission.request),
         }

@@ -83,22 +83,16 @@ impl Config {
     pub fn check(&self) -> Result<(), ConfigError> {
         let wrong = |setting, message| Err(ConfigError { setting, message });
         if self.election_timeout_min == VirtualDuration::ZERO {
-            return wrong(
-                "election_timeout",
-                "the shortest election time-out must be above zero, or candidates never pause",
-            );
+            return wrong("election_timeout", "the minimum election timeout must be greater than zero");
         }
         if self.election_timeout_min > self.election_timeout_max {
-            return wrong("election_timeout", "the shortest election time-out must not be above the longest");
+            return wrong("election_timeout", "the minimum election timeout must not exceed the maximum");
         }
         if self.heartbeat_interval == VirtualDuration::ZERO {
-            return wrong(
-                "heartbeat_interval",
-                "the heartbeat interval must be above zero, or a leader does nothing else",
-            );
+            return wrong("heartbeat_interval", "`heartbeat_interval` must be greater than zero");
         }
         if self.decisions_per_message == 0 {
-            return wrong("decisions_per_message", "a message must be able to carry at least one decision");
+            return wrong("decisions_per_message", "`decisions_per_message` must be at least 1");
         }
         Ok(())
     }

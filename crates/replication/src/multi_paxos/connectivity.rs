@@ -39,7 +39,7 @@ impl MultiPaxos {
         agree.hear(cx.me());
         self.role = Role::Asking(Inquiry { ballot, agree });
         self.leader = None;
-        cx.note(|| "asks whether others miss the leader too".to_owned());
+        cx.note(|| "starts a pre-vote".to_owned());
         self.arm_election_timer(cx);
         for peer in cx.peers() {
             cx.send(peer, Message::RequestPreVote { ballot });
@@ -88,7 +88,7 @@ impl MultiPaxos {
         let answers = |(row, heard): (usize, &VirtualTime)| row == me.index() || now < *heard + timeout;
         let answering = leadership.heard.iter().enumerate().filter(|&heard| answers(heard)).count();
         if self.config.check_quorum && answering < majority(cx.nodes()) {
-            cx.note(|| format!("has heard of no majority for {timeout}, and no longer leads"));
+            cx.note(|| format!("steps down after {timeout} without contact with a majority"));
             self.leave_office(None, cx);
         }
     }

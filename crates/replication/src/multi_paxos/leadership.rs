@@ -102,7 +102,7 @@ impl MultiPaxos {
         self.heard_of_leader = Some(cx.now());
         if self.leader != Some(leader) {
             self.leader = Some(leader);
-            cx.note(|| format!("follows {leader} with ballot {ballot}"));
+            cx.note(|| format!("follows {leader} in ballot {ballot}"));
         }
         self.arm_election_timer(cx);
     }
@@ -124,7 +124,7 @@ impl MultiPaxos {
             return;
         }
         if matches!(self.role, Role::Leader(_)) {
-            cx.note(|| format!("no longer leads: ballot {own} is preempted by {ballot}"));
+            cx.note(|| format!("steps down: ballot {own} is preempted by {ballot}"));
         }
         self.leave_office(leader, cx);
     }

@@ -22,8 +22,10 @@ impl MultiPaxos {
             Learned::New => {}
             Learned::Known => return,
             Learned::Conflict => {
-                return cx
-                    .broken("one value per slot", format!("hears of another value chosen for slot {slot}"));
+                return cx.broken(
+                    "one value per slot",
+                    format!("learns that a different value was chosen for slot {slot}"),
+                );
             }
         }
         cx.append(Record::Decision(Chosen { slot, command }));
@@ -64,7 +66,7 @@ impl MultiPaxos {
         }
         if self.executed > before {
             let executed = self.executed;
-            cx.note(|| format!("knows the log to be chosen up to {executed}"));
+            cx.note(|| format!("learns that all slots up to {executed} are chosen"));
         }
     }
 

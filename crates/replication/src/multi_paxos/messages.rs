@@ -178,7 +178,7 @@ impl fmt::Debug for Message {
             Self::Heartbeat { ballot, chosen } => write!(f, "Heartbeat({ballot}, chosen up to {chosen})"),
             Self::RequestPreVote { ballot } => write!(f, "RequestPreVote({ballot})"),
             Self::PreVote { ballot, granted } => {
-                write!(f, "PreVote({ballot}, {})", if *granted { "granted" } else { "refused" })
+                write!(f, "PreVote({ballot}, {})", if *granted { "granted" } else { "denied" })
             }
             Self::Following { ballot } => write!(f, "Following({ballot})"),
             Self::Missing { from } => write!(f, "Missing(from slot {from})"),

@@ -159,7 +159,7 @@ impl Replica for MultiPaxos {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check() {
-            panic!("a Multi-Paxos node can't run: {why}");
+            panic!("invalid Multi-Paxos configuration: {why}");
         }
         let first_boot = disk.records.is_empty() && !disk.torn_tail;
         let position = cx.appended();
@@ -187,7 +187,7 @@ impl Replica for MultiPaxos {
         }
         if !first_boot {
             let (promised, chosen) = (node.acceptor.promised(), node.log.chosen_up_to());
-            cx.note(|| format!("restarts: has promised ballot {promised}; slots up to {chosen} are chosen"));
+            cx.note(|| format!("restarts with promised ballot {promised}; slots up to {chosen} are chosen"));
         }
         // What was read may have come from a cache: it is made durable before anything is said about it.
         node.end_step(cx);

@@ -70,7 +70,7 @@ impl MultiPaxos {
             return;
         }
         let from = self.log.first_open();
-        cx.note(|| format!("asks for promises of ballot {ballot} from slot {from} on"));
+        cx.note(|| format!("starts phase 1 of ballot {ballot} from slot {from}"));
         // The own promise is what keeps a ballot from being used twice, so it is durable before anyone hears of the
         // ballot. Otherwise: n1 gets A accepted by n2 in ballot 1.n1, crashes, forgets, and uses 1.n1 again, now to
         // propose B to n3. Two values in one ballot, and the highest ballot no longer tells them apart.
@@ -157,10 +157,10 @@ impl MultiPaxos {
         cx.note(|| {
             let work = match (slots.len(), gaps) {
                 (0, _) => String::new(),
-                (all, 0) => format!("; proposes {all} again"),
-                (all, gaps) => format!("; proposes {} again and fills {gaps} with no-ops", all - gaps),
+                (all, 0) => format!("; re-proposes {all}"),
+                (all, gaps) => format!("; re-proposes {} and fills {gaps} with no-ops", all - gaps),
             };
-            format!("leads with ballot {}: a majority has promised{work}", scout.ballot)
+            format!("becomes leader in ballot {} with promises from a majority{work}", scout.ballot)
         });
         self.begin_leadership(scout.ballot, slot, cx);
         for slot in slots {

@@ -47,7 +47,7 @@ impl Raft {
         let timeout = self.config.election_timeout_max;
         if !self.configurations.most(|node| heard(node) + timeout > now) {
             let heard_of_majority = self.configurations.agreed(heard);
-            cx.note(|| format!("has heard of no majority for {}", now.since(heard_of_majority)));
+            cx.note(|| format!("has had no contact with a majority for {}", now.since(heard_of_majority)));
             self.step_down(cx);
         }
     }

@@ -52,7 +52,7 @@ impl Raft {
     fn commit_up_to(&mut self, commit: Index, cx: &mut Context<'_, Self>) {
         assert!(self.commit < commit, "the commit index only grows");
         self.commit = commit;
-        cx.note(|| format!("knows the log to be committed up to {commit}"));
+        cx.note(|| format!("advances its commit index to {commit}"));
     }
 
     /// Brings the state machine up to what is committed and answers whoever waits for it. Part of every step's end.

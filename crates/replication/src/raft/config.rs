@@ -130,44 +130,38 @@ impl Config {
             );
         }
         if self.election_timeout_min > self.election_timeout_max {
-            return wrong("election_timeout", "the shortest election time-out must not be above the longest");
+            return wrong("election_timeout", "the minimum election timeout must not exceed the maximum");
         }
         if self.heartbeat_interval == VirtualDuration::ZERO {
-            return wrong(
-                "heartbeat_interval",
-                "the heartbeat interval must be above zero, or a leader does nothing else",
-            );
+            return wrong("heartbeat_interval", "`heartbeat_interval` must be greater than zero");
         }
         if self.entries_per_message == 0 {
-            return wrong("entries_per_message", "a message must be able to carry at least one entry");
+            return wrong("entries_per_message", "`entries_per_message` must be at least 1");
         }
         if self.snapshot_after == Some(0) {
-            return wrong("snapshot_after", "a snapshot covers at least one entry");
+            return wrong("snapshot_after", "`snapshot_after` must be at least 1");
         }
         if self.reads == Reads::Lease && !self.check_quorum {
             return wrong(
                 "check_quorum",
-                "leases need it: they rest on the promise of followers not to elect another leader for a while",
+                "lease reads require `check_quorum`, which prevents followers from electing a new leader during a lease",
             );
         }
         if self.clock_drift_bound_ppm >= 1_000_000 {
-            return wrong(
-                "clock_drift_bound_ppm",
-                "a clock that may be off by its whole rate bounds nothing; expected less than 1000000",
-            );
+            return wrong("clock_drift_bound_ppm", "the clock drift bound must be less than 1000000 ppm");
         }
         let exists = |node: &NodeId| node.index() < nodes;
         if !self.initial_voters.iter().all(exists) {
-            return wrong("voters", "there is no such node");
+            return wrong("voters", "the list contains an unknown node");
         }
         if !self.initial_learners.iter().all(exists) {
-            return wrong("learners", "there is no such node");
+            return wrong("learners", "the list contains an unknown node");
         }
         if self.initial_learners.iter().any(|node| self.initial_voters.contains(node)) {
-            return wrong("learners", "a node is a voter or a learner, not both");
+            return wrong("learners", "a node cannot be both a voter and a learner");
         }
         if self.first_configuration(nodes).voters().is_empty() {
-            return wrong("voters", "a cluster has at least one voter");
+            return wrong("voters", "the cluster must have at least one voter");
         }
         Ok(())
     }

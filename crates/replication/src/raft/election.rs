@@ -77,7 +77,7 @@ impl Raft {
         self.refuse_reads_without_index(None, cx);
         self.save_vote(cx);
         let term = self.term;
-        cx.note(|| format!("stands for election in term {term}"));
+        cx.note(|| format!("starts an election for term {term}"));
         self.arm_election_timer(cx);
         let candidate = self.candidate(term);
         // Durable first. Otherwise: n1 of five asks in term 7, three vote, and n1 leads and sends entry A. It crashes
@@ -163,7 +163,7 @@ impl Raft {
             let (term, votes) = (self.term, std::mem::take(votes));
             cx.note(|| {
                 let names: Vec<_> = votes.iter().map(ToString::to_string).collect();
-                format!("leads term {term}: votes of {}", names.join(", "))
+                format!("becomes leader of term {term} with votes from {}", names.join(", "))
             });
             self.take_office(cx);
         }
@@ -208,7 +208,7 @@ impl Raft {
             self.matched_before = leadership.progress.iter().map(|progress| progress.matched).collect();
         }
         let term = self.term;
-        cx.note(|| format!("no longer leads term {term}"));
+        cx.note(|| format!("steps down as leader of term {term}"));
         let refused = Answer::Refused(Refusal::NotLeader { leader: successor });
         for read in &leadership.reads {
             match read.asker {

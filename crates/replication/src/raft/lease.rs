@@ -99,7 +99,7 @@ impl Raft {
         }
         if first && lease.from.is_some() {
             let term = self.term;
-            cx.note(|| format!("holds a lease on the leadership of term {term}"));
+            cx.note(|| format!("holds a leader lease in term {term}"));
         }
     }
 

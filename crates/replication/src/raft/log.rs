@@ -110,7 +110,7 @@ impl Entry {
     pub(super) fn shown(&self) -> Datum {
         let term = self.term.0;
         match &self.command {
-            Command::NoOp => Datum::own(term, "nothing"),
+            Command::NoOp => Datum::own(term, "no-op"),
             Command::Configuration(configuration) => Datum::own(term, format!("members {configuration}")),
             Command::Submitted(submission) => Datum::request(term, &submission.request),
             Command::Client(request) => Datum::request(term, request),

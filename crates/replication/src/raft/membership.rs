@@ -49,7 +49,7 @@ impl Configuration {
         let (voters, outgoing, learners) = (sorted(voters), sorted(outgoing), sorted(learners));
         assert!(
             !learners.iter().any(|node| voters.contains(node)),
-            "a node is a voter or a learner, not both"
+            "a node cannot be both a voter and a learner"
         );
         Self { voters, outgoing, learners, members }
     }
@@ -173,7 +173,7 @@ impl fmt::Display for Configuration {
         }
         f.write_str(&list(&self.voters))?;
         if !self.learners.is_empty() {
-            write!(f, ", learning {}", list(&self.learners))?;
+            write!(f, ", learners {}", list(&self.learners))?;
         }
         Ok(())
     }

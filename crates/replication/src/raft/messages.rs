@@ -191,7 +191,7 @@ impl Candidate {
 }
 
 fn granted(granted: bool) -> &'static str {
-    if granted { "granted" } else { "refused" }
+    if granted { "granted" } else { "denied" }
 }
 
 /// One line a reader of a trace can follow.
@@ -230,10 +230,13 @@ impl fmt::Debug for Message {
                 match outcome {
                     AppendOutcome::Matched { index } => write!(f, "matched {index}")?,
                     AppendOutcome::Conflict { previous_index, term: Term(0), first } => {
-                        write!(f, "no entry {previous_index}, lacks all from {first}")?;
+                        write!(f, "no entry {previous_index}, missing entries from {first}")?;
                     }
                     AppendOutcome::Conflict { previous_index, term, first } => {
-                        write!(f, "entry {previous_index} is of term {term} here, as from {first}")?;
+                        write!(
+                            f,
+                            "conflict at entry {previous_index}: term {term}, which starts at {first}"
+                        )?;
                     }
                     AppendOutcome::StaleTerm => f.write_str("stale term")?,
                 }

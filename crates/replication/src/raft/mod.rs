@@ -278,7 +278,7 @@ impl Replica for Raft {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check(cx.nodes()) {
-            panic!("a Raft node can't run: {why}");
+            panic!("invalid Raft configuration: {why}");
         }
         let first_boot = disk.records.is_empty() && !disk.torn_tail;
         let position = cx.appended();
@@ -320,10 +320,13 @@ impl Replica for Raft {
             cx.sync();
             raft.keep_promise_of_the_past(cx);
             cx.note(|| {
-                let snapshot =
-                    if base > Index::ZERO { format!(", a snapshot up to {base}") } else { String::new() };
+                let snapshot = if base > Index::ZERO {
+                    format!(" and a snapshot up to index {base}")
+                } else {
+                    String::new()
+                };
                 format!(
-                    "restarts in term {}; its last entry is {}{snapshot}",
+                    "restarts in term {} with last log entry {}{snapshot}",
                     raft.term,
                     raft.log.last_index()
                 )
@@ -344,7 +347,7 @@ impl Replica for Raft {
     fn on_message(&mut self, from: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         if matches!(message, Message::RequestVote(_)) && self.stands_by_a_leader(cx) {
             // Not even the term is taken over: that alone would unseat the leader.
-            return cx.note(|| format!("hears of its leader and pays no heed to the candidate {from}"));
+            return cx.note(|| format!("ignores the candidate {from} because it has a live leader"));
         }
         if message.term() > self.term {
             let leader = message.is_from_leader().then_some(from);

@@ -152,7 +152,7 @@ impl Raft {
         };
         let index = self.log.append(entry, position);
         if let Some(configuration) = configuration {
-            cx.note(|| format!("takes up the configuration {configuration} with entry {index}"));
+            cx.note(|| format!("adopts the configuration {configuration} at index {index}"));
             self.configurations.append(index, configuration);
         }
         index
@@ -169,16 +169,16 @@ impl Raft {
         let first = keep.next();
         if self.commit > keep {
             let commit = self.commit;
-            cx.broken("Leader Completeness", format!("drops committed entries, {first} to {commit}"));
+            cx.broken("Leader Completeness", format!("discards the committed entries {first} to {commit}"));
         }
         cx.note(|| {
             let what =
                 if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
-            format!("drops its {what} in favour of the leader's")
+            format!("discards its conflicting {what}")
         });
         if falls_back {
             let configuration = Arc::clone(self.configurations.in_force());
-            cx.note(|| format!("falls back to the configuration {configuration}"));
+            cx.note(|| format!("reverts to the configuration {configuration}"));
         }
         self.roll_back(keep);
     }

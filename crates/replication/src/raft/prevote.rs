@@ -23,7 +23,7 @@ impl Raft {
         self.role = Role::PreCandidate { votes: vec![cx.me()] };
         self.leader = None;
         self.refuse_reads_without_index(None, cx);
-        cx.note(|| format!("asks whether it could win term {next_term}"));
+        cx.note(|| format!("starts a pre-vote for term {next_term}"));
         self.arm_election_timer(cx);
         for peer in self.other_voters(cx) {
             cx.send(peer, Message::RequestPreVote(self.candidate(next_term)));

@@ -64,7 +64,7 @@ impl Raft {
             Reads::LeaderMemory => self.answer_from_memory(&request, cx),
             Reads::Lease if self.holds_lease(cx) => self.answer_from_memory(&request, cx),
             Reads::Lease => {
-                cx.note(|| "holds no lease: asks whether it still leads".to_owned());
+                cx.note(|| "has no valid lease and confirms its leadership with a majority".to_owned());
                 self.read_by_index(Asker::Client(request), cx);
             }
             Reads::ReadIndex | Reads::FollowerReadIndex => self.read_by_index(Asker::Client(request), cx),

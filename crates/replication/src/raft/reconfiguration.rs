@@ -52,7 +52,7 @@ impl Raft {
     pub(super) fn change_membership(&mut self, command: &OperatorCommand, cx: &mut Context<'_, Self>) {
         let done = self.try_to_change(command, cx);
         if let Err(why) = done {
-            cx.note(|| format!("is asked to \"{command:?}\" and does not: {why}"));
+            cx.note(|| format!("rejects the command \"{command:?}\": {why}"));
         }
     }
 
@@ -65,24 +65,24 @@ impl Raft {
         let now = Arc::clone(self.configurations.in_force());
         let next = match command {
             OperatorCommand::AddLearner { node } if now.members().contains(node) => {
-                return Err("it belongs to the cluster already");
+                return Err("the node is already a member");
             }
             OperatorCommand::AddLearner { node } => now.with_learner(*node),
             OperatorCommand::AddVoter { node } => return self.begin_promotion(*node, &now, cx),
             OperatorCommand::RemoveNode { node } if !now.members().contains(node) => {
-                return Err("it does not belong to the cluster");
+                return Err("the node is not a member");
             }
             OperatorCommand::RemoveNode { node } if now.voters() == [*node] => {
-                return Err("it is the last voter");
+                return Err("the node is the last voter");
             }
             OperatorCommand::RemoveNode { node } => now.without(*node),
             OperatorCommand::SetVoters { voters } => {
                 let joint = now.entering(voters);
                 if joint.voters().is_empty() {
-                    return Err("a cluster has at least one voter");
+                    return Err("the cluster must have at least one voter");
                 }
                 if joint.voters() == now.voters() {
-                    return Err("those are the voters already");
+                    return Err("the set of voters is unchanged");
                 }
                 joint
             }
@@ -96,20 +96,20 @@ impl Raft {
 
     /// Whether a leader may append a configuration now.
     fn may_change(&self) -> Result<(), &'static str> {
-        let Role::Leader(leadership) = &self.role else { return Err("it does not lead") };
+        let Role::Leader(leadership) = &self.role else { return Err("it is not the leader") };
         if self.commit < leadership.term_start && !self.weak(Weakening::ConfChangeBeforeNoop) {
-            return Err("no entry of its term is committed yet");
+            return Err("it has not yet committed an entry in its term");
         }
         let exempt = self.weak(Weakening::TwoChangesInFlight)
             || self.weak(Weakening::RemovalNotPending) && self.configurations.latest_removes();
         if self.configurations.latest_index() > self.commit && !exempt {
-            return Err("the change before it is not committed yet");
+            return Err("the previous configuration change is not yet committed");
         }
         if self.configurations.in_force().is_joint() {
-            return Err("two configurations are joint");
+            return Err("joint consensus is in progress");
         }
         if leadership.transfer.is_some() {
-            return Err("it is handing over");
+            return Err("a leadership transfer is in progress");
         }
         Ok(())
     }
@@ -131,7 +131,7 @@ impl Raft {
         cx: &mut Context<'_, Self>,
     ) -> Result<(), &'static str> {
         if now.is_voter(node) {
-            return Err("it is a voter already");
+            return Err("the node is already a voter");
         }
         if !now.learners().contains(&node) {
             self.append_configuration(now.with_learner(node), cx);
@@ -162,7 +162,7 @@ impl Raft {
         } else if promotion.round == ROUNDS_MAX {
             leadership.promotion = None;
             cx.note(|| {
-                format!("finds {from} too slow to vote after {ROUNDS_MAX} rounds; it stays a learner")
+                format!("keeps {from} as a learner because it has not caught up after {ROUNDS_MAX} rounds")
             });
         } else {
             promotion.round += 1;
@@ -210,7 +210,7 @@ impl Raft {
         let longest = longest.max_by_key(|voter| leadership.progress[voter.index()].matched);
         self.say_goodbye(&now, cx);
         if !now.is_voter(cx.me()) {
-            cx.note(|| format!("is no voter of the configuration {now}, which is committed: steps down"));
+            cx.note(|| format!("steps down because it is not a voter in the committed configuration {now}"));
             self.let_stand(longest.expect("a cluster has a voter"), cx);
             self.step_down(cx);
         }

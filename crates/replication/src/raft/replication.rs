@@ -149,7 +149,10 @@ impl Raft {
 
     pub(super) fn note_second_leader(&self, from: NodeId, cx: &mut Context<'_, Self>) {
         let term = self.term;
-        cx.broken("Election Safety", format!("hears of another leader of term {term}, {from}"));
+        cx.broken(
+            "Election Safety",
+            format!("receives a message from {from}, a second leader in term {term}"),
+        );
     }
 
     /// Takes `leader` for the leader of the present term, which it is, and stands by it for a while
@@ -262,7 +265,10 @@ impl Raft {
             return;
         }
         if round > leadership.round {
-            cx.broken("no answer before its round", format!("hears from {from} of a round yet to come"));
+            cx.broken(
+                "no answer before its round",
+                format!("receives a response from {from} for a heartbeat round that has not started"),
+            );
         }
         let progress = &mut leadership.progress[from.index()];
         progress.round = progress.round.max(round);

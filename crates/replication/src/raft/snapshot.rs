@@ -109,7 +109,7 @@ impl Raft {
         self.log.compact(last_index);
         self.configurations.compact(last_index);
         self.snapshot = Some(snapshot);
-        cx.note(|| format!("takes a snapshot up to entry {last_index} and drops its log before it"));
+        cx.note(|| format!("takes a snapshot at index {last_index} and compacts its log"));
     }
 
     /// For `raft-applied-index-not-atomic` only: the objects are written first, and still with the place and the
@@ -150,7 +150,7 @@ impl Raft {
         progress.transfer = Some(SnapshotTransfer { last_index, until: cx.now() + patience, patience });
         cx.note(|| {
             format!(
-                "sends {peer} its snapshot up to entry {last_index}: the entries that {peer} lacks are gone"
+                "sends {peer} a snapshot at index {last_index} because the entries that {peer} needs have been compacted"
             )
         });
         cx.send(peer, Message::InstallSnapshot { term: self.term, round: leadership.round, snapshot });
@@ -200,7 +200,7 @@ impl Raft {
             let commit = self.commit;
             cx.broken(
                 "Leader Completeness",
-                format!("takes a snapshot up to entry {index}, though it had committed {commit}"),
+                format!("installs a snapshot at index {index}, below its commit index {commit}"),
             );
         }
         self.log.reset(index, snapshot.last_term, position);
@@ -211,6 +211,6 @@ impl Raft {
         self.snapshot = Some(Arc::clone(snapshot));
         (self.commit, self.applied) = (index, index);
         self.look_no_further_than_applied();
-        cx.note(|| format!("puts a snapshot up to entry {index} in the place of its log"));
+        cx.note(|| format!("replaces its log with a snapshot at index {index}"));
     }
 }

@@ -32,16 +32,16 @@ impl Raft {
         let is_voter = self.configurations.in_force().voters().contains(&to);
         let until = cx.now() + self.config.election_timeout_max;
         let Role::Leader(leadership) = &mut self.role else {
-            return cx.note(|| format!("does not lead, so it can't hand over to {to}"));
+            return cx.note(|| format!("cannot transfer leadership to {to} because it is not the leader"));
         };
         if to == cx.me() {
-            return cx.note(|| "leads already".to_owned());
+            return cx.note(|| "is already the leader".to_owned());
         }
         if !is_voter {
-            return cx.note(|| format!("hands over to voters only, and {to} is none"));
+            return cx.note(|| format!("cannot transfer leadership to {to}, which is not a voter"));
         }
         leadership.transfer = Some(Transfer { to, until, told: false });
-        cx.note(|| format!("hands over to {to}: takes no requests until that is done or given up"));
+        cx.note(|| format!("starts a leadership transfer to {to} and stops accepting requests"));
         self.proceed_with_transfer(cx);
     }
 
@@ -66,7 +66,7 @@ impl Raft {
     /// Tells `to` to stand for election, and gives up what would be wrong once it leads.
     pub(super) fn let_stand(&mut self, to: NodeId, cx: &mut Context<'_, Self>) {
         self.give_lease_up();
-        cx.note(|| format!("tells {to} to stand for election"));
+        cx.note(|| format!("sends TimeoutNow to {to}"));
         cx.send(to, Message::TimeoutNow { term: self.term });
     }
 
@@ -75,7 +75,7 @@ impl Raft {
         let Role::Leader(leadership) = &mut self.role else { return };
         if let Some(Transfer { to, .. }) = leadership.transfer.take_if(|transfer| transfer.until <= cx.now())
         {
-            cx.note(|| format!("gives up handing over to {to} and takes requests again"));
+            cx.note(|| format!("aborts the leadership transfer to {to} and resumes accepting requests"));
         }
     }
 
@@ -84,7 +84,7 @@ impl Raft {
     pub(super) fn on_timeout_now(&mut self, from: NodeId, term: Term, cx: &mut Context<'_, Self>) {
         let me = cx.me();
         if term == self.term && !self.is_leader() && self.configurations.in_force().is_voter(me) {
-            cx.note(|| format!("is told by {from} to stand for election"));
+            cx.note(|| format!("receives TimeoutNow from {from}"));
             self.campaign(Message::RequestVoteInTransfer, cx);
         }
     }

@@ -150,23 +150,23 @@ impl Config {
     /// A sentence that says what to change.
     pub fn check(&self, nodes: usize) -> Result<(), &'static str> {
         if self.initial_leader.index() >= nodes {
-            return Err("the initial leader must be one of the nodes");
+            return Err("`initial_leader` must be a node of the cluster");
         }
         if self.replication.followers(nodes) >= nodes {
-            return Err("a write can't wait for more followers than there are; lower `followers`");
+            return Err("`followers` exceeds the number of followers in the cluster");
         }
         if self.resend_interval == VirtualDuration::ZERO {
-            return Err("the resend interval must be above zero, or a leader does nothing else");
+            return Err("`resend_interval` must be greater than zero");
         }
         if self.entries_per_message == 0 {
-            return Err("a message must be able to carry at least one entry");
+            return Err("`entries_per_message` must be at least 1");
         }
         if let Failover::Automatic { heartbeat_interval, suspicion_timeout } = self.failover {
             if heartbeat_interval == VirtualDuration::ZERO {
-                return Err("the heartbeat interval must be above zero, or a leader does nothing else");
+                return Err("`heartbeat_interval` must be greater than zero");
             }
             if suspicion_timeout == VirtualDuration::ZERO {
-                return Err("the suspicion time-out must be above zero, or elections never pause");
+                return Err("`suspicion_timeout` must be greater than zero");
             }
         }
         Ok(())

@@ -22,7 +22,7 @@ impl SingleLeader {
     /// An operator says so. Under automatic failover that only starts an election.
     pub(super) fn promote(&mut self, cx: &mut Context<'_, Self>) {
         if self.is_leader() {
-            return cx.note(|| "is the leader already".to_owned());
+            return cx.note(|| "is already the leader".to_owned());
         }
         if matches!(self.config.failover, Failover::Automatic { .. }) {
             return self.stand(cx);
@@ -105,7 +105,7 @@ impl SingleLeader {
         self.leader = None;
         self.role = Role::Candidate { votes: [me].into() };
         let last = self.log.last();
-        cx.note(|| format!("hears no leader and stands for epoch {number}"));
+        cx.note(|| format!("suspects the leader and starts an election for epoch {number}"));
         // Its own vote is on disk before anybody hears of it, or it might vote for another after a restart.
         for peer in cx.peers() {
             cx.send_after_sync(cx.appended(), peer, Message::VoteRequest { number, last });
@@ -135,7 +135,9 @@ impl SingleLeader {
         }
         let mine = self.log.last();
         if last < mine && !self.weak(Weakening::PromoteAny) {
-            cx.note(|| format!("does not vote for {from}, whose log ends at {last:?} before {mine:?}"));
+            cx.note(|| {
+                format!("denies its vote to {from}, whose log ends at {last:?}, behind its own at {mine:?}")
+            });
             return cx.send_after_sync(cx.appended(), from, refused);
         }
         if self.voted_for.is_none() {
@@ -172,7 +174,7 @@ impl SingleLeader {
     pub(super) fn take_office(&mut self, epoch: Epoch, cx: &mut Context<'_, Self>) {
         assert!(epoch > self.epoch, "an epoch is begun once");
         let end = self.log.end();
-        cx.note(|| format!("leads epoch {epoch}, with a log of {} entries", end.0));
+        cx.note(|| format!("becomes leader of epoch {epoch} with {} log entries", end.0));
         self.merge_what_was_cut(cx);
         self.begin(epoch);
         let begun = cx.append(Record::Follow(epoch));
@@ -211,7 +213,7 @@ impl SingleLeader {
         let since = VirtualTime(cx.now().0.saturating_sub(patience.0));
         let answering = office.followers.values().filter(|follower| follower.has_answered_since(since));
         if answering.count() < cx.nodes() / 2 && self.config.leaders_yield() {
-            cx.note(|| "hears from no majority".to_owned());
+            cx.note(|| "has lost contact with a majority".to_owned());
             return self.step_down(cx);
         }
         cx.set_timer(Timer::Heartbeat, heartbeat_interval);
@@ -240,14 +242,14 @@ impl SingleLeader {
     pub(super) fn accepts(&mut self, from: NodeId, epoch: Epoch, cx: &mut Context<'_, Self>) -> bool {
         let outdated = epoch < self.epoch || (self.config.fenced() && epoch.number < self.promised);
         if outdated {
-            cx.note(|| format!("refuses a message of the old epoch {epoch}"));
+            cx.note(|| format!("rejects a message from the stale epoch {epoch}"));
             let fenced = Message::Fenced { number: self.promised, follows: self.epoch };
             cx.send_after_sync(cx.appended(), from, fenced);
             return false;
         }
         if self.is_leader() && !self.config.leaders_yield() {
             cx.note(|| {
-                format!("is not fenced: ignores {from}, leader of epoch {epoch}, and goes on leading")
+                format!("is not fenced: ignores {from}, the leader of epoch {epoch}, and continues as leader")
             });
             return false;
         }
@@ -273,7 +275,7 @@ impl SingleLeader {
             return;
         }
         if self.is_leader() && !self.config.leaders_yield() {
-            return cx.note(|| format!("is not fenced: hears of epoch {number} and goes on leading"));
+            return cx.note(|| format!("is not fenced: learns of epoch {number} but continues as leader"));
         }
         if number > self.promised {
             self.promise(number, None, cx);
@@ -300,7 +302,7 @@ impl SingleLeader {
                 cx.cancel_timer(Timer::Fallback);
             }
             let epoch = self.epoch;
-            cx.note(|| format!("steps down as the leader of epoch {epoch}"));
+            cx.note(|| format!("steps down as leader of epoch {epoch}"));
             self.dismiss_clients(cx);
             self.suspect_later(cx);
         }

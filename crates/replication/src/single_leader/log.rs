@@ -73,7 +73,7 @@ impl Entry {
 impl fmt::Debug for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.command {
-            Command::Opening => write!(f, "{} opens", self.epoch),
+            Command::Opening => write!(f, "start of {}", self.epoch),
             Command::Client(request) => write!(f, "{} {request:?}", self.epoch),
         }
     }
@@ -87,7 +87,7 @@ pub(super) fn listed(requests: &[Request]) -> String {
 /// Entries with their indices, the first behind `index`, as an observer sees them.
 pub(super) fn shown_behind(index: Index, entries: &[Entry]) -> impl DoubleEndedIterator<Item = (u64, Datum)> {
     let shown = |entry: &Entry| match &entry.command {
-        Command::Opening => Datum::own(entry.epoch.number, "opens the epoch"),
+        Command::Opening => Datum::own(entry.epoch.number, "start of epoch"),
         Command::Client(request) => Datum::request(entry.epoch.number, request),
     };
     entries.iter().enumerate().map(move |(row, entry)| (index.0 + row as u64 + 1, shown(entry)))

@@ -180,7 +180,7 @@ impl Replica for SingleLeader {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check(cx.nodes()) {
-            panic!("a single-leader node can't run: {why}");
+            panic!("invalid single-leader configuration: {why}");
         }
         let first_boot = disk.records.is_empty() && !disk.torn_tail;
         let mut node = Self::recover(config, disk.records, cx);
@@ -188,7 +188,7 @@ impl Replica for SingleLeader {
             if first_boot {
                 node.take_first_office(cx);
             } else {
-                cx.note(|| format!("was the leader of epoch {} and goes on leading", node.epoch.number));
+                cx.note(|| format!("resumes as leader of epoch {}", node.epoch.number));
                 node.take_office(node.epoch.next_incarnation(), cx);
             }
         } else {

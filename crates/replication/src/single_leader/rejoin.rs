@@ -18,11 +18,11 @@ impl SingleLeader {
         let writes: Vec<Request> = cut.into_iter().filter_map(Entry::into_request).collect();
         if !writes.is_empty() {
             let what = match self.config.rejoin {
-                Rejoin::Truncate => "throws away",
-                Rejoin::Merge => "keeps apart",
+                Rejoin::Truncate => "discards",
+                Rejoin::Merge => "sets aside",
             };
             let leader = self.epoch.leader;
-            cx.note(|| format!("{what} what {leader} does not have: {}", listed(&writes)));
+            cx.note(|| format!("{what} the writes that {leader} is missing: {}", listed(&writes)));
         }
     }
 
@@ -48,7 +48,7 @@ impl SingleLeader {
         cx.append(Record::Merge);
         let merged = self.merge();
         if !merged.is_empty() {
-            cx.note(|| format!("carries out on top of the leader's log: {}", listed(&merged)));
+            cx.note(|| format!("reapplies writes on top of the leader's log: {}", listed(&merged)));
         }
     }
 

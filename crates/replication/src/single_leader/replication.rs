@@ -172,7 +172,7 @@ impl SingleLeader {
         let on_followers = if self.required == 0 { end } else { have[self.required - 1] };
         if office.alone && on_followers == end {
             office.alone = false;
-            cx.note(|| "the followers have caught up; the leader waits for them again".to_owned());
+            cx.note(|| "resumes waiting for its followers, which have caught up".to_owned());
         }
         let held = if office.alone { on_leader } else { on_leader.min(on_followers) };
         office.acknowledged = office.acknowledged.max(held);
@@ -217,7 +217,9 @@ impl SingleLeader {
     pub(super) fn go_on_alone(&mut self, cx: &mut Context<'_, Self>) {
         let Role::Leader(office) = &mut self.role else { return };
         office.alone = true;
-        cx.note(|| "the followers are too slow; the leader acknowledges without them".to_owned());
+        cx.note(|| {
+            "times out waiting for its followers and falls back to asynchronous replication".to_owned()
+        });
         self.acknowledge(cx);
     }
 }

@@ -61,11 +61,12 @@ impl Config {
     /// A sentence that says what to change.
     pub fn check(&self) -> Result<(), &'static str> {
         if self.resend_interval == VirtualDuration::ZERO {
-            return Err("the resend interval must be above zero, or a node does nothing else");
+            return Err("`resend_interval` must be greater than zero");
         }
         if self.suspicion_timeout.is_some_and(|timeout| timeout <= self.resend_interval) {
             return Err(
-                "the suspicion time-out must be above the resend interval, or one lost message is a failover",
+                "`suspicion_timeout` must be longer than `resend_interval`, or a single dropped message \
+                 would trigger a failover",
             );
         }
         Ok(())

@@ -118,7 +118,7 @@ impl<B: Broadcast<Payload = Request>> Replica for TotalOrder<B> {
 
     fn boot(config: &Config, disk: Disk<'_, B::Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check() {
-            panic!("a node can't run: {why}");
+            panic!("invalid total order broadcast configuration: {why}");
         }
         let mut out = Output::new(cx);
         let broadcast = B::recover(config, disk.records, &mut out);

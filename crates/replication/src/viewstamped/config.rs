@@ -77,19 +77,16 @@ impl Config {
     pub fn check(&self) -> Result<(), ConfigError> {
         let wrong = |setting, message| Err(ConfigError { setting, message });
         if self.view_change_timeout_min == VirtualDuration::ZERO {
-            return wrong(
-                "view_change_timeout",
-                "the shortest time-out must be above zero, or views never begin",
-            );
+            return wrong("view_change_timeout", "the minimum view change timeout must be greater than zero");
         }
         if self.view_change_timeout_min > self.view_change_timeout_max {
-            return wrong("view_change_timeout", "the shortest time-out must not be above the longest");
+            return wrong(
+                "view_change_timeout",
+                "the minimum view change timeout must not exceed the maximum",
+            );
         }
         if self.heartbeat_interval == VirtualDuration::ZERO {
-            return wrong(
-                "heartbeat_interval",
-                "the heartbeat interval must be above zero, or a primary does nothing else",
-            );
+            return wrong("heartbeat_interval", "`heartbeat_interval` must be greater than zero");
         }
         Ok(())
     }

@@ -40,7 +40,7 @@ impl Viewstamped {
         let mut agree = Quorum::new(self.majority());
         agree.hear(self.me);
         self.inquiry = Some(Inquiry { view, agree });
-        cx.note(|| format!("asks whether others would go on to view {view}"));
+        cx.note(|| format!("starts a pre-vote for view {view}"));
         self.arm_view_change_timer(cx);
         self.say_to_all(&Message::RequestPreVote { view }, cx);
         self.enter_view_if_majority_agrees(cx);
@@ -98,7 +98,7 @@ impl Viewstamped {
         let answers = |row: usize| row == self.me.index() || now < self.answered[row] + timeout;
         let answering = (0..self.nodes).filter(|&row| answers(row)).count();
         if self.config.check_quorum && matches!(self.status, Status::Normal) && answering < self.majority() {
-            cx.note(|| format!("has heard of no majority for {timeout}"));
+            cx.note(|| format!("has had no contact with a majority for {timeout}"));
             self.enter_view(self.view.next(), cx);
         }
     }

@@ -194,7 +194,7 @@ impl fmt::Debug for Message {
             Self::Commit { view, commit } => write!(f, "Commit(view {view}, commit {commit})"),
             Self::RequestPreVote { view } => write!(f, "RequestPreVote(view {view})"),
             Self::PreVote { view, granted } => {
-                write!(f, "PreVote(view {view}, {})", if *granted { "granted" } else { "refused" })
+                write!(f, "PreVote(view {view}, {})", if *granted { "granted" } else { "denied" })
             }
             Self::StartViewChange { view } => write!(f, "StartViewChange(view {view})"),
             Self::DoViewChange { view, last_normal, state } => {
@@ -208,9 +208,9 @@ impl fmt::Debug for Message {
             Self::RecoveryResponse { view, nonce, state: Some(state) } => {
                 write!(f, "RecoveryResponse(view {view}, nonce {nonce}, {state:?})")
             }
-            Self::GetState { view, op } => write!(f, "GetState(view {view}, behind {op})"),
+            Self::GetState { view, op } => write!(f, "GetState(view {view}, after {op})"),
             Self::NewState { view, after, state } => {
-                write!(f, "NewState(view {view}, behind {after}: {state:?})")
+                write!(f, "NewState(view {view}, after {after}: {state:?})")
             }
         }
     }

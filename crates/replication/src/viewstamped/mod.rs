@@ -229,7 +229,7 @@ impl Replica for Viewstamped {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check() {
-            panic!("a Viewstamped Replication node can't run: {why}");
+            panic!("invalid Viewstamped Replication configuration: {why}");
         }
         let kept = persistence::replay(&disk);
         let mut node = Self {

@@ -54,7 +54,7 @@ impl Viewstamped {
         cx.cancel_timer(Timer::ViewChange);
         cx.set_timer(Timer::Heartbeat, self.config.heartbeat_interval);
         let view = self.view;
-        cx.note(|| format!("is the primary of view {view}"));
+        cx.note(|| format!("becomes primary of view {view}"));
     }
 
     /// The primary asks for a request to be held.
@@ -152,7 +152,7 @@ impl Viewstamped {
             return;
         }
         self.commit = commit;
-        cx.note(|| format!("knows the log to be committed up to {commit}"));
+        cx.note(|| format!("advances its commit number to {commit}"));
         let runs_once = !self.weak(Weakening::NoDedup);
         while self.executed < self.commit {
             let request = &self.log[self.executed];

@@ -41,7 +41,7 @@ impl Recovery {
 impl Viewstamped {
     pub(super) fn begin_recovery(&mut self, nonce: u64, cx: &mut Context<'_, Self>) {
         let view = self.view;
-        cx.note(|| format!("has lost its memory and recovers; it had entered view {view}"));
+        cx.note(|| format!("starts recovery after losing its in-memory state; its last view was {view}"));
         self.status = Status::Recovering(Recovery { nonce, answers: SortedMap::new() });
         self.ask_for_recovery(cx);
     }
@@ -90,7 +90,7 @@ impl Viewstamped {
             self.save_view(view, cx);
             self.adopt(&state, cx);
             self.hear_primary(cx);
-            cx.note(|| format!("has recovered and is a backup in view {view}"));
+            cx.note(|| format!("completes recovery as a backup in view {view}"));
             self.acknowledge_all(cx);
         }
     }

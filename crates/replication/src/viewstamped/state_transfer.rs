@@ -62,7 +62,7 @@ impl Viewstamped {
             self.save_view(view, cx);
             self.adopt(&State { log: Requests::new(&log), commit: state.commit }, cx);
             self.hear_primary(cx);
-            cx.note(|| format!("has caught up and is a backup in view {view}"));
+            cx.note(|| format!("completes state transfer as a backup in view {view}"));
             self.acknowledge_all(cx);
         }
     }

@@ -159,7 +159,7 @@ impl Viewstamped {
         self.save_view(view, cx);
         self.adopt(state, cx);
         self.hear_primary(cx);
-        cx.note(|| format!("is a backup in view {view}"));
+        cx.note(|| format!("becomes a backup in view {view}"));
         self.acknowledge_all(cx);
     }
 
@@ -173,7 +173,10 @@ impl Viewstamped {
     /// Takes this log for its own; normal operation begins in the present view.
     pub(super) fn adopt(&mut self, state: &State, cx: &mut Context<'_, Self>) {
         if state.log.len() < self.commit || state.log[..self.commit] != self.log[..self.commit] {
-            cx.broken("committed operations survive view changes", "loses operations that it had committed");
+            cx.broken(
+                "committed operations survive view changes",
+                "loses committed operations in a view change",
+            );
         }
         self.log = state.log.to_vec();
         self.status = Status::Normal;

@@ -224,11 +224,11 @@ impl Simulation<'_> {
     pub(crate) fn answer(&mut self, from: NodeId, reply: Box<Addressed>) {
         let (to, answer) = &*reply;
         let client = self.client_of(to.client);
-        assert!(client.index() < self.clients.len(), "{from} answers {}, whom nobody knows", to.client);
+        assert!(client.index() < self.clients.len(), "{from} responds to the unknown client {}", to.client);
         if let Answer::Refused(Refusal::NotLeader { leader: Some(leader) }) = *answer {
             assert!(
                 leader.0 < self.world.nodes,
-                "{from} names {leader} as leader, which is not in the cluster"
+                "{from} redirects a client to {leader}, which is not in the cluster"
             );
         }
         if self.counts_writes && matches!(answer, Answer::Ok(_)) {

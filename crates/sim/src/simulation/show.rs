@@ -391,8 +391,8 @@ fn said(answer: &Answer) -> String {
         Answer::Ok(Reply::Done) => "ok".to_owned(),
         Answer::Ok(Reply::Value(value)) => format!("ok {value}"),
         Answer::Ok(Reply::Answer(yes)) => format!("ok {yes}"),
-        Answer::Refused(why) => format!("refused: {why}"),
-        Answer::Unknown => "can't tell".to_owned(),
+        Answer::Refused(why) => format!("rejected: {why}"),
+        Answer::Unknown => "outcome unknown".to_owned(),
     }
 }
 

@@ -17,10 +17,10 @@ pub(super) enum Kind {
 impl Kind {
     fn name(self) -> &'static str {
         match self {
-            Self::Truth => "true or false",
+            Self::Truth => "a boolean",
             Self::Time => "a time",
             Self::Number => "a number",
-            Self::Text => "a text",
+            Self::Text => "a string",
         }
     }
 }
@@ -127,7 +127,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<String>, String> {
     let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
         let length = match first {
-            '\'' | '"' => rest[1..].find(first).map(|end| end + 2).ok_or("a quotation mark is not closed")?,
+            '\'' | '"' => rest[1..].find(first).map(|end| end + 2).ok_or("unterminated string")?,
             '(' | ')' | '+' => 1,
             '=' | '!' | '<' | '>' => 1 + usize::from(rest[1..].starts_with('=')),
             _ => rest.find(|c: char| c.is_whitespace() || "()=!<>'\"".contains(c)).unwrap_or(rest.len()),
@@ -195,8 +195,8 @@ impl Parser<'_> {
         });
         let names = self.fields.iter().map(|(name, _)| *name);
         let near = word.and_then(|word| nearest(word, names));
-        let near = near.map_or(String::new(), |near| format!("; did you mean `{near}`?"));
-        format!("`{sign}` can't stand between {} and {}{near}", one.1.name(), other.1.name())
+        let near = near.map_or(String::new(), |near| format!("\nhint: did you mean `{near}`?"));
+        format!("cannot apply `{sign}` to {} and {}{near}", one.1.name(), other.1.name())
     }
 
     /// A word as it is, though a field may have the same name: in `what = role`, a kind of event is meant.
@@ -205,14 +205,19 @@ impl Parser<'_> {
         let found = self.one();
         self.fields = before;
         let (found, kind) = found?;
-        let wrong = || format!("a text can't be compared with {}; quotes make a text of it", kind.name());
+        let wrong = || {
+            format!(
+                "cannot compare a string with {}\nhint: quote the value to compare it as a string",
+                kind.name()
+            )
+        };
         if kind == Kind::Text { Ok((found, kind)) } else { Err(wrong()) }
     }
 
     fn one(&mut self) -> Result<(Expression, Kind), String> {
         if self.takes("not") {
             let (rest, kind) = self.level(2)?;
-            let wrong = || format!("`not` can't stand before {}", kind.name());
+            let wrong = || format!("cannot apply `not` to {}", kind.name());
             return if kind == Kind::Truth {
                 Ok((Expression::Not(Box::new(rest)), kind))
             } else {
@@ -221,9 +226,9 @@ impl Parser<'_> {
         }
         if self.takes("(") {
             let found = self.expression()?;
-            return if self.takes(")") { Ok(found) } else { Err("a bracket is not closed".to_owned()) };
+            return if self.takes(")") { Ok(found) } else { Err("unclosed parenthesis".to_owned()) };
         }
-        let (token, rest) = self.tokens.split_first().ok_or("something is missing at the end")?;
+        let (token, rest) = self.tokens.split_first().ok_or("unexpected end of expression")?;
         let is_sign = OPERATORS.iter().flat_map(|level| level.iter()).any(|(sign, _)| sign == token);
         if is_sign || ["of", "where", ")", "!"].contains(&token.as_str()) {
             return Err(format!("expected a field or a value, found `{token}`"));

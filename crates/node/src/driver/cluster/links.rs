@@ -23,7 +23,7 @@ impl<R: Replica> Cluster<R> {
             Which::All => link.drain(..).map(|flying| flying.message).collect(),
         };
         if taken.is_empty() {
-            self.tell(&format!("nothing like that is in flight {from} → {to}"));
+            self.tell(&format!("no matching message in flight {from} → {to}"));
         }
         taken
     }
@@ -56,14 +56,19 @@ impl<R: Replica> Cluster<R> {
             self.step_and_settle(to, |replica, cx| replica.on_message(from, message, cx));
         } else {
             self.mention(|names| {
-                format!("{to} is down and misses {}", names.readable(&format!("{message:?} from {from}")))
+                format!(
+                    "{to} is down and does not receive {}",
+                    names.readable(&format!("{message:?} from {from}"))
+                )
             });
         }
     }
 
     pub(in crate::driver) fn drop_messages(&mut self, from: NodeId, to: NodeId, which: Which) {
         for message in self.take(from, to, which) {
-            self.mention(|names| format!("lost {from} → {to} {}", names.readable(&format!("{message:?}"))));
+            self.mention(|names| {
+                format!("dropped {from} → {to} {}", names.readable(&format!("{message:?}")))
+            });
         }
     }
 
@@ -82,7 +87,7 @@ impl<R: Replica> Cluster<R> {
             Which::All => link.iter().map(|flying| flying.message.clone()).collect(),
         };
         if copies.is_empty() {
-            self.tell(&format!("nothing like that is in flight {from} → {to}"));
+            self.tell(&format!("no matching message in flight {from} → {to}"));
         }
         for message in copies {
             self.send(from, to, message);

@@ -22,7 +22,7 @@ impl<R: Replica> Cluster<R> {
                 let mut state = State::default();
                 state.update(|state| replica.state(state));
                 for (property, datum) in state.facts() {
-                    tell(&property.shown(&self.names), &datum.shown(&self.names));
+                    tell(&property.label(&self.names), &datum.shown(&self.names));
                 }
                 if let Some((index, entry)) = state.entries().next_back() {
                     tell("last entry", &format!("{index}: {}", entry.shown(&self.names)));
@@ -36,7 +36,9 @@ impl<R: Replica> Cluster<R> {
     pub(in crate::driver) fn contents(&mut self, node: NodeId) {
         let text = match &self.machine(node).replica {
             None => format!("{node} down"),
-            Some(replica) => format!("{node} holds {}", readable::contents(&replica.contents(), &self.names)),
+            Some(replica) => {
+                format!("{node} stores {}", readable::contents(&replica.contents(), &self.names))
+            }
         };
         self.tell(&text);
     }
@@ -50,7 +52,7 @@ impl<R: Replica> Cluster<R> {
             }
         }
         if lines.is_empty() {
-            lines.push("nothing is in flight".to_owned());
+            lines.push("no messages in flight".to_owned());
         }
         for line in &lines {
             self.tell(line);

@@ -83,29 +83,29 @@ impl Config {
     /// A sentence that says what to change.
     pub fn check(&self, nodes: usize) -> Result<(), &'static str> {
         if nodes < 2 {
-            return Err("it takes two nodes at least: the controller and one that keeps the objects");
+            return Err("the cluster requires at least 2 nodes: the controller and one replica");
         }
         if self.controller(nodes).index() >= nodes {
-            return Err("the controller must be one of the cluster's nodes");
+            return Err("`controller` must be a node of the cluster");
         }
         let leader = self.initial_leader(nodes);
         if leader.index() >= nodes || leader == self.controller(nodes) {
-            return Err("the initial leader must be one of the nodes, and not the controller");
+            return Err("`initial_leader` must be a node of the cluster other than the controller");
         }
         if !(1..nodes).contains(&self.min_in_sync) {
             return Err(
-                "`min_in_sync` must be from 1 to the number of replicas (all nodes but the controller)",
+                "`min_in_sync` must be between 1 and the number of replicas (all nodes except the controller)",
             );
         }
         let intervals = [self.lag_timeout, self.heartbeat_interval, self.fetch_interval];
         if intervals.contains(&VirtualDuration::ZERO) {
-            return Err("intervals must be above zero, or a node does nothing else");
+            return Err("all intervals must be greater than zero");
         }
         if self.session_timeout <= self.heartbeat_interval {
-            return Err("the session time-out must be above the heartbeat interval, or everybody is dead");
+            return Err("`session_timeout` must be longer than `heartbeat_interval`");
         }
         if self.entries_per_message == 0 {
-            return Err("a message must be able to carry at least one entry");
+            return Err("`entries_per_message` must be at least 1");
         }
         Ok(())
     }

@@ -42,7 +42,7 @@ impl Configuration {
 /// `2@n3 in sync n2 n3 (version 4)`.
 impl fmt::Debug for Configuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{} in sync", self.epoch, if self.led { "" } else { ", dead," })?;
+        write!(f, "{}{} in sync", self.epoch, if self.led { "" } else { ", failed," })?;
         self.in_sync.iter().try_for_each(|node| write!(f, " {node}"))?;
         write!(f, " (version {})", self.version)
     }

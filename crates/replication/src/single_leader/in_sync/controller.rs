@@ -138,7 +138,7 @@ impl Controller {
     /// A replica was silent for too long, or deaf.
     pub(super) fn on_silence(&mut self, node: NodeId, cx: &mut Context<'_, InSync>) {
         self.dead.insert(node);
-        cx.note(|| format!("takes {node} for dead"));
+        cx.note(|| format!("marks {node} as failed"));
         if self.current.leader() == Some(node) {
             self.elect(cx);
         } else if self.current.led && self.current.has(node) {
@@ -212,7 +212,7 @@ impl Controller {
         self.current = Configuration { version: self.current.version + 1, ..next };
         cx.append(Record::Configured(self.current.clone()));
         cx.sync();
-        cx.note(|| format!("decides: {:?}", self.current));
+        cx.note(|| format!("updates the configuration to {:?}", self.current));
         for peer in cx.peers() {
             self.inform(peer, cx);
         }

@@ -55,7 +55,7 @@ impl Member {
         let replicas = cx.peers().filter(|&node| node != controller);
         let start = self.log.end();
         let epoch = self.configuration.epoch;
-        cx.note(|| format!("leads epoch {epoch}, with a log of {} entries", start.0));
+        cx.note(|| format!("becomes leader of epoch {epoch} with {} log entries", start.0));
         cx.cancel_timer(Timer::Fetch);
         self.office = Some(Box::new(Office {
             start,
@@ -73,7 +73,7 @@ impl Member {
 
     pub(super) fn leave_office(&mut self, cx: &mut Context<'_, InSync>) {
         let Some(office) = self.office.take() else { return };
-        cx.note(|| "leads no longer".to_owned());
+        cx.note(|| "steps down".to_owned());
         cx.cancel_timer(Timer::Ask);
         for (&follower, progress) in &office.followers {
             if progress.due.is_some() {
@@ -200,7 +200,7 @@ impl Member {
             // With it go all others that this leader does not talk to: they would be the next.
             let stays = |node: &NodeId| *node != follower && self.reaches(*node, cx);
             let rest = self.configuration.in_sync.iter().copied().filter(stays).collect();
-            cx.note(|| format!("wants {follower} out of the in-sync set: it lags"));
+            cx.note(|| format!("proposes removing {follower} from the in-sync set because it is lagging"));
             self.propose(rest, cx);
         }
         self.watch(cx);
@@ -217,7 +217,7 @@ impl Member {
             let mut more = self.configuration.in_sync.to_vec();
             more.push(follower);
             more.sort_unstable();
-            cx.note(|| format!("wants {follower} in the in-sync set: it has caught up"));
+            cx.note(|| format!("proposes adding {follower} to the in-sync set because it has caught up"));
             self.propose(more.into(), cx);
         }
     }

@@ -68,7 +68,7 @@ impl Member {
         member.known = member.write(Record::Started, cx);
         if !records.is_empty() {
             let (epoch, incarnation) = (member.configuration.epoch, member.incarnation);
-            cx.note(|| format!("starts again (incarnation {incarnation}); it last knew of epoch {epoch}"));
+            cx.note(|| format!("restarts as incarnation {incarnation}; its last known epoch is {epoch}"));
         }
         cx.set_timer(Timer::Heartbeat, config.heartbeat_interval);
         member.step(cx, |member, cx| {
@@ -223,7 +223,7 @@ impl Member {
         assert!(index >= self.high_watermark || loses, "what is committed stays");
         self.write(Record::Truncate(index), cx);
         let cut = self.log.truncate(index);
-        cx.note(|| format!("takes {} entries behind {} off its log", cut.len(), index.0));
+        cx.note(|| format!("truncates {} log entries after index {}", cut.len(), index.0));
         self.durable.cut(index);
         self.high_watermark = self.high_watermark.min(index);
         if self.state.applied() > index {

@@ -95,7 +95,7 @@ impl Replica for InSync {
 
     fn boot(config: &Config, disk: Disk<'_, Record>, cx: &mut Context<'_, Self>) -> Self {
         if let Err(why) = config.check(cx.nodes()) {
-            panic!("in-sync replicas can't run: {why}");
+            panic!("invalid in-sync replica configuration: {why}");
         }
         let controller = config.controller(cx.nodes());
         let first = Configuration::first(cx.nodes(), controller, config.initial_leader(cx.nodes()));

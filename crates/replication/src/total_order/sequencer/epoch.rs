@@ -40,7 +40,7 @@ impl Sequencer {
         out.append(Record::Promise(epoch));
         self.held_back.clear();
         self.suspicions = Suspicions::default();
-        out.note(|| format!("promises to follow no epoch before {}", epoch.0));
+        out.note(|| format!("promises to reject epochs below {}", epoch.0));
         self.begin(out);
         // The new sequencer has as long to speak up as any.
         self.restart_suspicion(out);
@@ -95,7 +95,7 @@ impl Sequencer {
         out.note(|| {
             let from: Vec<String> = promises.keys().map(ToString::to_string).collect();
             format!(
-                "is the sequencer of epoch {}: promises of {}; takes over {} messages ordered in epoch {}",
+                "becomes sequencer of epoch {} with promises from {}; adopts {} messages ordered in epoch {}",
                 self.epoch.0,
                 from.join(", "),
                 log.len(),
