@@ -119,7 +119,10 @@ fn names_are_unique_and_everything_is_said() {
 fn two_leaders_of_one_term_are_seen() {
     let of = |second| watched(vec![shown(0, "leader", 3, 0), shown(1, "leader", second, 0)]).broken;
     assert!(of(4).is_empty());
-    assert_eq!(of(3), ["Election Safety is broken at 1 ms: n1 and n2 were both leader of term 3"]);
+    assert_eq!(
+        of(3),
+        ["Invariant violated at 1 ms: n1 and n2 both became leader in term 3 (Election Safety)"]
+    );
     assert!(watched(vec![shown(0, "follower", 3, 0), shown(1, "follower", 3, 0)]).broken.is_empty());
 }
 
@@ -147,13 +150,13 @@ fn what_a_node_finds_broken_is_told_once_and_counted() {
     let found = || Happening::Broken {
         node: NodeId(0),
         invariant: "Election Safety",
-        text: "hears of another leader of term 3, n2".to_owned(),
+        text: "sees a second leader, n2".to_owned(),
     };
     let breaches = watched(vec![found(), found(), found()]).breaches(false);
     let told: Vec<String> = breaches.iter().map(ToString::to_string).collect();
     assert_eq!(
         told,
-        ["Election Safety is broken at 1 ms: n1 hears of another leader of term 3, n2 (and 2 times more)"]
+        ["Invariant violated at 1 ms: n1 sees a second leader, n2 (Election Safety, 3 violations)"]
     );
 }
 

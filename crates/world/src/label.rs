@@ -1,4 +1,4 @@
-//! What pictures call a fault: `n1 n2 down`, `cut n1 ↔ n3`.
+//! What pictures call a fault: `n1 n2 down`, `link down n1 ↔ n3`.
 
 use anachron_vocabulary::{Endpoint, NodeId};
 
@@ -6,7 +6,7 @@ use crate::Fault;
 use crate::ends::Struck;
 
 impl Fault {
-    /// What pictures call it, unless the story has a label for it: `n1 n2 down`, `cut n1 ↔ n3`.
+    /// What pictures call it, unless the story has a label for it: `n1 n2 down`, `link down n1 ↔ n3`.
     pub fn label(&self, name: &dyn Fn(Endpoint) -> String) -> String {
         match self {
             Self::AtRandom { fault, .. } | Self::Acknowledged { fault, .. } => fault.label(name),
@@ -38,7 +38,7 @@ impl Fault {
     }
 }
 
-/// What a fault at the leader is called before anybody knows who that is: `leader down`, `cut leader → another`.
+/// What a fault at the leader is called before anybody knows who that is: `leader down`, `link down leader → follower`.
 fn label_at_leader(each: &[Fault], name: &dyn Fn(Endpoint) -> String) -> String {
     let Some(leader) = each.iter().position(|fault| !fault.parts().is_empty()) else { return String::new() };
     let is_leader = |end: &Endpoint| *end == Endpoint::Node(NodeId::from_index(leader));
@@ -72,18 +72,18 @@ mod tests {
     #[test]
     fn a_fault_is_called_what_it_does_to_whom() {
         let cut = |from: &[u16], to: &[u16]| Fault::Cut { from: ends(from), to: ends(to) };
-        assert_eq!(label(&cut(&[0], &[1, 2])), "cut n1 → n2 n3");
-        assert_eq!(label(&Fault::together([cut(&[0], &[1]), cut(&[1], &[0])])), "cut n1 ↔ n2");
+        assert_eq!(label(&cut(&[0], &[1, 2])), "link down n1 → n2 n3");
+        assert_eq!(label(&Fault::together([cut(&[0], &[1]), cut(&[1], &[0])])), "link down n1 ↔ n2");
         assert_eq!(
             label(&Fault::Partition { groups: vec![ends(&[0]), ends(&[1, 2])] }),
             "partition n1 | n2 n3"
         );
         let pause = |node| Fault::Pause { node: NodeId(node) };
         assert_eq!(label(&Fault::together([pause(0), pause(2)])), "n1 n3 paused");
-        assert_eq!(label(&Fault::together([pause(0), cut(&[1], &[2])])), "n1 paused, cut n2 → n3");
+        assert_eq!(label(&Fault::together([pause(0), cut(&[1], &[2])])), "n1 paused, link down n2 → n3");
         assert_eq!(label(&Fault::ClockStep { node: NodeId(1), by: -5_000_000 }), "n2 clock −5 ms");
         assert_eq!(label(&Fault::AtLeader((0..3).map(pause).collect())), "leader paused");
         let deaf = vec![cut(&[1, 2], &[0]), cut(&[0, 2], &[1]), cut(&[0, 1], &[2])];
-        assert_eq!(label(&Fault::AtLeader(deaf)), "cut others → leader");
+        assert_eq!(label(&Fault::AtLeader(deaf)), "link down followers → leader");
     }
 }

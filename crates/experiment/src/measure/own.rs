@@ -324,20 +324,20 @@ mod tests {
     #[test]
     fn a_slip_is_told_at_once() {
         for (definition, why) in [
-            ("slow", "expected NAME = VALUE"),
-            ("a b = took", "is no name"),
+            ("slow", "expected `NAME = EXPRESSION`"),
+            ("a b = took", "invalid metric name"),
             ("latency = took", "already"),
-            ("x = ", "something is missing"),
-            ("x = tok > 50ms", "`>` can't stand between a text and a time; did you mean `took`?"),
-            ("x = tokyo", "nothing to measure; the fields are f, key"),
-            ("x = took > 50ms and f", "`and` can't stand between true or false and a text"),
-            ("x = took of reads", "behind `of` stands `events`"),
+            ("x = ", "unexpected end of expression"),
+            ("x = tok > 50ms", "cannot apply `>` to a string and a time\nhint: did you mean `took`?"),
+            ("x = tokyo", "not numeric\nhint: the available fields are f, key"),
+            ("x = took > 50ms and f", "cannot apply `and` to a boolean and a string"),
+            ("x = took of reads", "expected `events` after `of`"),
             ("x = took where took", "expected a condition, found a time"),
-            ("x = (took", "a bracket is not closed"),
-            ("x = took took", "`took` stands where nothing is expected"),
-            ("x = f = 'read", "a quotation mark is not closed"),
-            ("x = f = 5", "a text can't be compared with a number"),
-            ("x = count of events where took > 1ms", "`>` can't stand between a text and a time"),
+            ("x = (took", "unclosed parenthesis"),
+            ("x = took took", "unexpected `took` after the expression"),
+            ("x = f = 'read", "unterminated string"),
+            ("x = f = 5", "cannot compare a string with a number"),
+            ("x = count of events where took > 1ms", "cannot apply `>` to a string and a time"),
         ] {
             let said = found(definition).expect_err(definition);
             assert!(said.contains(why), "{definition}: {said}");

@@ -85,7 +85,7 @@ fn describe_failure(name: &str) -> &str {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let anomaly = self.anomaly.map(|kind| kind.title().to_lowercase());
-        let breaks = self.breaks.map(|name| format!("a violation of the invariant `{name}`"));
+        let breaks = self.breaks.map(|name| format!("{} violated", invariant_title(name)));
         let trouble = self.trouble.map(|name| describe_failure(name).to_owned());
         let all: Vec<String> = anomaly.into_iter().chain(breaks).chain(trouble).collect();
         f.write_str(&all.join(", "))

@@ -127,7 +127,9 @@ fn in_those_runs_every_feature_is_at_work() {
                 for phrase in PHRASES {
                     *seen.entry(phrase).or_default() += usize::from(text.contains(phrase));
                 }
-                if let Some(term) = text.strip_prefix("leads term ").and_then(|rest| rest.split(':').next()) {
+                if let Some(term) =
+                    text.strip_prefix("becomes leader of term ").and_then(|rest| rest.split(' ').next())
+                {
                     let first = *leaders.entry(term.to_owned()).or_insert(*node);
                     assert_eq!(first, *node, "seed {seed}: two leaders of term {term}");
                 }
@@ -136,9 +138,9 @@ fn in_those_runs_every_feature_is_at_work() {
         let options = &variant.strategy.options;
         for phrase in PHRASES {
             let expected = match phrase {
-                "holds a lease" => options["reads"] == "lease",
+                "holds a leader lease" => options["reads"] == "lease",
                 "snapshot" => options.contains_key("snapshot_after"),
-                "asks whether it could win" => !options.contains_key("pre_vote"),
+                "starts a pre-vote" => !options.contains_key("pre_vote"),
                 _ => true,
             };
             assert_eq!(seen[phrase] > 0, expected, "{}: {phrase}, {} times", variant.name, seen[phrase]);
@@ -148,10 +150,10 @@ fn in_those_runs_every_feature_is_at_work() {
 
 /// What nodes note when a feature is at work.
 const PHRASES: [&str; 6] = [
-    "takes up the configuration",
+    "adopts the configuration",
     "joint with",
-    "to stand for election",
-    "holds a lease",
+    "TimeoutNow",
+    "holds a leader lease",
     "snapshot",
-    "asks whether it could win",
+    "starts a pre-vote",
 ];

@@ -166,9 +166,8 @@ fn an_expectation_that_is_not_met_is_told() {
         (
             format!(r#"4 {{{stale}, "converges": false, "progresses": false}}"#),
             vec![
-                "converges @4: replicas disagree at rest; replicas agree at rest".to_owned(),
-                "progresses @4: some clients are not answered after healing; clients are answered after healing"
-                    .to_owned(),
+                "converges @4: replicas diverge after healing; replicas converge after healing".to_owned(),
+                "progresses @4: some requests fail after healing; requests succeed after healing".to_owned(),
             ],
         ),
         (
@@ -180,7 +179,7 @@ fn an_expectation_that_is_not_met_is_told() {
         (
             format!(r#"4 {{{stale}, "available": [{{"clients": "R", "by": "21ms", "completes": "some"}}]}}"#),
             vec![
-                "available @4: some of the operations called from 0 ns on completes by 21 ms; 0 of 1"
+                "available @4: some of the operations called at or after 0 ns to complete by 21 ms; 0 of 1"
                     .to_owned(),
             ],
         ),
@@ -189,8 +188,8 @@ fn an_expectation_that_is_not_met_is_told() {
                 r#"4 {{{stale}, "available": [{{"clients": "W", "from": "20ms", "completes": "none"}}]}}"#
             ),
             vec![
-                "available @4: none of the operations called from 20 ms on completes by 200 ms; \
-                 there is no such operation"
+                "available @4: none of the operations called at or after 20 ms to complete by 200 ms; \
+                 no operations in that interval"
                     .to_owned(),
             ],
         ),
@@ -214,12 +213,14 @@ fn an_expectation_for_a_range_of_seeds_is_held_for_all_one_or_none() {
         (format!("4 {{{stale}, {}}}", seeds(0, 100, "within")), None),
         (
             format!("4 {{{stale}, {}}}", seeds(0, 4, "within")),
-            Some("seeds @0: as expected for at least one seed of 0..4; for none; this is the first"),
+            Some(
+                "seeds @0: the expected result for at least one seed in 0..4; no such seed (the first seed is shown)",
+            ),
         ),
         (format!("0 {{{stale}, {}}}", seeds(0, 4, "never")), None),
         (
             format!("0 {{{stale}, {}}}", seeds(0, 100, "never")),
-            Some("seeds @4: never stale-read; stale-read"),
+            Some("seeds @4: no seed with the result stale-read; stale-read"),
         ),
     ] {
         assert_eq!(missed(&expect), told.into_iter().collect::<Vec<_>>(), "{expect}");

@@ -83,36 +83,46 @@ fn every_weakening_can_be_switched_on() {
 
 #[test]
 fn what_a_strategy_does_not_know_is_refused_with_what_it_knows() {
-    assert!(told(r#"{"name": "rafd"}"#).contains("there is no strategy `rafd`; there are single-leader"));
+    assert!(told(r#"{"name": "rafd"}"#).contains("unknown strategy `rafd`\nhint: did you mean `raft`?\nhint: the available strategies are single-leader"));
     assert!(
         told(r#"{"name": "raft", "options": {"read": "log"}}"#)
-            .contains("raft has no option `read`; it has reads")
+            .contains("strategy `raft` has no option named `read`\nhint: did you mean `reads`?")
     );
     let wrong = told(r#"{"name": "raft", "options": {"reads": "fast"}}"#);
-    let expected = r#"reads: "fast" is not one of "log", "read-index", "lease", "follower-read-index", "leader-memory", "local""#;
+    let expected = r#"reads: expected one of "log", "read-index", "lease", "follower-read-index", "leader-memory", "local", found "fast""#;
     assert_eq!(wrong, expected);
     let wrong = told(r#"{"name": "raft", "options": {"reads": "lease", "check_quorum": false}}"#);
-    assert!(wrong.starts_with("check_quorum: leases need it"), "{wrong}");
+    assert!(wrong.starts_with("check_quorum: lease reads require"), "{wrong}");
     let wrong = told(r#"{"name": "raft", "options": {"voters": ["n1", "n9"]}}"#);
-    assert_eq!(wrong, r#"voters: "n9" is not a node; there are n1, n2, n3"#);
+    assert_eq!(wrong, r#"voters: expected a node name (n1, n2, n3), found "n9""#);
     assert!(
-        told(r#"{"name": "raft", "weakenings": ["raft-nap"]}"#).contains("raft has no weakening `raft-nap`")
+        told(r#"{"name": "raft", "weakenings": ["raft-nap"]}"#)
+            .contains("has no injectable bug named `raft-nap`")
     );
-    assert!(
-        told(r#"{"name": "raft", "options": {"initial_leader": "n9"}}"#).contains("there are n1, n2, n3")
+    assert_eq!(
+        told(r#"{"name": "single-leader", "weakenings": ["sl-promote"]}"#),
+        "weakenings: strategy `single-leader` has no injectable bug named `sl-promote`\n\
+         hint: did you mean `sl-promote-any`?\n\
+         hint: run `anachron list --strategies single-leader` to see them all"
     );
+    assert!(told(r#"{"name": "raft", "options": {"initial_leader": "n9"}}"#).contains("(n1, n2, n3)"));
     let backwards = told(r#"{"name": "raft", "options": {"election_timeout": ["30ms", "15ms"]}}"#);
-    assert_eq!(backwards, "election_timeout: 30 ms is above 15 ms");
-    assert!(
-        told(r#"{"name": "raft", "options": {"heartbeat_interval": 5}}"#).contains("5 is not a duration")
-    );
-    assert!(told(r#"{"name": "raft", "options": {"heartbeat_interval": "0ms"}}"#).contains("above zero"));
-    assert!(
-        told(r#"{"name": "single-leader", "options": {"fencing": "yes"}}"#).contains("is not true or false")
+    assert_eq!(
+        backwards,
+        "election_timeout: invalid range: the lower bound 30 ms exceeds the upper bound 15 ms"
     );
     assert!(
-        told(r#"{"name": "single-leader", "options": {"followers": 0}}"#).contains("a whole number from 1")
+        told(r#"{"name": "raft", "options": {"heartbeat_interval": 5}}"#)
+            .contains(r#"a duration such as "25ms", found 5"#)
     );
+    assert!(
+        told(r#"{"name": "raft", "options": {"heartbeat_interval": "0ms"}}"#).contains("greater than zero")
+    );
+    assert!(
+        told(r#"{"name": "single-leader", "options": {"fencing": "yes"}}"#)
+            .contains("expected true or false")
+    );
+    assert!(told(r#"{"name": "single-leader", "options": {"followers": 0}}"#).contains("an integer from 1"));
 }
 
 #[test]

@@ -166,7 +166,7 @@ impl<R: Replica> Cluster<R> {
             Effect::ReplyAfterSync { position, to, answer } if *position > synced => {
                 self.mention(|_| {
                     let (request, answer) = (readable::request(*to), readable::answer(answer));
-                    format!("{node} waits for sync {} to respond to {request} {answer}", position.0)
+                    format!("{node} waits for sync {} to answer {request} {answer}", position.0)
                 });
             }
             Effect::SetTimer { timer, after } => {
@@ -194,11 +194,7 @@ impl<R: Replica> Cluster<R> {
                 }
             }
             Output::Reply { to, answer } => {
-                self.tell(&format!(
-                    "{node} responds to {} {}",
-                    readable::request(to),
-                    readable::answer(&answer)
-                ));
+                self.tell(&format!("{node} answers {} {}", readable::request(to), readable::answer(&answer)));
                 self.answers.push((node, to, answer));
             }
             Output::Note(text) => {

@@ -30,12 +30,12 @@ fn an_answer_waits_for_the_disk_and_for_the_messages() {
   n1 waits for sync 1 → n2 Ping { id: c1#1, key: x, value: 5 }
   n1 sets Retry(n2) 5 ms
 > deliver n1 n2
-  nothing like that is in flight n1 → n2
+  no matching message in flight n1 → n2
 > sync n1
   n1 synced to 1
   n1 → n2 Ping { id: c1#1, key: x, value: 5 }
 > sync n1
-  n1 has no sync under way
+  n1 has no sync in progress
 
 > deliver n1 n2
   n2 ← n1 Ping { id: c1#1, key: x, value: 5 }
@@ -68,7 +68,7 @@ fn a_crash_takes_what_was_not_synced_and_every_timer() {
 > request n1 c1#2 write y "a b"
 > request n1 c1#3 write z 3
 > crash n1
-  n1 crashes and loses 2 records it had not synced
+  n1 crashes and loses 2 unsynced records
 > request n1 c1#4 read x
   n1 is down
 > timers
@@ -84,13 +84,13 @@ fn a_crash_takes_what_was_not_synced_and_every_timer() {
   n1 holds x=1 y="a b"
 > request n1 c1#6 write z 3
 > crash n1 torn
-  n1 crashes and loses 1 record it had not synced
+  n1 crashes and loses 1 unsynced record
 > boot n1
   n1 notes: boots with 2 records, torn true, draws 989
 > request n1 c1#7 write x 7
 > request n1 c1#8 write x 8
 > crash n1 keep 1
-  n1 crashes and loses 1 record it had not synced
+  n1 crashes and loses 1 unsynced record
 > boot n1
   n1 notes: boots with 3 records, torn false, draws 689
 > request n1 c1#9 read x
@@ -144,7 +144,7 @@ fn messages_are_lost_doubled_and_overtaken_on_request() {
   n1 synced to 4
   n1 → n2 Ping { id: c1#4, key: x, value: 4 }
 > deliver all
-  n2 is down and misses Ping { id: c1#4, key: x, value: 4 } from n1
+  n2 is down and does not receive Ping { id: c1#4, key: x, value: 4 } from n1
 ",
     );
 }
@@ -188,11 +188,11 @@ fn every_kind_of_answer_has_its_words() {
 > request n1 c1#2 cas x 1 2
   n1 answers c1#2 ok, not swapped
 > request n1 c1#3 acquire l
-  n1 answers c1#3 refused: the lock's state forbids it
+  n1 answers c1#3 rejected: invalid lock state
 > request n1 c1#4 release l
   n1 answers c1#4 unknown
 > request n1 c1#5 append x a
-  n1 answers c1#5 refused: not the leader, try n2
+  n1 answers c1#5 rejected: not the leader, try n2
 ",
     );
 }
@@ -202,22 +202,22 @@ fn mistakes_name_their_line_and_what_would_be_right() {
     let wrong = |script: &str| driver(2).run(script).expect_err(script).to_string();
     assert_eq!(
         wrong("# a comment\n\nboot all\nexplode n1"),
-        "line 4: `explode n1`: unknown command; the commands are boot, request, deliver, drop, duplicate, hold, \
+        "line 4: `explode n1`: unknown command\nhint: valid commands are boot, request, deliver, drop, duplicate, hold, \
          resume, timer, sync, autosync, crash, operator, clock, wall, view, contents, links, timers, show"
     );
-    assert_eq!(wrong("boot n3"), "line 1: `boot n3`: there is no n3; the last node is n2");
-    assert_eq!(wrong("boot n0"), "line 1: `boot n0`: `n0` is no node; nodes are n1, n2, …");
-    assert_eq!(wrong("boot n1\nboot n1"), "line 2: `boot n1`: n1 is up already");
-    assert!(wrong("boot").contains("is not used like this"));
-    assert!(wrong("request n1 c1 read x").contains("write client and count as c1#1"));
-    assert!(wrong("request n1 c1#1 frob x").contains("no operation that can be asked for"));
-    assert!(wrong("request n1 c1#1 write x \"open").contains("not closed"));
-    assert!(wrong("deliver n1 n2 0").contains("1 is the oldest message"));
-    assert!(wrong("clock n1 -5ms").contains("never goes back"));
-    assert!(wrong("clock n1 5").contains("is no duration"));
+    assert_eq!(wrong("boot n3"), "line 1: `boot n3`: node n3 not found: the last node is n2");
+    assert_eq!(wrong("boot n0"), "line 1: `boot n0`: invalid node `n0`\nhint: nodes are named n1, n2, …");
+    assert_eq!(wrong("boot n1\nboot n1"), "line 2: `boot n1`: n1 is already running");
+    assert!(wrong("boot").contains("invalid arguments for `boot`"));
+    assert!(wrong("request n1 c1 read x").contains("as in c1#1"));
+    assert!(wrong("request n1 c1#1 frob x").contains("invalid operation"));
+    assert!(wrong("request n1 c1#1 write x \"open").contains("unterminated string"));
+    assert!(wrong("deliver n1 n2 0").contains("the oldest message is at position 1"));
+    assert!(wrong("clock n1 -5ms").contains("cannot move backwards"));
+    assert!(wrong("clock n1 5").contains("invalid duration"));
     assert!(
         wrong("boot all\nautosync on\nrequest n1 c1#1 write x 1\noperator n1 promote\ndeliver all")
-            .contains("still not quiet after 10000 deliveries")
+            .contains("still in flight after 10000 deliveries")
     );
 }
 

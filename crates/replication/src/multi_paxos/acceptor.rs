@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "a promise of 2.n1 is broken by 1.n1")]
+    #[should_panic(expected = "promised ballot 2.n1 but accepted the lower ballot 1.n1")]
     fn a_promise_is_kept() {
         let mut acceptor = Acceptor::new(Position(0));
         acceptor.promise(ballot(2), Position(1));

@@ -164,7 +164,7 @@ fn without(nodes: &[NodeId], node: NodeId) -> Vec<NodeId> {
     nodes.iter().copied().filter(|&other| other != node).collect()
 }
 
-/// `n1 n2 n3`, `n1 n2 n3 joint with n1 n4`, `n1 n2, learning n3`.
+/// `n1 n2 n3`, `n1 n2 n3 joint with n1 n4`, `n1 n2, learners n3`.
 impl fmt::Display for Configuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
@@ -395,7 +395,7 @@ mod tests {
     #[test]
     fn a_learner_becomes_a_voter_and_a_joint_change_takes_learners_in() {
         let learning = configuration(&[0, 1]).with_learner(NodeId(2));
-        assert_eq!(learning.to_string(), "n1 n2, learning n3");
+        assert_eq!(learning.to_string(), "n1 n2, learners n3");
         assert!(!learning.is_voter(NodeId(2)));
         assert_eq!(learning.members(), nodes(&[0, 1, 2]));
         assert_eq!(learning.with_voter(NodeId(2)).to_string(), "n1 n2 n3");

@@ -284,8 +284,8 @@ mod tests {
             tell(&mut bench, OperatorCommand::AddLearner { node: NodeId(4) });
             (early, members(&bench))
         };
-        assert_eq!(after(config(3)), ("n1 n2".to_owned(), "n1 n2, learning n5".to_owned()));
-        let both = "n1 n2, learning n4".to_owned();
+        assert_eq!(after(config(3)), ("n1 n2".to_owned(), "n1 n2, learners n5".to_owned()));
+        let both = "n1 n2, learners n4".to_owned();
         assert_eq!(after(weakened(Weakening::TwoChangesInFlight)).0, both);
     }
 
@@ -293,11 +293,11 @@ mod tests {
     fn a_new_voter_learns_first_and_votes_once_it_has_caught_up() {
         let mut bench = leader(config(3));
         tell(&mut bench, OperatorCommand::AddVoter { node: NodeId(3) });
-        assert_eq!(members(&bench), "n1 n2 n3, learning n4");
+        assert_eq!(members(&bench), "n1 n2 n3, learners n4");
         let to_newcomer = bench.sent().iter().filter(|(to, _)| *to == NodeId(3)).count();
         assert_eq!(to_newcomer, 1, "it is sent entries");
         bench.receive(3, matched(1, 2));
-        assert_eq!(members(&bench), "n1 n2 n3, learning n4", "that it learns is not committed yet");
+        assert_eq!(members(&bench), "n1 n2 n3, learners n4", "that it learns is not committed yet");
         bench.receive(1, matched(1, 2));
         assert_eq!(members(&bench), "n1 n2 n3 n4");
         bench.receive(2, matched(1, 3));
@@ -318,7 +318,7 @@ mod tests {
             bench.receive(3, matched(1, 1 + round));
         }
         bench.receive(3, matched(1, 12));
-        assert_eq!(members(&bench), "n1 n2 n3, learning n4");
+        assert_eq!(members(&bench), "n1 n2 n3, learners n4");
     }
 
     #[test]

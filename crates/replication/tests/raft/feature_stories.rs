@@ -38,24 +38,24 @@ fn pair(sound: &str, weakened: &str) -> (String, String) {
 fn dissertation_9_6_a_node_that_was_cut_off_does_not_unseat_the_leader() {
     let config = Config { pre_vote: true, ..Config::of_the_paper() };
     let (told, weakened) = tell("pre-vote", 3, &config, Weakening::NoPreVoteNoCheckQuorum);
-    assert!(!told.contains("no longer leads"));
-    assert!(weakened.contains("n1 notes: no longer leads term 1"));
+    assert!(!told.contains("steps down as leader of"));
+    assert!(weakened.contains("n1 notes: steps down as leader of term 1"));
 }
 
 #[test]
 fn dissertation_6_2_a_leader_without_a_majority_steps_down() {
     let (told, weakened) = tell("check-quorum", 5, &leases(), Weakening::FollowerLeaseDeadlock);
     assert_eq!(answer(&told, "c2#1"), "ok");
-    assert!(!weakened.contains("leads term 2"), "nobody can be elected");
-    assert_eq!(answer(&weakened, "c2#1"), "refused: not the leader, try n1");
+    assert!(!weakened.contains("becomes leader of term 2"), "nobody can be elected");
+    assert_eq!(answer(&weakened, "c2#1"), "rejected: not the leader, try n1");
 }
 
 #[test]
 fn dissertation_4_2_3_who_hears_a_leader_takes_no_heed_of_a_candidate() {
     let config = Config { check_quorum: true, ..Config::of_the_paper() };
     let (told, weakened) = tell("disruptive-node", 3, &config, Weakening::NoPreVoteNoCheckQuorum);
-    assert!(!told.contains("no longer leads"));
-    assert!(weakened.contains("no longer leads term 1"));
+    assert!(!told.contains("steps down as leader of"));
+    assert!(weakened.contains("steps down as leader of term 1"));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn dissertation_6_4_1_a_promise_outlives_a_restart() {
     let (told, weakened) = tell("lease-restarted-voter", 3, &leases(), Weakening::RestartedVoterIgnoresLease);
     assert_eq!((answer(&told, "c2#1"), answer(&weakened, "c2#1")), ("ok 1", "ok 1"));
     let written = (answer(&told, "c1#2"), answer(&weakened, "c1#2"));
-    assert_eq!(written, ("refused: not the leader", "ok"), "2 was acknowledged before 1 was read");
+    assert_eq!(written, ("rejected: not the leader", "ok"), "2 was acknowledged before 1 was read");
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn dissertation_4_1_a_leader_commits_an_entry_of_its_term_before_it_changes_the_
 fn dissertation_4_1_one_change_of_membership_at_a_time() {
     let config = Config { initial_voters: nodes(&[0, 1, 2]), ..Config::of_the_paper() };
     let (told, weakened) = tell("two-changes", 5, &config, Weakening::TwoChangesInFlight);
-    assert!(told.contains("the change before it is not committed yet"));
+    assert!(told.contains("the previous configuration change is not yet committed"));
     assert_eq!((answer(&told, "c1#1"), answer(&weakened, "c1#1")), ("nothing", "ok"), "5 was acknowledged");
     assert_eq!((answer(&told, "c2#1"), answer(&weakened, "c2#1")), ("ok null", "ok null"));
 }
@@ -148,8 +148,8 @@ fn dissertation_4_1_one_change_of_membership_at_a_time() {
 #[test]
 fn dissertation_4_1_a_configuration_counts_from_when_it_is_in_the_log() {
     let (told, weakened) = tell("conf-at-apply", 5, &Config::of_the_paper(), Weakening::ConfAtApplyUnguarded);
-    assert_eq!(told.matches("leads term 2").count(), 0);
-    assert_eq!(weakened.matches("leads term 2").count(), 1);
+    assert_eq!(told.matches("becomes leader of term 2").count(), 0);
+    assert_eq!(weakened.matches("becomes leader of term 2").count(), 1);
 }
 
 #[test]
@@ -157,15 +157,15 @@ fn dissertation_4_2_1_learners_decide_nothing_and_become_voters_once_they_have_c
     let config = Config { initial_voters: nodes(&[0, 1, 2]), ..Config::of_the_paper() };
     let (told, weakened) = tell("learner", 4, &config, Weakening::LearnerInQuorum);
     assert_eq!((answer(&told, "c1#1"), answer(&weakened, "c1#1")), ("nothing", "ok"));
-    assert!(told.contains("takes up the configuration n1 n2 n3 n4 with entry"));
+    assert!(told.contains("adopts the configuration n1 n2 n3 n4 at index"));
 }
 
 #[test]
 fn section_6_joint_consensus_needs_both_majorities() {
     let config = Config { initial_voters: nodes(&[0, 1, 2]), ..Config::of_the_paper() };
     let told = tell_sound("joint-consensus", 5, &config);
-    assert!(told.contains("takes up the configuration n1 n2 n3 joint with n3 n4 n5"));
-    assert!(told.contains("is no voter of the configuration n3 n4 n5, which is committed: steps down"));
+    assert!(told.contains("adopts the configuration n1 n2 n3 joint with n3 n4 n5"));
+    assert!(told.contains("steps down because it is not a voter in the committed configuration n3 n4 n5"));
     assert_eq!(answer(&told, "c2#1"), "ok 1");
 }
 
@@ -173,5 +173,5 @@ fn section_6_joint_consensus_needs_both_majorities() {
 fn dissertation_3_10_the_leadership_is_handed_over_in_good_order() {
     let told = tell_sound("leadership-transfer", 3, &Config { check_quorum: true, ..Config::of_the_paper() });
     assert_eq!(answer(&told, "c2#1"), "ok 1");
-    assert!(told.contains("gives up handing over to n3"));
+    assert!(told.contains("aborts the leadership transfer to n3"));
 }

@@ -78,8 +78,8 @@ pub(crate) fn answer<'a>(story: &'a str, request: &str) -> &'a str {
 fn section_5_2_a_vote_survives_a_restart() {
     let (told, weakened) =
         tell("vote-survives-restart", 3, &Config::of_the_paper(), Weakening::VoteNotPersisted);
-    assert_eq!(told.matches("leads term 1").count(), 1, "Election Safety");
-    assert_eq!(weakened.matches("leads term 1").count(), 2);
+    assert_eq!(told.matches("becomes leader of term 1").count(), 1, "Election Safety");
+    assert_eq!(weakened.matches("becomes leader of term 1").count(), 2);
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn section_8_a_retry_runs_once() {
 fn dissertation_6_4_a_leader_that_was_replaced_answers_no_read() {
     let (told, weakened) =
         tell("read-while-partitioned", 3, &Config::of_the_paper(), Weakening::ReadLeaderMemory);
-    assert_eq!(answer(&told, "c2#2"), "refused: not the leader");
+    assert_eq!(answer(&told, "c2#2"), "rejected: not the leader");
     assert_eq!(answer(&weakened, "c2#2"), "ok 1", "stale: 2 was acknowledged");
 }
 

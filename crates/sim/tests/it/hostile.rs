@@ -59,36 +59,44 @@ fn a_cluster_without_nodes() {
 fn names_of_nobody() {
     // A node beyond the cluster was taken for a client, or for another link altogether, without a word.
     let pause = |node| forever(1, Fault::Pause { node: NodeId(node) });
-    refused("fault 0 (fault at 1) names n3, but there are 2 nodes", |world| world.faults = vec![pause(2)]);
+    refused("fault 0 (fault at 1) refers to n3, but there are only 2 nodes", |world| {
+        world.faults = vec![pause(2)]
+    });
     let cut = |from, to| forever(1, Fault::Cut { from: vec![from], to: vec![to] });
-    refused("names n3", |world| world.faults = vec![cut(n(2), n(0))]);
-    refused("names n3", |world| world.faults = vec![cut(n(0), n(2))]);
-    refused("names client c2, but there are 1 clients", |world| world.faults = vec![cut(n(0), c(1))]);
+    refused("refers to n3", |world| world.faults = vec![cut(n(2), n(0))]);
+    refused("refers to n3", |world| world.faults = vec![cut(n(0), n(2))]);
+    refused("refers to client c2, but there are only 1 clients", |world| {
+        world.faults = vec![cut(n(0), c(1))]
+    });
     let wide = Fault::Partition { groups: vec![vec![n(0)], vec![Endpoint::Client(ClientId(u32::MAX))]] };
-    refused("names client", |world| world.faults = vec![forever(1, wide)]);
+    refused("refers to client", |world| world.faults = vec![forever(1, wide)]);
     let special = |from, to| SpecialLink { from, to, link: Link::reliable(constant(1)) };
-    refused("a special link names n9", |world| world.special_links = vec![special(n(0), n(8))]);
+    refused("a link override refers to n9", |world| world.special_links = vec![special(n(0), n(8))]);
     refused("to itself", |world| world.special_links = vec![special(n(1), n(1))]);
     let action = OperatorAction { at: at(1), node: NodeId(7), command: OperatorCommand::Promote };
-    refused("operator action 0 names n8", |world| world.operator = vec![action]);
-    refused("more clocks or disks than nodes", |world| world.clocks = vec![ClockSettings::default(); 3]);
-    refused("more clocks or disks than nodes", |world| world.disks = vec![disk(1); 3]);
-    refused("two clients are called `alice`", |world| world.clients.push(world.clients[0].clone()));
-    refused("two keys are called `x`", |world| world.keys = vec!["x".to_owned(), "x".to_owned()]);
+    refused("operator action 0 refers to n8", |world| world.operator = vec![action]);
+    refused("more clocks or disks are configured than there are nodes", |world| {
+        world.clocks = vec![ClockSettings::default(); 3]
+    });
+    refused("more clocks or disks are configured than there are nodes", |world| {
+        world.disks = vec![disk(1); 3]
+    });
+    refused("duplicate client name `alice`", |world| world.clients.push(world.clients[0].clone()));
+    refused("duplicate key name `x`", |world| world.keys = vec!["x".to_owned(), "x".to_owned()]);
 }
 
 #[test]
 fn clients_with_nobody_or_nothing_to_ask() {
     let choose = |choice| move |world: &mut World| world.clients[0].choice = choice;
-    refused("client alice names n3", choose(NodeChoice::Fixed(NodeId(2))));
-    refused("client alice names n3", choose(NodeChoice::Leader(vec![NodeId(0), NodeId(2)])));
-    refused("client alice has no node to ask", choose(NodeChoice::RoundRobin(vec![])));
-    refused("client alice has no node to ask", choose(NodeChoice::Sticky(vec![])));
-    refused("client alice has no node to ask", choose(NodeChoice::Leader(vec![])));
+    refused("client alice refers to n3", choose(NodeChoice::Fixed(NodeId(2))));
+    refused("client alice refers to n3", choose(NodeChoice::Leader(vec![NodeId(0), NodeId(2)])));
+    refused("client alice has an empty list of nodes", choose(NodeChoice::RoundRobin(vec![])));
+    refused("client alice has an empty list of nodes", choose(NodeChoice::Sticky(vec![])));
+    refused("client alice has an empty list of nodes", choose(NodeChoice::Leader(vec![])));
     let scripted = ScriptedOperation { at: at(1), key: Key(9), operation: Operation::Read, node: None };
     let named = ScriptedOperation { key: KEY, node: Some(NodeId(4)), ..scripted.clone() };
-    refused("key 9, which has no name", |world| world.clients[0].workload = Workload::Script(vec![scripted]));
-    refused("client alice names n5", |world| world.clients[0].workload = Workload::Script(vec![named]));
+    refused("undefined key 9", |world| world.clients[0].workload = Workload::Script(vec![scripted]));
+    refused("client alice refers to n5", |world| world.clients[0].workload = Workload::Script(vec![named]));
     let generated = Generated {
         start: at(0),
         operations: 3,
@@ -99,51 +107,60 @@ fn clients_with_nobody_or_nothing_to_ask() {
     };
     let generate =
         |generated| move |world: &mut World| world.clients[0].workload = Workload::Generated(generated);
-    refused("nothing to ask", generate(Generated { mix: vec![], ..generated.clone() }));
+    refused("no operation with a positive weight", generate(Generated { mix: vec![], ..generated.clone() }));
     refused(
-        "nothing to ask",
+        "no operation with a positive weight",
         generate(Generated { mix: vec![(0, OperationKind::Read)], ..generated.clone() }),
     );
-    refused("no key to ask of", generate(Generated { keys: vec![], ..generated.clone() }));
-    refused("no key to ask of", generate(Generated { keys: vec![(0, KEY)], ..generated.clone() }));
+    refused("no key with a positive weight", generate(Generated { keys: vec![], ..generated.clone() }));
+    refused(
+        "no key with a positive weight",
+        generate(Generated { keys: vec![(0, KEY)], ..generated.clone() }),
+    );
     refused("key 5", generate(Generated { keys: vec![(1, Key(5))], ..generated.clone() }));
-    refused("unique values or more", generate(Generated { operations: 1_000_000, ..generated.clone() }));
-    refused("below zero", generate(Generated { values: Values::Below(0), ..generated }));
+    refused(
+        "operations to write unique values",
+        generate(Generated { operations: 1_000_000, ..generated.clone() }),
+    );
+    refused("empty range of values", generate(Generated { values: Values::Below(0), ..generated }));
 }
 
 #[test]
 fn faults_that_end_before_they_begin() {
     // The end came first and meant nothing; then the fault began and never ended.
     let pause = Fault::Pause { node: NodeId(0) };
-    refused("ends before it has begun", |world| world.faults = vec![fault(50, 40, pause.clone())]);
-    refused("ends before it has begun", |world| world.faults = vec![fault(50, 50, pause)]);
+    refused("ends before it starts", |world| world.faults = vec![fault(50, 40, pause.clone())]);
+    refused("ends before it starts", |world| world.faults = vec![fault(50, 50, pause)]);
     let both = Fault::Partition { groups: vec![vec![n(0)], vec![n(1), n(0)]] };
-    refused("puts n1 on two sides", |world| world.faults = vec![forever(1, both)]);
+    refused("puts n1 on more than one side", |world| world.faults = vec![forever(1, both)]);
     let still = Fault::Flapping {
         from: vec![n(0)],
         to: vec![n(1)],
         period: VirtualDuration::ZERO,
         down: ratio(1, 2),
     };
-    refused("has no period", |world| world.faults = vec![forever(1, still)]);
+    refused("period greater than zero", |world| world.faults = vec![forever(1, still)]);
 }
 
 #[test]
 fn distributions_of_nonsense() {
     let latency = |latency| move |world: &mut World| world.network.latency = latency;
-    refused("from 2 ms down to 1 ms", latency(Distribution::Uniform { low: ms(2), high: ms(1) }));
-    refused("a spread of NaN", latency(Distribution::LogNormal { median: ms(1), sigma: f64::NAN }));
-    refused("a shape of 0", latency(Distribution::Pareto { minimum: ms(1), shape: 0.0 }));
     refused(
-        "a shape of -1",
+        "the lower bound 2 ms exceeds the upper bound 1 ms",
+        latency(Distribution::Uniform { low: ms(2), high: ms(1) }),
+    );
+    refused("non-negative, found NaN", latency(Distribution::LogNormal { median: ms(1), sigma: f64::NAN }));
+    refused("positive, found 0", latency(Distribution::Pareto { minimum: ms(1), shape: 0.0 }));
+    refused(
+        "positive, found -1",
         latency(Distribution::Shifted {
             by: ms(1),
             rest: Box::new(Distribution::Pareto { minimum: ms(1), shape: -1.0 }),
         }),
     );
-    refused("a mixture of nothing", latency(Distribution::Mixture(vec![(0, constant(1))])));
+    refused("at least one component", latency(Distribution::Mixture(vec![(0, constant(1))])));
     refused(
-        "a mixture within",
+        "mixtures cannot be nested",
         latency(Distribution::Mixture(vec![(1, Distribution::Mixture(vec![(1, constant(1))]))])),
     );
 }
@@ -171,7 +188,7 @@ fn a_replica_that_sends_to_nobody() {
 }
 
 #[test]
-#[should_panic(expected = "n1 names n10 as leader, which is not in the cluster")]
+#[should_panic(expected = "n1 refers to n10 as leader, which is not in the cluster")]
 fn a_replica_that_names_a_leader_that_does_not_exist() {
     let refuse =
         anachron_node::Answer::Refused(anachron_node::Refusal::NotLeader { leader: Some(NodeId(9)) });

@@ -37,7 +37,7 @@ impl<R: Replica> Cluster<R> {
         let text = match &self.machine(node).replica {
             None => format!("{node} down"),
             Some(replica) => {
-                format!("{node} stores {}", readable::contents(&replica.contents(), &self.names))
+                format!("{node} holds {}", readable::contents(&replica.contents(), &self.names))
             }
         };
         self.tell(&text);

@@ -82,6 +82,6 @@ fn a_majority_is_enough_and_less_is_not() {
     let told = story("one-node-away", &[]);
     told.answers("c1#1", &["ok"]);
     told.answers("c1#2", &["ok 1"]);
-    told.answers("c1#3", &["refused: unsupported"]);
+    told.answers("c1#3", &["rejected: unsupported"]);
     told.holds("n1", &["x=1"]);
 }

@@ -69,7 +69,7 @@ fn a_member_waits_for_what_it_has_missed() {
 #[test]
 fn the_tail_fails() {
     let told = chain("tail-fails", &[("chain", sound())]);
-    told.in_order("n4 notes: makes", "n2 answers c1#1", &[true]);
+    told.in_order("n4 notes: reconfigures", "n2 answers c1#1", &[true]);
     told.answers("c1#1", &["ok"]);
     told.answers("c2#1", &["ok 5"]);
 }
@@ -89,7 +89,7 @@ fn the_tail_that_was() {
     let unfenced = weakened(Weakening::NoEpochCheck, sound());
     let told = chain("old-tail", &[("chain", sound()), unfenced]);
     told.answers("c1#1", &["ok"; 2]);
-    told.answers("c2#1", &["refused: not the leader, try n2", "ok null"]);
+    told.answers("c2#1", &["rejected: not the leader, try n2", "ok null"]);
 }
 
 /// A read of now is not confirmed by what was true before a restart.
@@ -97,7 +97,7 @@ fn the_tail_that_was() {
 fn an_old_confirmation() {
     let told = chain("old-confirmation", &[("chain", sound())]);
     told.answers("c2#1", &["ok"]);
-    told.answers("c3#1", &["refused: not the leader, try n2"]);
+    told.answers("c3#1", &["rejected: not the leader, try n2"]);
 }
 
 /// ATC 2009, section 2.3.
@@ -115,6 +115,6 @@ fn a_dirty_object_is_asked_for_at_the_tail() {
 fn a_lock_on_the_chain() {
     let told = chain("lock", &[("chain", sound())]);
     told.answers("c1#1", &["ok"]);
-    told.answers("c2#1", &["refused: the lock's state forbids it"]);
+    told.answers("c2#1", &["rejected: invalid lock state"]);
     told.counts("n2 answers c2#1", &[1]);
 }

@@ -47,8 +47,8 @@ fn the_last_replica_in_sync_is_waited_for() {
     );
     // The write that waited for n2 is committed when n2 is out; with two copies asked for, it stays unanswered.
     told.answers("c1#2", &["ok", "ok", "-"]);
-    told.answers("c1#3", &["ok", "ok", "refused: no quorum"]);
-    told.answers("c1#4", &["refused: not the leader", "ok 1", "refused: not the leader"]);
+    told.answers("c1#3", &["ok", "ok", "rejected: no quorum"]);
+    told.answers("c1#4", &["rejected: not the leader", "ok 1", "rejected: not the leader"]);
     told.holds("n1", &["x=3", "x=1", "x=2"]);
     told.holds("n2", &["x=3", "x=1", "x=2"]);
 }
@@ -64,7 +64,7 @@ fn a_leader_that_was_replaced_reads_from_the_past_unless_it_asks() {
     );
     told.answers("c2#1", &["ok"; 2]);
     told.answers("c1#2", &["unknown"; 2]);
-    told.answers("c1#3", &["ok 1", "refused: not the leader, try n2"]);
+    told.answers("c1#3", &["ok 1", "rejected: not the leader, try n2"]);
     told.holds("n1", &["x=2"; 2]);
     told.holds("n2", &["x=2"; 2]);
 }
@@ -74,9 +74,9 @@ fn a_leader_that_was_replaced_reads_from_the_past_unless_it_asks() {
 fn a_follower_is_let_in_again_once_it_has_reached_the_high_watermark() {
     let told = story("caught-up", &[("let-in", Config { entries_per_message: 1, ..Config::default() })]);
     told.answers("c1#3", &["ok"]);
-    told.in_order("n2 follower term 1 commit 2", "wants n2 in the in-sync set", &[true]);
-    told.in_order("wants n2 in the in-sync set", "in sync n1 n2 (version 2)", &[true]);
-    told.counts("wants n2 in the in-sync set", &[1]);
+    told.in_order("n2 follower term 1 commit 2", "proposes adding n2 to the in-sync set", &[true]);
+    told.in_order("proposes adding n2 to the in-sync set", "in sync n1 n2 (version 2)", &[true]);
+    told.counts("proposes adding n2 to the in-sync set", &[1]);
     told.holds("n2", &["x=3"]);
 }
 
@@ -88,8 +88,8 @@ fn a_proposal_that_an_election_has_overtaken_changes_nothing() {
         story_of_three("late-proposal", &[("versions", Config::default()), (weak.name(), weakened(weak))]);
     told.answers("c2#1", &["ok"; 2]);
     // n2 has never had what n3 committed alone.
-    told.answers("c3#1", &["refused: not the leader", "ok null"]);
-    told.answers("c3#2", &["ok 1", "refused: not the leader, try n2"]);
+    told.answers("c3#1", &["rejected: not the leader", "ok null"]);
+    told.answers("c3#2", &["ok 1", "rejected: not the leader, try n2"]);
     told.counts("in sync n2 n3 (version 3)", &[0, 1]);
 }
 
@@ -102,7 +102,7 @@ fn a_leader_waits_for_whom_it_has_asked_to_be_let_in() {
     told.answers("c1#1", &["ok"; 2]);
     told.answers("c1#2", &["-", "ok"]);
     told.answers("c2#1", &["ok 1"; 2]);
-    told.counts("leads epoch 2@n2, with a log of 1 entries", &[1; 2]);
+    told.counts("becomes leader of epoch 2@n2 with 1 log entries", &[1; 2]);
 }
 
 /// Kafka's documentation, 4.7 Replication: clean and unclean election.
@@ -113,6 +113,6 @@ fn only_who_is_in_sync_is_elected() {
     told.answers("c1#2", &["ok"; 2]);
     // n3 is in sync, and elected under both.
     told.answers("c2#1", &["ok 2"; 2]);
-    told.answers("c3#1", &["refused: not the leader", "ok null"]);
+    told.answers("c3#1", &["rejected: not the leader", "ok null"]);
     told.holds("n3", &["x=2", "nothing"]);
 }

@@ -97,7 +97,7 @@ fn a_write_counts_where_it_is_on_disk() {
     let told = story("disk", &[("write-two", quorums(1, 2))]);
     told.answers("c1#1", &["ok; ok"]);
     for refused in ["c1#2", "c1#3", "c1#4"] {
-        told.answers(refused, &["refused: unsupported"]);
+        told.answers(refused, &["rejected: unsupported"]);
     }
     told.holds("n1", &["x=1"]);
 }

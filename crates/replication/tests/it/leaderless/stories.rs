@@ -146,7 +146,7 @@ fn a_quorum_that_is_not_reached_is_no_failure() {
         3,
         &[("unknown", config.clone()), ("failed", with(Weakening::UnknownReportedAsFailed, config))],
     );
-    told.answers("c1#1", &["unknown", "refused: no quorum"]);
+    told.answers("c1#1", &["unknown", "rejected: no quorum"]);
     told.answers("c2#1", &["ok 1"; 2]);
 }
 

@@ -26,7 +26,7 @@ fn over_raft(script: &str, name: &str, settings: Settings) -> String {
 #[test]
 fn kleppmann_2016_a_pause_outlives_the_lease() {
     let told = over_raft("pause", "pause", Settings::default());
-    assert!(answer(&told, "c1#1").starts_with("refused"), "n2 has seen token 2");
+    assert!(answer(&told, "c1#1").starts_with("rejected"), "n2 has seen token 2");
     assert_eq!((answer(&told, "c2#1"), answer(&told, "c2#2")), ("ok", "ok b"));
     let trusting = Settings { checks_token: false, ..Settings::default() };
     let told = over_raft("pause", "pause.trusts-lock", trusting);
@@ -84,9 +84,9 @@ fn over<L: Replica>(name: &str, lock_service: L::Config) -> String {
 fn a_lease_is_taken_over_once_its_record_has_stood_still_for_as_long_as_it_lasts() {
     let told = over_raft("takeover", "takeover", Settings::default());
     assert_eq!((answer(&told, "c1#1"), answer(&told, "c2#1")), ("ok", "ok"));
-    assert!(place(&told, "> clock all +50ms") < place(&told, "takes the lock over"), "it was renewed");
-    assert!(place(&told, "token 2") < place(&told, "has lost its lease to somebody"));
-    assert!(answer(&told, "c1#2").starts_with("refused"), "c2 holds it");
+    assert!(place(&told, "> clock all +50ms") < place(&told, "takes over the lock"), "it was renewed");
+    assert!(place(&told, "token 2") < place(&told, "has lost its lease to another worker"));
+    assert!(answer(&told, "c1#2").starts_with("rejected"), "c2 holds it");
     assert_eq!(answer(&told, "c2#2"), "ok");
 }
 
@@ -94,7 +94,7 @@ fn a_lease_is_taken_over_once_its_record_has_stood_still_for_as_long_as_it_lasts
 fn a_lock_that_is_given_back_while_it_is_renewed_is_free_at_once() {
     let told = over_raft("release-meets-renewal", "release-meets-renewal", Settings::default());
     assert_eq!((answer(&told, "c1#2"), answer(&told, "c2#1")), ("ok", "ok"));
-    assert!(told.contains("token 2") && !told.contains("has run out"), "nobody waited for the lease to end");
+    assert!(told.contains("token 2") && !told.contains("expire"), "nobody waited for the lease to end");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn a_client_may_ask_for_its_lock_again_at_once() {
     for request in ["c1#1", "c1#2", "c1#3", "c1#4", "c1#5", "c2#1"] {
         assert_eq!(answer(&told, request), "ok", "{request}");
     }
-    assert!(told.contains("token 3") && !told.contains("has run out"), "nobody waited for a lease to end");
+    assert!(told.contains("token 3") && !told.contains("expire"), "nobody waited for a lease to end");
 }
 
 /// The lease is in the register, so it outlives the leader of the lock service: nobody has to extend or to guess it (as in
@@ -128,7 +128,7 @@ fn a_lease_outlives_the_leader_of_the_lock_service() {
         assert!(place(&told, "> crash n1") < place(&told, "until 659.666 ms"), "renewed at n2");
         assert!(place(&told, "n5 answers c1#2 ok") < place(&told, "token 2"), "one holder at a time");
         assert_eq!(answer(&told, "c2#1"), "ok");
-        assert!(!told.contains("has run out"), "c1 gave it back");
+        assert!(!told.contains("expire"), "c1 gave it back");
     }
 }
 

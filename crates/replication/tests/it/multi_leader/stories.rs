@@ -68,7 +68,7 @@ fn a_comment_comes_before_its_photo_unless_delivery_is_causal() {
     told.answers("c3#2", &["ok null"; 2]);
     told.answers("c3#3", &["ok 1"; 2]);
     told.answers("c3#4", &["ok 1"; 2]);
-    told.counts("back, which has seen", &[0, 1]);
+    told.counts(", which depends on", &[0, 1]);
 }
 
 /// DDIA §5, Multi-Leader Replication Topologies.

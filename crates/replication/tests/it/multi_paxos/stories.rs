@@ -41,8 +41,8 @@ fn section_2_2_the_value_of_the_highest_ballot() {
 #[test]
 fn moderately_complex_3_3_a_promise_is_of_one_ballot() {
     let (told, weakened) = tell("promise-of-another-ballot", Weakening::StalePromiseCounted);
-    assert_eq!(told.matches("leads with ballot").count(), 1);
-    assert_eq!(weakened.matches("leads with ballot").count(), 2, "n1 has no majority");
+    assert_eq!(told.matches("becomes leader in ballot").count(), 1);
+    assert_eq!(weakened.matches("becomes leader in ballot").count(), 2, "n1 has no majority");
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn section_2_5_a_ballot_is_used_once() {
 #[test]
 fn section_3_gaps_are_filled_with_no_ops() {
     let told = tell_sound("gap", of_the_paper());
-    assert!(told.contains("proposes 1 again and fills 1 with no-ops"));
+    assert!(told.contains("re-proposes 1 and fills 1 with no-ops"));
     assert!(told.contains("n2 holds y=a\n  n3 holds y=a\n"));
 }
 
@@ -94,7 +94,7 @@ fn moderately_complex_2_a_retry_runs_once() {
 fn a_leader_that_is_preempted_does_not_know() {
     let (told, weakened) = tell("preempted", Weakening::UnknownReportedAsFail);
     assert_eq!((answer(&told, "c1#1"), answer(&told, "c2#1")), ("unknown", "ok 1"));
-    assert!(answer(&weakened, "c1#1").starts_with("refused"), "and yet x is 1");
+    assert!(answer(&weakened, "c1#1").starts_with("rejected"), "and yet x is 1");
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn an_asynchronous_leader_takes_acknowledged_writes_with_it() {
     told.answers("c2#1", &["ok 10", "ok 5", "ok 5"]);
     // With every follower needed and one of them down, the next leader answers nothing until that one is back.
     told.answers("c2#2", &["ok 5", "ok 5", "ok 5"]);
-    told.answers("c2#3", &["refused: not the leader, try n2"; 3]);
+    told.answers("c2#3", &["rejected: not the leader, try n2"; 3]);
     for node in ["n1", "n2", "n3"] {
         told.holds(node, &["x=5"; 3]);
     }
@@ -82,9 +82,9 @@ fn a_leader_that_is_cut_off_grants_a_lock_again() {
     told.answers("c1#1", &["ok", "ok", "unknown"]);
     told.answers("c2#1", &["ok"; 3]);
     // Without fencing the old leader goes on after the network has healed, and the nodes never agree again.
-    let refused = "refused: not the leader, try n2";
+    let refused = "rejected: not the leader, try n2";
     told.answers("c1#2", &[refused, "ok", refused]);
-    told.counts("steps down as the leader of epoch 1@n1", &[1, 0, 1]);
+    told.counts("steps down as leader of epoch 1@n1", &[1, 0, 1]);
     told.holds("n1", &["l=1", "nothing", "l=1"]);
     told.holds("n2", &["l=1"; 3]);
 }
@@ -107,8 +107,8 @@ fn a_follower_that_is_cut_off_answers_from_the_past() {
         &[("reads-at-any", reads_at_any(asynchronous())), ("reads-at-leader", asynchronous())],
     );
     told.answers("c1#2", &["ok", "ok"]);
-    told.answers("c3#1", &["ok A", "refused: not the leader, try n1"]);
-    told.answers("c3#2", &["ok B", "refused: not the leader, try n1"]);
+    told.answers("c3#1", &["ok A", "rejected: not the leader, try n1"]);
+    told.answers("c3#2", &["ok B", "rejected: not the leader, try n1"]);
 }
 
 /// DDIA figure 5-4 (monotonic reads). Synchronous replication does not help: followers learn one after the other.
@@ -155,9 +155,9 @@ fn a_majority_votes_for_the_most_advanced_log() {
         ],
     );
     told.answers("c1#1", &["ok", "ok"]);
-    told.answers("c3#1", &["refused: not the leader", "ok null"]);
+    told.answers("c3#1", &["rejected: not the leader", "ok null"]);
     // n3 leads by then, and hears a majority.
-    told.answers("c2#1", &["ok 1", "refused: not the leader"]);
+    told.answers("c2#1", &["ok 1", "rejected: not the leader"]);
 }
 
 #[test]
@@ -192,7 +192,7 @@ fn what_is_acknowledged_from_memory_can_be_lost_by_a_restart() {
     let told = story("disk", &[("sync-first", asynchronous()), ("acknowledge-first", memory)]);
     told.answers("c1#1", &["-", "ok"]);
     // The followers had it, and threw it away on their leader's word.
-    told.counts("throws away what n1 does not have", &[0, 2]);
+    told.counts("discards the writes that n1 is missing", &[0, 2]);
     for node in ["n1", "n2", "n3"] {
         told.holds(node, &["nothing", "nothing"]);
     }
@@ -220,8 +220,8 @@ fn of_two_promotions_at_once_one_wins() {
 #[test]
 fn a_vote_is_on_disk_before_it_is_sent_and_shuts_the_old_leader_out() {
     let told = story("vote-on-disk", &[("votes", by_votes(semi_synchronous()))]);
-    told.counts("n3 notes: refuses a message of the old epoch 1@n1", &[1]);
-    told.counts("n2 notes: leads epoch 2@n2", &[1]);
+    told.counts("n3 notes: rejects a message from the stale epoch 1@n1", &[1]);
+    told.counts("n2 notes: becomes leader of epoch 2@n2", &[1]);
 }
 
 #[test]

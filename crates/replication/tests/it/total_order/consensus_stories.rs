@@ -73,8 +73,8 @@ fn what_the_next_leader_has_a_copy_of_is_delivered_once_however_often_it_is_subm
     has_delivered_once(&told, &["n2.1", "n3.1"]);
     told.counts("delivers 2: n3.1", &[3; 2]);
     // With Multi-Paxos the message has two places by then.
-    told.counts("n2 notes: knows the log to be chosen up to 2", &[0, 1]);
-    told.counts("n2 notes: knows the log to be chosen up to 3", &[0, 1]);
+    told.counts("n2 notes: learns that all slots up to 2", &[0, 1]);
+    told.counts("n2 notes: learns that all slots up to 3", &[0, 1]);
 }
 
 /// Uniform agreement and total order.

@@ -110,7 +110,7 @@ fn validity_holds_for_a_node_that_crashes_after_it_has_written_its_message_down(
     let told = sequencer("broadcaster-restarts", &[("sequencer", sound())]);
     told.answers("c1#1", &["-"]);
     told.holds("n2", &["x=1"]);
-    told.counts("nothing is in flight", &[1]);
+    told.counts("no messages in flight", &[1]);
 }
 
 #[test]
@@ -161,7 +161,7 @@ fn a_lock_has_one_holder_wherever_it_was_asked_for() {
     for (told, first, second) in
         [(sequencer("one-lock", &variants), "c2", "c1"), (lamport("one-lock", &variants), "c1", "c2")]
     {
-        let refused = "refused: the lock's state forbids it";
+        let refused = "rejected: invalid lock state";
         told.answers(&format!("{first}#1"), &["ok"]);
         told.answers(&format!("{second}#1"), &[refused]);
         told.answers(&format!("{first}#2"), &["ok"]);

@@ -30,7 +30,7 @@ fn what_is_validated_decides_which_anomalies_are_left() {
         ("reads", Validation::Reads, Snapshots::Latest),
     ];
     let told = story("validation", &["x", "b", "a"], &variants);
-    let refused = "refused: another transaction came first";
+    let refused = "rejected: conflict with another transaction";
     told.answers("c1#2", &["ok"; 3]);
     told.answers("c2#2", &["ok", refused, refused]);
     told.answers("c1#4", &["ok"; 3]);
@@ -46,11 +46,11 @@ fn a_local_snapshot_is_consistent_and_may_be_old() {
         ("latest", Validation::Writes, Snapshots::Latest),
     ];
     let told = story("snapshots", &["x", "y"], &variants);
-    let elsewhere = "refused: not the leader, try n1";
+    let elsewhere = "rejected: not the leader, try n1";
     told.answers("c2#1", &["ok [1, 1, 1]", "ok [1, 1, 1]", elsewhere]);
     // What was read is checked by the leader, if at all.
     told.answers("c2#2", &["ok", elsewhere, "ok"]);
-    told.answers("c2#3", &["ok", "refused: another transaction came first", "ok"]);
+    told.answers("c2#3", &["ok", "rejected: conflict with another transaction", "ok"]);
 }
 
 /// A commit that is sent again would conflict with itself.
@@ -60,7 +60,7 @@ fn a_commit_that_is_sent_again_takes_effect_once_and_has_one_answer() {
     told.answers("c1#2", &["ok; ok"]);
     told.answers(
         "c2#2",
-        &["refused: another transaction came first; refused: another transaction came first"],
+        &["rejected: conflict with another transaction; rejected: conflict with another transaction"],
     );
     told.holds("n2", &["x=2"]);
 }

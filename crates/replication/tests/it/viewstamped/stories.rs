@@ -52,7 +52,7 @@ fn disc_2017_a_node_recovers_into_no_earlier_view() {
 #[test]
 fn section_5_2_a_gap_is_filled_by_state_transfer() {
     let told = tell_sound("state-transfer");
-    assert!(told.contains("GetState(view 0, behind 0)"));
+    assert!(told.contains("GetState(view 0, after 0)"));
     assert!(told.contains("n2 holds x=ab\n  n3 holds x=ab\n"));
 }
 
@@ -73,5 +73,5 @@ fn section_4_1_a_retry_runs_once() {
 fn a_primary_that_leaves_its_view_does_not_know() {
     let (told, weakened) = tell("leaves-its-view", Weakening::UnknownReportedAsFail);
     assert_eq!((answer(&told, "c1#1"), answer(&told, "c2#1")), ("unknown", "ok 1"));
-    assert!(answer(&weakened, "c1#1").starts_with("refused"), "and yet x is 1");
+    assert!(answer(&weakened, "c1#1").starts_with("rejected"), "and yet x is 1");
 }
