@@ -67,7 +67,7 @@ impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Dropped => "dropped",
-            Self::Cut => "link down",
+            Self::Cut => "link cut",
             Self::ReceiverDown => "receiver down",
         })
     }

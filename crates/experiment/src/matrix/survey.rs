@@ -233,7 +233,7 @@ impl Side {
         };
         Cell {
             answer,
-            said: format!("{} by {}", self.answered, self.asked),
+            said: format!("{} of {}", self.answered, self.asked),
             runs: self.runs,
             shown: world.map(|world| Shown { world, seed: SEED }),
         }

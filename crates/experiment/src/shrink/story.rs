@@ -77,7 +77,7 @@ pub(super) fn told_plainly(original: &Scenario, mut story: Scenario, failure: Fa
 }
 
 fn made_from(original: &Scenario, story: &Scenario) -> String {
-    format!("Shrunk from `{}`, seed {}.", story.variants[0].seed, original.id)
+    format!("Shrunk from `{}`, seed {}.", original.id, story.variants[0].seed)
 }
 
 /// A failing story with one variant, in words that hold for it whatever it was made from. Where a known bug is the cause, a second

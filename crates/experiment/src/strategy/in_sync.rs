@@ -79,7 +79,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
         OptionDoc {
             name: "sessions",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether retries with the same request ID are deduplicated",
         },

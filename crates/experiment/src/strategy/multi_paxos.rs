@@ -31,7 +31,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
         OptionDoc {
             name: "check_quorum",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether a node runs a pre-vote before phase 1 and a leader steps down when it loses \
                 contact with a majority; if disabled, a single failed link can block progress until it \

@@ -236,7 +236,7 @@ impl<'s> Options<'s> {
     /// When it is there and is neither.
     pub fn flag(&self, name: &'static str, default: bool) -> Result<bool, OptionError> {
         let Some(json) = self.get(name) else { return Ok(default) };
-        json.as_bool().ok_or_else(|| self.unexpected(name, json, "a boolean"))
+        json.as_bool().ok_or_else(|| self.unexpected(name, json, "true or false"))
     }
 
     /// A whole number in a range, or nothing.

@@ -33,14 +33,14 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
         OptionDoc {
             name: "pre_vote",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether a node checks that it could win an election before it increments its term; if \
                 disabled, a node that cannot hear from the leader can depose one leader after another",
         },
         OptionDoc {
             name: "check_quorum",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether a leader steps down when it loses contact with a majority, and nodes ignore \
                 vote requests while they have a live leader; if disabled, a leader that can send but not \

@@ -59,7 +59,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
         OptionDoc {
             name: "fencing",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether a newer epoch fences off the old leader",
         },
@@ -73,7 +73,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         OptionDoc { name: "initial_leader", values: "a node", default: "n1", meaning: "the initial leader" },
         OptionDoc {
             name: "sessions",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether retries with the same request ID are deduplicated",
         },

@@ -46,7 +46,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
         OptionDoc {
             name: "check_quorum",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether replacing the sequencer requires a majority to suspect it; if disabled, a \
                 single failed link can cause repeated failovers; consensus protocols always require a \

@@ -33,7 +33,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
         },
         OptionDoc {
             name: "check_quorum",
-            values: "a boolean",
+            values: "true or false",
             default: "true",
             meaning: "whether a replica runs a pre-vote before a view change and a primary steps down when \
                 it loses contact with a majority; if disabled, a single failed link can block progress \

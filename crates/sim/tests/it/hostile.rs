@@ -188,7 +188,7 @@ fn a_replica_that_sends_to_nobody() {
 }
 
 #[test]
-#[should_panic(expected = "n1 refers to n10 as leader, which is not in the cluster")]
+#[should_panic(expected = "n1 redirects a client to n10, which is not in the cluster")]
 fn a_replica_that_names_a_leader_that_does_not_exist() {
     let refuse =
         anachron_node::Answer::Refused(anachron_node::Refusal::NotLeader { leader: Some(NodeId(9)) });
