@@ -203,7 +203,7 @@ impl<R: Replica> Cluster<R> {
             }
             Output::Broken { invariant, text } => {
                 let text = self.names.readable(&text);
-                self.tell(&format!("{node} finds {invariant} broken: {text}"));
+                self.tell(&format!("{node} reports a violation of {invariant}: {text}"));
             }
         }
     }
@@ -257,7 +257,7 @@ impl<R: Replica> Cluster<R> {
             }
             _ => {
                 let all: Vec<&str> = found.iter().map(|(_, full)| full.as_str()).collect();
-                return Err(format!("{node} has set several such timers: {}", all.join(", ")));
+                return Err(format!("more than one timer on {node} matches: {}", all.join(", ")));
             }
         }
         Ok(())
@@ -289,7 +289,7 @@ impl<R: Replica> Cluster<R> {
             return;
         }
         if self.machine(node).syncing.is_empty() {
-            self.tell(&format!("{node} has no sync under way"));
+            self.tell(&format!("{node} has no sync in progress"));
             return;
         }
         self.complete_sync(node);
@@ -329,7 +329,7 @@ impl<R: Replica> Cluster<R> {
         match lost {
             _ if tail == Tail::Wiped => self.tell(&format!("{node} crashes and loses its disk")),
             0 => self.tell(&format!("{node} crashes")),
-            _ => self.tell(&format!("{node} crashes and loses {lost} {records} it had not synced")),
+            _ => self.tell(&format!("{node} crashes and loses {lost} unsynced {records}")),
         }
     }
 }

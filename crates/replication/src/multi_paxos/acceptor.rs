@@ -63,7 +63,11 @@ impl Acceptor {
 
     /// Obeys no ballot below this one from now on. The record behind `position` says so.
     pub(super) fn promise(&mut self, ballot: Ballot, position: Position) {
-        assert!(ballot >= self.promised, "a promise of {} is broken by {ballot}", self.promised);
+        assert!(
+            ballot >= self.promised,
+            "promised ballot {} but accepted the lower ballot {ballot}",
+            self.promised
+        );
         (self.promised, self.promise_position) = (ballot, position);
     }
 
@@ -110,7 +114,7 @@ impl MultiPaxos {
         if ballot > promised {
             self.give_way_to(ballot, None, cx);
             self.promise(ballot, cx);
-            cx.note(|| format!("promises {candidate} ballot {ballot}"));
+            cx.note(|| format!("promises ballot {ballot} to {candidate}"));
         }
         // A candidate that has just been promised something is given time to make use of it.
         self.arm_election_timer(cx);
@@ -202,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "a promise of 2.n1 is broken by 1.n1")]
+    #[should_panic(expected = "promised ballot 2.n1 but accepted the lower ballot 1.n1")]
     fn a_promise_is_kept() {
         let mut acceptor = Acceptor::new(Position(0));
         acceptor.promise(ballot(2), Position(1));
