@@ -13,7 +13,7 @@ pub struct Cell(Infallible);
 impl Cell {
     pub fn start(command: Command, seed: u64, now: Clocks) -> Result<Self, StartError> {
         let _ = (command, seed, now);
-        Err(StartError::NoCell("that needs Linux on an x86-64 processor".into()))
+        Err(StartError::NoCell("this requires Linux on x86-64".into()))
     }
 
     pub fn set_patience(&mut self, _: u64) {

@@ -119,12 +119,12 @@ pub enum StartError {
 impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoCell(why) => write!(f, "programs can't run in virtual time here: {why}"),
+            Self::NoCell(why) => write!(f, "node programs can't run in virtual time here: {why}"),
             Self::Clocks => f.write_str(
-                "the functions with which this kernel tells programs the time (its vDSO) can't be replaced. That is a mistake of \
-                 Anachron: please report it, with what `uname -r` says",
+                "cannot replace the clock functions in this kernel's vDSO\n\
+                 hint: this is a bug in Anachron; please report it with the output of `uname -r`",
             ),
-            Self::Program(why) => write!(f, "the program can't be started: {why}"),
+            Self::Program(why) => write!(f, "cannot start the program: {why}"),
         }
     }
 }

@@ -38,7 +38,7 @@ pub(crate) fn annotate(annotations: &[Annotation]) {
     let shown = if annotations.len() > MOST_ANNOTATIONS { MOST_ANNOTATIONS - 1 } else { annotations.len() };
     let mut commands: Vec<String> = annotations[..shown].iter().map(Annotation::command).collect();
     if shown < annotations.len() {
-        commands.push(format!("::error::and {} more, all in the log", annotations.len() - shown));
+        commands.push(format!("::error::{} more errors are listed in the log", annotations.len() - shown));
     }
     let mut stderr = io::stderr().lock();
     for command in commands {

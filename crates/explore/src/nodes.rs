@@ -53,7 +53,7 @@ impl Input {
             Self::Command(number) => (7, u32::from(number)),
             Self::Wait(number) => (8, u32::from(number)),
         };
-        assert!(number < 1 << 28, "more messages than a number has room for");
+        assert!(number < 1 << 28, "too many distinct messages to encode");
         kind << 28 | number
     }
 }

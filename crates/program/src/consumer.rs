@@ -102,13 +102,13 @@ impl Consumers {
             return Ok(Next::End(answer));
         }
         if kind(body) != format!("{asked}_ok") {
-            return Err(format!("a `{asked}` with a `{}`", kind(body)));
+            return Err(format!("`{asked}` with `{}` instead of `{asked}_ok`", kind(body)));
         }
         let done = |value: Value| Ok(Next::End(Answer::Ok(Reply::Value(value))));
         match &*asked {
             "send" => match body.get("offset").and_then(Json::as_i64) {
                 Some(offset) => done(offset.into()),
-                None => Err("a `send` without an `offset`".to_owned()),
+                None => Err("`send` without the `offset` field".to_owned()),
             },
             "poll" => {
                 let has_news = consumer.take(body.get("msgs"))?;
@@ -146,7 +146,7 @@ impl Consumer {
             Some(Json::Object(logs)) => logs,
             // What Go makes of an empty map that nobody has made.
             Some(Json::Null) => return Ok(false),
-            _ => return Err("a `poll` without a map `msgs`".to_owned()),
+            _ => return Err("`poll` without a `msgs` object".to_owned()),
         };
         let mut has_news = false;
         for (log, entries) in logs {
@@ -155,7 +155,7 @@ impl Consumer {
             for entry in entries.as_array().into_iter().flatten() {
                 let offset = entry.get(0).and_then(Json::as_i64).filter(|_| entry.get(1).is_some());
                 let Some(offset) = offset else {
-                    return Err(format!("a `poll` with {entry}, which is no [offset, message]"));
+                    return Err(format!("`poll` with {entry}, which is not an [offset, message] pair"));
                 };
                 shown.push(from_json(entry));
                 if offset >= *wants {
@@ -190,7 +190,7 @@ impl Consumer {
         let committed = match committed {
             Some(Json::Object(committed)) => committed.clone(),
             Some(Json::Null) => Map::new(),
-            _ => return Err("a `list_committed_offsets` without a map `offsets`".to_owned()),
+            _ => return Err("`list_committed_offsets` without an `offsets` object".to_owned()),
         };
         let mut told = Vec::new();
         for log in std::mem::take(&mut self.listed) {
@@ -274,8 +274,11 @@ mod tests {
         let (mut all, client) = (Consumers::default(), ClientId(0));
         all.ask(client, &Operation::Dequeue);
         let mut hear = |answer| all.hear(client, &Operation::Dequeue, &body(answer));
-        assert_eq!(hear(json!({"type": "send_ok"})), Err("a `poll` with a `send_ok`".to_owned()));
-        assert_eq!(hear(json!({"type": "poll_ok"})), Err("a `poll` without a map `msgs`".to_owned()));
+        assert_eq!(
+            hear(json!({"type": "send_ok"})),
+            Err("`poll` with `send_ok` instead of `poll_ok`".to_owned())
+        );
+        assert_eq!(hear(json!({"type": "poll_ok"})), Err("`poll` without a `msgs` object".to_owned()));
         assert_eq!(
             hear(json!({"type": "poll_ok", "msgs": {"1": [5]}})),
             Err("a `poll` with 5, which is no [offset, message]".to_owned())

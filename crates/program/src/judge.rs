@@ -102,7 +102,7 @@ impl Court<'_> {
             let at = Self::when(record);
             (asked != answer).then(|| Finding {
                 rule: "Echo",
-                text: format!("{client} asked {node} to echo {asked}, and got {answer} at {at}."),
+                text: format!("{client} asked {node} to echo {asked}, but received {answer} at {at}."),
                 operations: vec![id],
                 about: None,
             })
@@ -118,12 +118,12 @@ impl Court<'_> {
             let Some(first) = given.insert(answer, id) else { continue };
             let told = |record: &Record| {
                 let (client, node) = self.who(record);
-                format!("{node} gave it to {client} at {}", Self::when(record))
+                format!("{node} returned it to {client} at {}", Self::when(record))
             };
             findings.push(Finding {
                 rule: "Uniqueness",
                 text: format!(
-                    "The id {answer} was given twice: {}, and {}.",
+                    "Duplicate ID {answer}: {}, and {}.",
                     told(self.history.record(first)),
                     told(record)
                 ),
@@ -156,7 +156,7 @@ impl Court<'_> {
             let Value::List(shown) = value else {
                 findings.push(Finding {
                     rule: INTEGRITY,
-                    text: format!("{client} read {node} at {at}, and got {value}, which is no list."),
+                    text: format!("{client} read {value} from {node} at {at}, but expected a list."),
                     operations: vec![id],
                     about: None,
                 });
@@ -171,7 +171,7 @@ impl Court<'_> {
                     findings.push(Finding {
                         rule: INTEGRITY,
                         text: format!(
-                            "{client} reads {node} at {at}, and finds {value}, which nobody added."
+                            "{client} read {value} from {node} at {at}, but no client added that value."
                         ),
                         operations: vec![id],
                         about: Some((*value).clone()),
@@ -179,7 +179,7 @@ impl Court<'_> {
                 } else if *times > 1 {
                     findings.push(Finding {
                         rule: INTEGRITY,
-                        text: format!("{client} reads {node} at {at}, and finds {value} {times} times."),
+                        text: format!("{client}'s read from {node} at {at} contains {value} {times} times."),
                         operations: vec![id],
                         about: Some((*value).clone()),
                     });
@@ -193,7 +193,7 @@ impl Court<'_> {
                 findings.push(Finding {
                     rule: DURABILITY,
                     text: format!(
-                        "{client} reads {node} for the last time at {at}, and {value} is missing. {other} had told {told}, \
+                        "{value} is missing from {client}'s final read from {node} at {at}. {other} had sent it to {told}, \
                          which acknowledged it at {}.",
                         Self::when(added)
                     ),
@@ -227,7 +227,7 @@ impl Court<'_> {
             Some(Finding {
                 rule: "Convergence",
                 text: format!(
-                    "{client} reads {node} for the last time at {}, and gets {value}. {}",
+                    "{client}'s final read from {node} at {} returned {value}. {}",
                     Self::when(record),
                     possible.told(doubtful.len())
                 ),
@@ -290,8 +290,8 @@ mod tests {
             (20, Operation::Read, shown([1, 7])),
         ];
         let expected = [
-            "c6 reads n6 at 20500 ms, and finds 7, which nobody added.",
-            "c6 reads n6 for the last time at 20500 ms, and 3 is missing. c3 had told n3, which acknowledged it at 3500 ms.",
+            "c6 read 7 from n6 at 20500 ms, but no client added that value.",
+            "3 is missing from c6's final read from n6 at 20500 ms. c3 had sent it to n3, which acknowledged it at 3500 ms.",
         ];
         for workload in [Workload::Broadcast, Workload::GSet] {
             let found = texts(workload, operations.clone());
@@ -320,7 +320,7 @@ mod tests {
         let twice = texts(Workload::UniqueIds, vec![take(7), take(8), take(7)]);
         assert_eq!(
             twice,
-            ["The id 7 was given twice: n1 gave it to c1 at 1500 ms, and n3 gave it to c3 at 1500 ms."]
+            ["Duplicate ID 7: n1 returned it to c1 at 1500 ms, and n3 returned it to c3 at 1500 ms."]
         );
         let echo = |asked: i64, got| (1, Operation::Contains(asked.into()), value(got));
         assert_eq!(

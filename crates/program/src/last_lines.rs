@@ -22,9 +22,9 @@ impl LastLines {
 impl fmt::Display for LastLines {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0.is_empty() {
-            return f.write_str(" It wrote nothing.");
+            return f.write_str(" It produced no output.");
         }
-        f.write_str(" Its last lines:")?;
+        f.write_str(" Its last output was:")?;
         self.0.iter().try_for_each(|line| write!(f, "\n{line}"))
     }
 }

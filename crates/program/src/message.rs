@@ -22,20 +22,20 @@ pub(crate) struct Written {
 /// Reads a line of a node's standard output.
 ///
 /// # Errors
-/// Says what is wrong with it, to follow the words "which is".
+/// Says what is wrong with it, as a clause about the line.
 pub(crate) fn read(line: &str) -> Result<Written, String> {
-    let parsed: Json = serde_json::from_str(line).map_err(|_| "no JSON".to_owned())?;
-    let Json::Object(mut parsed) = parsed else { return Err("no JSON object".to_owned()) };
+    let parsed: Json = serde_json::from_str(line).map_err(|_| "it is not valid JSON".to_owned())?;
+    let Json::Object(mut parsed) = parsed else { return Err("it is not a JSON object".to_owned()) };
     let mut name = |field: &str| match parsed.remove(field) {
         Some(Json::String(name)) => Ok(name),
-        Some(other) => Err(format!("no message: its `{field}` is {other}, and has to be a string")),
-        None => Err(format!("no message: it has no `{field}`")),
+        Some(other) => Err(format!("`{field}` must be a string, but is {other}")),
+        None => Err(format!("`{field}` is missing")),
     };
     let (src, dest) = (name("src")?, name("dest")?);
     match parsed.remove("body") {
         Some(Json::Object(body)) => Ok(Written { src, dest, body }),
-        Some(_) => Err("no message: its `body` is no object".to_owned()),
-        None => Err("no message: it has no `body`".to_owned()),
+        Some(_) => Err("`body` must be an object".to_owned()),
+        None => Err("`body` is missing".to_owned()),
     }
 }
 
@@ -82,14 +82,11 @@ mod tests {
     #[test]
     fn a_line_that_is_no_message_is_told_why() {
         let why = |line: &str| read(line).expect_err(line);
-        assert_eq!(why("listening on 8080"), "no JSON");
-        assert_eq!(why("17"), "no JSON object");
-        assert_eq!(why(r#"{"src":"n1","body":{}}"#), "no message: it has no `dest`");
-        assert_eq!(
-            why(r#"{"src":1,"dest":"n1","body":{}}"#),
-            "no message: its `src` is 1, and has to be a string"
-        );
-        assert_eq!(why(r#"{"src":"n1","dest":"n2","body":[]}"#), "no message: its `body` is no object");
+        assert_eq!(why("listening on 8080"), "it is not valid JSON");
+        assert_eq!(why("17"), "it is not a JSON object");
+        assert_eq!(why(r#"{"src":"n1","body":{}}"#), "`dest` is missing");
+        assert_eq!(why(r#"{"src":1,"dest":"n1","body":{}}"#), "`src` must be a string, but is 1");
+        assert_eq!(why(r#"{"src":"n1","dest":"n2","body":[]}"#), "`body` must be an object");
         assert!(read(r#"{"src":"n1","dest":"n2","body":{},"id":5}"#).is_ok());
     }
 

@@ -112,7 +112,7 @@ impl Program {
                 Ok(written) => self.carry_out(written, cx),
                 Err(why) => {
                     let text = format!(
-                        "wrote a line to its standard output which is {why}. Logs go to standard error. The line:\n{}",
+                        "wrote an invalid message to standard output: {why}. Write logs to standard error instead. The line was:\n{}",
                         shortened(&line)
                     );
                     cx.broken("standard output is for messages", text);
@@ -125,7 +125,7 @@ impl Program {
                 None => cx.cancel_timer(Timer::Wake),
             },
             Standing::Ended(status) => {
-                self.end(&format!("ended by itself ({status})"), "a node stays up", cx);
+                self.end(&format!("exited unexpectedly ({status})"), "a node stays up", cx);
             }
             Standing::Restless(why) => {
                 self.backstage.lose_patience();
@@ -149,13 +149,13 @@ impl Program {
         match oddity {
             Oddity::Socket => cx.broken(
                 "nodes talk by messages",
-                "asked for a network connection, and was refused. Nodes talk to each other by standard input and output.",
+                "tried to open a network connection, which is not allowed. Nodes must communicate through standard input and output.",
             ),
             Oddity::Threads => cx.broken(
                 "a node has few threads",
-                format!("asked for more than {} threads, and was refused", anachron_cell::THREADS),
+                format!("tried to exceed the limit of {} threads", anachron_cell::THREADS),
             ),
-            Oddity::LeftBehind => cx.note(|| "left processes behind, which were ended".to_owned()),
+            Oddity::LeftBehind => cx.note(|| "left child processes running; they were killed".to_owned()),
         }
     }
 
@@ -209,7 +209,7 @@ impl Program {
             let said = shortened(&Json::from(body.clone()).to_string());
             return cx.broken(
                 "a node answers `init`",
-                format!("answered `init` with {said}, not with an `init_ok`"),
+                format!("responded to `init` with {said} instead of `init_ok`"),
             );
         }
         self.introduction = Introduction::Done;
@@ -233,7 +233,7 @@ impl Program {
             Ok(Next::End(answer)) => cx.reply(request, answer),
             Ok(Next::Ask(body)) => self.bring(name(client), body, CLIENT_THINKS, cx),
             Err(why) => {
-                cx.broken("an answer fits its question", format!("answered {why}"));
+                cx.broken("an answer fits its question", format!("responded to {why}"));
                 cx.reply(request, Answer::Unknown);
             }
         }
@@ -287,7 +287,7 @@ impl Replica for Program {
             Ok(process) => program.process = Some(process),
             Err(error) => {
                 backstage.refuse(refusal(&error));
-                cx.broken("a node starts", format!("did not start: {error}"));
+                cx.broken("a node starts", format!("failed to start: {error}"));
                 return program;
             }
         }
@@ -319,9 +319,9 @@ impl Replica for Program {
             Timer::Wake => {}
             Timer::Init => {
                 let text = format!(
-                    "has not answered `init` within {TIME_TO_ANSWER_INIT}. It has to write a line with \
-                     {{\"src\":\"{}\",\"dest\":\"{INTRODUCER}\",\"body\":{{\"type\":\"init_ok\",\"in_reply_to\":1}}}}, and to \
-                     flush it.{}",
+                    "did not respond to `init` within {TIME_TO_ANSWER_INIT}. It must write the line \
+                     {{\"src\":\"{}\",\"dest\":\"{INTRODUCER}\",\"body\":{{\"type\":\"init_ok\",\"in_reply_to\":1}}}} and \
+                     flush standard output.{}",
                     self.me, self.last_lines
                 );
                 return cx.broken("a node answers `init`", text);
@@ -391,13 +391,17 @@ const ROLES: [&str; 6] = ["leader", "follower", "candidate", "primary", "backup"
 /// Why a program did not start, and what helps.
 fn refusal(error: &StartError) -> String {
     let why = match error {
-        StartError::NoCell(_) => return format!("{error}. `anachron test --live` runs them in real time"),
+        StartError::NoCell(_) => {
+            return format!("{error}\nhint: use `anachron test --live` to run them in real time");
+        }
         StartError::Clocks => return error.to_string(),
         StartError::Program(why) => why,
     };
     match why.kind() {
-        io::ErrorKind::NotFound => "there is no such program".to_owned(),
-        io::ErrorKind::PermissionDenied => "this file may not be run; `chmod +x` changes that".to_owned(),
+        io::ErrorKind::NotFound => "program not found".to_owned(),
+        io::ErrorKind::PermissionDenied => {
+            "permission denied\nhint: make the file executable with `chmod +x`".to_owned()
+        }
         _ => error.to_string(),
     }
 }
@@ -423,9 +427,9 @@ fn shortened(line: &str) -> String {
 
 fn restless(why: Restless) -> &'static str {
     match why {
-        Restless::Computes => "computed for seconds without waiting for anything, and was ended",
-        Restless::Calls => "made 200,000 system calls without waiting for anything, and was ended",
-        Restless::Writes => "wrote more than 64 MiB without a pause, and was ended",
-        Restless::Stuck => "did not move for a minute, and was ended",
+        Restless::Computes => "was killed after running for several seconds without blocking",
+        Restless::Calls => "was killed after making 200,000 system calls without blocking",
+        Restless::Writes => "was killed after writing more than 64 MiB without blocking",
+        Restless::Stuck => "was killed after making no progress for one minute",
     }
 }

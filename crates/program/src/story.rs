@@ -56,7 +56,7 @@ pub fn as_story(workload: Workload, mut scenario: Scenario) -> Scenario {
 pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, String> {
     if story.model != workload.model() && Workload::of(story.model) != Some(workload) {
         return Err(format!(
-            "its clients work on a {}, and those of {workload} on a {}; name its workload with -w",
+            "it uses the `{}` model, but the `{workload}` workload uses `{}`\nhint: select a matching workload with `-w`",
             story.model,
             workload.model()
         ));
@@ -75,21 +75,23 @@ pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, Stri
         if workload.ask(operation, key).is_none() {
             let asked = operation.name();
             return Err(format!(
-                "{workload} has no request for `{asked}`; name the story's workload with -w"
+                "the `{workload}` workload does not support `{asked}`\nhint: select a matching workload with `-w`"
             ));
         }
         if workload.reads_last() && first != key {
-            return Err(format!("{workload} has one object, and the story has `{first}` and `{key}`"));
+            return Err(format!(
+                "the `{workload}` workload supports one key, but the scenario uses `{first}` and `{key}`"
+            ));
         }
         if let Operation::Increment(delta) = operation {
             room = room.saturating_sub_unsigned(delta.unsigned_abs());
             if room < 0 {
-                return Err("its additions together take more than 64 bits".to_owned());
+                return Err("the sum of its increments may overflow a 64-bit integer".to_owned());
             }
         }
         if workload == Workload::GCounter && matches!(operation, Operation::Increment(..0)) {
             return Err(
-                "a g-counter only grows, and the story takes something away; try -w pn-counter".to_owned()
+                "the `g-counter` workload does not support decrements\nhint: use `-w pn-counter`".to_owned()
             );
         }
     }
@@ -100,12 +102,16 @@ pub fn as_test(workload: Workload, mut story: Scenario) -> Result<Scenario, Stri
 fn fits_the_judge(workload: Workload, client: &ClientPlan) -> Result<(), String> {
     let name = &client.name;
     if let Asked::Generated(_) = client.workload {
-        return Err(format!("{name} draws what it asks; for {workload} a story lists the operations"));
+        return Err(format!(
+            "client `{name}` generates random operations, which the `{workload}` workload does not support\n\
+             hint: list the client's operations explicitly"
+        ));
     }
     let asks_twice = client.retry.attempts > 1 && client.retry.after_timeout != AfterTimeout::GiveUp;
     if asks_twice && matches!(workload, Workload::GCounter | Workload::PnCounter | Workload::Kafka) {
         return Err(format!(
-            "{name} asks again after a time-out, and a node of {workload} need not notice that; give it `\"attempts\": 1`"
+            "client `{name}` retries after a timeout, but `{workload}` nodes are not required to deduplicate requests\n\
+             hint: set `\"attempts\": 1` for this client"
         ));
     }
     Ok(())
@@ -119,14 +125,15 @@ fn as_logs(keys: &[String], mut story: Scenario) -> Result<Scenario, String> {
         scripted.operation = if let Operation::Enqueue(message) = &scripted.operation {
             if !sent.insert((key, message.clone())) {
                 return Err(format!(
-                    "{message} is sent to the log `{key}` twice; the judge tells messages apart by their values"
+                    "the message {message} is sent to log `{key}` twice\n\
+                     hint: use distinct values, because the checker identifies messages by value"
                 ));
             }
             Operation::Enqueue(Value::from_iter([Value::from(key), message.clone()]))
         } else {
             let read = READS.iter().find(|(_, known)| *known == key).map(|(read, _)| read.clone());
             read.ok_or_else(|| {
-                format!("a `dequeue` of kafka has the key `new`, `committed` or `all`, not `{key}`")
+                format!("invalid key `{key}` for `dequeue` in the `kafka` workload\nhint: use `new`, `committed` or `all`")
             })?
         };
         scripted.key = Key(0);
@@ -197,8 +204,8 @@ mod tests {
     #[test]
     fn a_story_of_another_workload_is_refused() {
         let refusal = |of, by| as_test(by, as_story(of, test(of).scenario(3))).expect_err("it does not fit");
-        assert!(refusal(Workload::GSet, Workload::GCounter).contains("work on a set"));
-        assert!(refusal(Workload::Echo, Workload::Broadcast).contains("no request for `contains`"));
+        assert!(refusal(Workload::GSet, Workload::GCounter).contains("uses the `set` model"));
+        assert!(refusal(Workload::Echo, Workload::Broadcast).contains("does not support `contains`"));
         assert!(refusal(Workload::UniqueIds, Workload::Kafka).contains("not `unique-ids`"));
     }
 
@@ -215,12 +222,12 @@ mod tests {
         assert!(refusal(Workload::GCounter, &all(Operation::Increment(-1))).contains("only grows"));
         assert!(refusal(Workload::PnCounter, &all(Operation::Increment(i64::MAX))).contains("64 bits"));
         assert!(refusal(Workload::Kafka, &all(Operation::Enqueue(1.into()))).contains("twice"));
-        assert!(refusal(Workload::LinKv, &all(Operation::Dequeue)).contains("no request for `dequeue`"));
+        assert!(refusal(Workload::LinKv, &all(Operation::Dequeue)).contains("does not support `dequeue`"));
         let retries = |story: &mut Scenario| {
             let retry = &mut story.clients[1].retry;
             (retry.attempts, retry.after_timeout) = (3, AfterTimeout::NewRequest);
         };
-        assert!(refusal(Workload::PnCounter, &retries).contains("c2 asks again"));
+        assert!(refusal(Workload::PnCounter, &retries).contains("`c2` retries"));
         let two_objects = |story: &mut Scenario| {
             story.keys.push("other".to_owned());
             scripted(story).last().expect("an operation").key = Key(1);

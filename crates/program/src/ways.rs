@@ -40,11 +40,11 @@ pub fn ways(events: &[Event], value: &Value, name: &dyn Fn(Endpoint) -> String) 
                 let Some((at, to)) = on_their_way.remove(message) else { continue };
                 let is_news = knows.insert(to);
                 told[at] =
-                    told[at].take().filter(|_| is_news).map(|said| format!("{said}, arrived at {time}"));
+                    told[at].take().filter(|_| is_news).map(|said| format!("{said}, delivered at {time}"));
             }
             Happening::Lost { message, why } => {
                 let Some((at, _)) = on_their_way.remove(message) else { continue };
-                told[at] = told[at].take().map(|said| format!("{said}, lost: {why}"));
+                told[at] = told[at].take().map(|said| format!("{said}, dropped: {why}"));
             }
             Happening::Crashed { node, .. } => {
                 knows.remove(node);
@@ -53,7 +53,7 @@ pub fn ways(events: &[Event], value: &Value, name: &dyn Fn(Endpoint) -> String) 
         }
     }
     for (at, _) in on_their_way.into_values() {
-        told[at] = told[at].take().map(|said| format!("{said}, still on its way at the end"));
+        told[at] = told[at].take().map(|said| format!("{said}, still in flight when the run ended"));
     }
     told.into_iter().flatten().collect()
 }

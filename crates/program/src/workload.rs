@@ -149,11 +149,11 @@ impl Workload {
         }
         let asked = self.ask(operation, "").map(|asked| kind(&asked).to_owned()).unwrap_or_default();
         if kind(body) != format!("{asked}_ok") {
-            return Err(format!("a `{asked}` with a `{}`", kind(body)));
+            return Err(format!("`{asked}` with `{}` instead of `{asked}_ok`", kind(body)));
         }
         let field = |name: &str| {
             let found = body.get(name).map(from_json);
-            found.ok_or_else(|| format!("a `{asked}` without a `{name}`"))
+            found.ok_or_else(|| format!("`{asked}` without the `{name}` field"))
         };
         let reply = match (self, operation) {
             (_, Operation::CompareAndSet { .. }) => Reply::Answer(true),
@@ -162,9 +162,13 @@ impl Workload {
             (_, Operation::Contains(_)) => Reply::Value(field("echo")?),
             (_, Operation::Dequeue) => Reply::Value(field("id")?),
             (_, Operation::Transaction(steps)) => {
-                let done = body.get("txn").and_then(Json::as_array).ok_or("a `txn` without a `txn`")?;
+                let done = body.get("txn").and_then(Json::as_array).ok_or("`txn` without a `txn` array")?;
                 if done.len() != steps.len() {
-                    return Err(format!("a `txn` of {} steps with one of {}", steps.len(), done.len()));
+                    return Err(format!(
+                        "`txn` with the wrong number of micro-operations: expected {}, found {}",
+                        steps.len(),
+                        done.len()
+                    ));
                 }
                 let read = steps.iter().zip(done).map(|(step, done)| match step {
                     Step::Read(_) => match done.get(2).map(from_json).unwrap_or_default() {
@@ -248,8 +252,11 @@ mod tests {
     fn an_answer_has_to_fit_its_question() {
         let answer = |json| Workload::LinKv.hear(&Operation::Read, &Value::Null, &body(json));
         assert_eq!(answer(json!({"type": "read_ok", "value": 5})), Ok(Answer::Ok(Reply::Value(5.into()))));
-        assert_eq!(answer(json!({"type": "read_ok"})), Err("a `read` without a `value`".to_owned()));
-        assert_eq!(answer(json!({"type": "write_ok"})), Err("a `read` with a `write_ok`".to_owned()));
+        assert_eq!(answer(json!({"type": "read_ok"})), Err("`read` without the `value` field".to_owned()));
+        assert_eq!(
+            answer(json!({"type": "write_ok"})),
+            Err("`read` with `write_ok` instead of `read_ok`".to_owned())
+        );
     }
 
     #[test]

@@ -95,7 +95,7 @@ impl Cell {
             (Ok(None), Ok(_)) => {
                 let _ = child.map(|mut child| child.wait());
                 return Err(StartError::NoCell(
-                    "the new process was gone before it became the program".into(),
+                    "the child process exited before it could execute the program".into(),
                 ));
             }
         };
@@ -540,12 +540,12 @@ fn wait_for_end_of(id: u32) {
 
 fn why(error: Errno) -> String {
     match error {
-        Errno::EPERM | Errno::EACCES => {
-            "this system doesn't let one process watch another's system calls (in Docker, start the container with \
-             --cap-add SYS_PTRACE)"
-                .to_owned()
+        Errno::EPERM | Errno::EACCES => "permission to intercept system calls was denied\n\
+             hint: in Docker, start the container with `--cap-add SYS_PTRACE`"
+            .to_owned(),
+        Errno::ENOSYS | Errno::EINVAL => {
+            format!("seccomp user notification requires Linux 5.9 or later ({error})")
         }
-        Errno::ENOSYS | Errno::EINVAL => format!("seccomp user notification needs Linux 5.9 or later ({error})"),
         _ => error.to_string(),
     }
 }

@@ -16,6 +16,7 @@ pub(super) mod again;
 mod compare;
 mod figure;
 mod policy;
+mod results;
 mod sandbox;
 
 use std::fs;
@@ -40,7 +41,7 @@ const MANIFEST: &str = "artefact.json";
 /// The path of the bundled executable.
 const PROGRAM: &str = "bin/anachron";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
-const TEXT_FORMAT: u32 = 1;
+const TEXT_FORMAT: u32 = 2;
 
 /// The content of the manifest.
 #[derive(Serialize, Deserialize)]

@@ -23,7 +23,7 @@ use crate::exit::{Exit, Failure};
 use crate::interrupt::{INTERRUPTED, interrupted, stop};
 use crate::output::{Output, note};
 use crate::progress::Progress;
-use crate::source::{quoted, suggestion};
+use crate::source::quoted;
 use crate::target::Target;
 
 pub(super) type Row = (&'static StrategyEntry, &'static Mode);
@@ -33,7 +33,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
     let rows = rows(args, output)?;
     let Seeds { first, end } = args.seeds;
     if first >= end {
-        return Err(Failure::Told(Exit::Nothing, format!("the range of seeds {first}..{end} is empty")));
+        return Err(super::sweep::empty_range(first, end));
     }
     let target = args.report.as_deref().map(|path| Target::open(path, &[])).transpose()?;
     let start = Instant::now();
@@ -44,6 +44,11 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         }
         tallies.push(one(*row, args, output)?);
     }
+    output.line(&verdict(&tallies, output.style))?;
+    if let Some(bug) = &args.weakening {
+        output.line(&format!("Injected bug: {bug}"))?;
+    }
+    output.line("")?;
     table(&tallies, output)?;
     for tally in &tallies {
         remarks(tally, args.weakening.as_deref(), output)?;
@@ -52,7 +57,7 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
     let seeds: u64 = tallies.iter().map(|tally| tally.seeds).sum();
     note(&format!("{} in {}", count(seeds, "run"), took(start.elapsed())));
     if seeds < (end - first) * rows.len() as u64 {
-        note("interrupted: seeds are missing, and no report was written");
+        note("interrupted: the results are incomplete, so no report was written");
         return Ok(Exit::Interrupted);
     }
     if let Some(target) = target {
@@ -69,6 +74,24 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         () if undecided => Exit::Undecided,
         () => Exit::Fine,
     })
+}
+
+/// Returns the overall result in one line.
+fn verdict(tallies: &[Tally], style: Style) -> String {
+    let (pass, fail) = if style.ascii { ("ok", "X") } else { ("✓", "✗") };
+    let has_failed =
+        |tally: &&Tally| tally.first_unclean.as_ref().is_some_and(|found| is_wrong(tally, found));
+    let failed = tallies.iter().filter(has_failed).count();
+    let undecided: u64 = tallies.iter().map(|tally| tally.undecided).sum();
+    let modes = count(tallies.len() as u64, "mode");
+    let runs = count(tallies.iter().map(|tally| tally.seeds).sum(), "run");
+    if failed > 0 {
+        format!("{fail} Guarantees violated in {failed} of {modes} ({runs})")
+    } else if undecided > 0 {
+        format!("? Undecided in {} of {runs}", thousands(undecided))
+    } else {
+        format!("{pass} No guarantee violated in {runs} ({modes})")
+    }
 }
 
 /// True if the finding is more than a verdict that is missing.
@@ -90,13 +113,12 @@ fn rows(args: &CampaignArgs, output: &Output) -> Result<Vec<Row>, Failure> {
     let has = |(entry, _): &Row| (entry.weakenings)().iter().any(|known| known.name == weakening);
     let weak: Vec<Row> = chosen.into_iter().filter(has).collect();
     if weak.is_empty() {
-        let known: Vec<&str> =
-            STRATEGIES.iter().flat_map(|entry| (entry.weakenings)()).map(|known| known.name).collect();
-        return Err(Failure::usage(format!(
-            "none of these modes has a weakening {}.{}",
-            quoted(weakening.as_ref(), output.style),
-            suggestion(weakening.as_ref(), &known)
-        )));
+        let known = STRATEGIES.iter().flat_map(|entry| (entry.weakenings)()).map(|known| known.name);
+        let name = quoted(weakening.as_ref(), output.style);
+        let failure =
+            Failure::usage(format!("none of the selected modes has an injectable bug named `{name}`"));
+        return Err(suggest(failure, weakening, known)
+            .with_hint("run `anachron list --strategies <STRATEGY>` to see a strategy's injectable bugs"));
     }
     Ok(weak)
 }
@@ -106,18 +128,29 @@ pub(super) fn named(names: &[OsString], style: Style) -> Result<Vec<Row>, Failur
     let mut rows: Vec<Row> = Vec::new();
     for name in names {
         let found = name.to_str().and_then(find).ok_or_else(|| {
-            let known: Vec<&str> = modes().map(|(_, mode)| mode.name).collect();
-            Failure::usage(format!(
-                "there is no mode {}.{} `anachron list --strategies` shows them all",
-                quoted(name, style),
-                suggestion(name, &known)
-            ))
+            let failure = Failure::usage(format!("unknown mode `{}`", quoted(name, style)));
+            suggest(failure, &name.to_string_lossy(), modes().map(|(_, mode)| mode.name))
+                .with_hint("run `anachron list --strategies` to see all modes")
         })?;
         if rows.iter().all(|(_, before)| before.name != found.1.name) {
             rows.push(found);
         }
     }
     Ok(rows)
+}
+
+/// Adds a "did you mean" hint if another name resembles or contains `typed`.
+pub(super) fn suggest<'a>(
+    failure: Failure,
+    typed: &str,
+    names: impl IntoIterator<Item = &'a str>,
+) -> Failure {
+    let names: Vec<&str> = names.into_iter().collect();
+    let containing = || names.iter().copied().find(|name| typed.len() > 3 && name.contains(typed));
+    match anachron_scenario::nearest(typed, names.iter().copied()).or_else(containing) {
+        Some(name) if name != typed => failure.with_hint(format!("did you mean `{name}`?")),
+        _ => failure,
+    }
 }
 
 fn one((entry, mode): Row, args: &CampaignArgs, output: &mut Output) -> Result<Tally, Failure> {
@@ -206,7 +239,7 @@ fn tally_object(tally: &Tally) -> String {
 /// One line a mode, the columns aligned.
 fn table(tallies: &[Tally], output: &mut Output) -> Result<(), Failure> {
     let wrong = if output.style.ascii { "X" } else { "✗" };
-    let header = ["mode", "seeds", "answered", wrong, "?", "invariants", "diverged", "stuck"];
+    let header = ["mode", "seeds", "ok", wrong, "?", "invariants", "diverged", "stuck"];
     let mut rows = vec![header.map(str::to_owned)];
     for tally in tallies {
         rows.push([
@@ -220,7 +253,9 @@ fn table(tallies: &[Tally], output: &mut Output) -> Result<(), Failure> {
             thousands(tally.stuck),
         ]);
     }
-    Ok(output.text(&super::table::table(&rows, output.style))?)
+    output.text(&super::table::table(&rows, output.style))?;
+    let legend = format!("(ok: successful operations, {wrong} non-linearizable runs, ? undecided runs)");
+    Ok(output.text(&paragraph("", &legend, output.style))?)
 }
 
 /// What the table has no column for.
@@ -233,14 +268,14 @@ fn remarks(tally: &Tally, weakening: Option<&str>, output: &mut Output) -> Resul
     if tally.graded > 0 {
         let (promise, holds, graded) =
             (tally.mode.promise.name(), thousands(tally.holds), thousands(tally.graded));
-        output.line(&format!("promises ({})  {promise}: holds on {holds} of {graded}", tally.mode.name))?;
+        output.line(&format!(
+            "{}: its guarantee ({promise}) holds in {holds} of {graded} runs",
+            tally.mode.name
+        ))?;
     }
     if !kinds.is_empty() {
-        output.text(&paragraph(
-            &format!("kinds ({})  ", tally.mode.name),
-            &kinds.join(", "),
-            output.style,
-        ))?;
+        let anomalies = format!("{}: anomalies: {}", tally.mode.name, kinds.join(", "));
+        output.text(&paragraph("", &anomalies, output.style))?;
     }
     let Some(finding) = &tally.first_unclean else { return Ok(()) };
     let mut said = Vec::new();
@@ -248,18 +283,18 @@ fn remarks(tally: &Tally, weakening: Option<&str>, output: &mut Output) -> Resul
         said.push(finding.decision.to_string());
     }
     if let Some(state) = finding.level.filter(|state| *state != State::Holds) {
-        said.push(format!("{} consistency is promised and {}", tally.mode.promise.name(), state.name()));
+        said.push(format!("its guarantee ({}) is {}", tally.mode.promise.name(), state.name()));
     }
     said.extend(finding.broken.iter().cloned());
     if !finding.at_rest {
-        said.push("replicas do not hold at rest what is promised".to_owned());
+        said.push("the replicas did not converge as guaranteed after healing".to_owned());
     }
     said.extend(finding.stuck.iter().map(|what| format!("{what} did not complete")));
-    let lead = format!("{} seed {}  ", tally.mode.name, finding.seed);
+    let lead = format!("{}, seed {}: ", tally.mode.name, finding.seed);
     output.text(&paragraph(&lead, &text::sentence(&said.join("; "), output.style), output.style))?;
     let print = finding.fingerprint.map_or(String::new(), |print| format!(" --expect-run {print}"));
     output.line(&format!(
-        "replay  anachron run {}{} --seed {} --engine {ENGINE}{print}",
+        "Replay: anachron run {}{} --seed {} --engine {ENGINE}{print}",
         story_of(tally.mode, finding.seed),
         weakening.map_or(String::new(), |weakening| format!("+{weakening}")),
         finding.seed

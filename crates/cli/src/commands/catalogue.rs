@@ -51,7 +51,7 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     let start = Instant::now();
     let threads = args.budget.threads.unwrap_or_else(cores);
     let plan = Plan { threads, limits: args.budget.limits(), most_seeds: args.most_seeds };
-    let progress = Progress::of_seeds("verifying the catalogue", plan.most_runs(&cases), output.style);
+    let progress = Progress::of_seeds("checking scenarios", plan.most_runs(&cases), output.style);
     let mut verifications: Vec<Verification> = Vec::with_capacity(cases.len());
     let mut missed: Vec<Annotation> = Vec::new();
     let mut lost: Option<Failure> = None;
@@ -93,15 +93,15 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     sum_up(&chosen, &verifications, exit, start.elapsed(), output)?;
     if literals > 0 {
         output.line(&format!(
-            "{} of a caption refused: a run has to say it",
-            count(literals as u64, "place")
+            "Found {} in scenario text; use placeholders so that the values come from the run",
+            count(literals as u64, "hard-coded result")
         ))?;
         output.finish()?;
     }
     if is_github() {
         annotate(&missed);
         if let Err(error) = summarise(&summary(&chosen, &verifications)) {
-            note(&format!("can't write the summary of this step: {error}"));
+            note(&format!("warning: cannot write the GitHub step summary: {error}"));
         }
     }
     if let Some(junit) = junit.filter(|_| exit != Exit::Interrupted) {
@@ -114,9 +114,13 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
 /// The stories that were asked for. A filter is a part of `STORY/VARIANT`, or a scenario file.
 fn choose(filters: &[std::ffi::OsString], style: Style) -> Result<Vec<Chosen>, Failure> {
     let nothing = |filter: &std::ffi::OsStr| {
-        let near = source::suggestion(filter, &source::story_ids());
-        let message = format!("no story or variant has {} in its name.{near}", source::quoted(filter, style));
-        Failure::Told(Exit::Nothing, message)
+        let message = format!("no scenario or variant matches `{}`", source::quoted(filter, style));
+        super::campaign::suggest(
+            Failure::Told(Exit::Nothing, message),
+            &filter.to_string_lossy(),
+            source::story_ids(),
+        )
+        .with_hint("run `anachron list` to see all scenarios")
     };
     let mut chosen = Vec::new();
     let mut fits = vec![filters.is_empty(); filters.len().max(1)];
@@ -157,7 +161,7 @@ fn literals(chosen: &[Chosen], output: &mut Output) -> Result<usize, Failure> {
             if let Some(first) = found.first() {
                 let more = match found.len() - 1 {
                     0 => String::new(),
-                    more => format!(" (and {more} more of the kind)"),
+                    more => format!(" (and {more} more like this)"),
                 };
                 note(&format!("warning: {first}{more}"));
             }
@@ -173,12 +177,9 @@ fn literals(chosen: &[Chosen], output: &mut Output) -> Result<usize, Failure> {
     Ok(refused)
 }
 
-/// `1 story`, `8 stories`.
+/// `1 scenario`, `8 scenarios`.
 fn stories(chosen: &[Chosen]) -> String {
-    match chosen.len() {
-        1 => "1 story".to_owned(),
-        number => format!("{number} stories"),
-    }
+    count(chosen.len() as u64, "scenario")
 }
 
 fn announce(chosen: &[Chosen], variants: usize, output: &mut Output) -> Result<(), Failure> {
@@ -226,7 +227,7 @@ fn told(story: &Chosen, verifications: &[Verification], style: Style) -> String 
     let silent: Vec<&str> = silent.map(|(variant, _)| &*variant.name).collect();
     let silent = match &silent[..] {
         [] => String::new(),
-        names => format!("  {} no answer in {}", style.no_answer(), names.join(", ")),
+        names => format!("  {} unavailable in {}", style.no_answer(), names.join(", ")),
     };
     let said = format!("{}  {}{silent}", story.source.scenario.id, parts.join(", "));
     let mut out = paragraph(&format!("{} ", text::pad(mark, 2)), &said, style);
@@ -234,13 +235,13 @@ fn told(story: &Chosen, verifications: &[Verification], style: Style) -> String 
         for missed in &verification.missed {
             let said = format!("{}: {}", variant.name, in_words(missed));
             out += &paragraph("     ", &said, style);
-            out += "       replay  ";
+            out += "       Replay: ";
             out += &replay(&story.source, variant, missed);
             out.push('\n');
         }
         for warning in &verification.warnings {
             out += &paragraph("     ", &format!("{}: warning: {}", variant.name, in_warning(warning)), style);
-            out += "       replay  ";
+            out += "       Replay: ";
             out += &source::replay(&story.source, variant, warning.seed, warning.fingerprint);
             out.push('\n');
         }
@@ -262,7 +263,7 @@ fn in_warning(warning: &Warning) -> String {
         Trouble::Unanswered(_) => "available",
         _ => "progresses",
     };
-    format!("{}; if that is the story, say so in `expect.{field}`", warning.trouble)
+    format!("{}; if this is intended, declare it in `expect.{field}`", warning.trouble)
 }
 
 fn object(source: &Source, variant: &Variant, verification: &Verification) -> String {
@@ -345,13 +346,13 @@ fn outcome(source: &Source, variant: &Variant, verification: &Verification) -> j
         } else if verification.unanswered.is_told {
             junit::Outcome::Passed
         } else {
-            junit::Outcome::Skipped(format!("no answer: {}", verification.unanswered))
+            junit::Outcome::Skipped(format!("unavailable: {}", verification.unanswered))
         };
     };
     let told = verification
         .missed
         .iter()
-        .map(|missed| format!("{}\n  replay  {}\n", in_words(missed), replay(source, variant, missed)));
+        .map(|missed| format!("{}\n  Replay: {}\n", in_words(missed), replay(source, variant, missed)));
     let (message, detail) = (in_words(first), told.collect());
     if verification.is_open() {
         junit::Outcome::Error(message, detail)
@@ -361,7 +362,7 @@ fn outcome(source: &Source, variant: &Variant, verification: &Verification) -> j
 }
 
 fn in_words(missed: &Missed) -> String {
-    format!("{}: expected {}; found {}", missed.field, missed.expected, missed.found)
+    format!("{}: expected {}, found {}", missed.field, missed.expected, missed.found)
 }
 
 /// What is missed, each beside the line that states it.
@@ -381,7 +382,7 @@ fn annotations(source: &Source, variant: &Variant, verification: &Verification) 
 
 /// A table in Markdown with a row for each story, and one of all that was missed.
 fn summary(chosen: &[Chosen], verifications: &[Verification]) -> String {
-    let mut stories = "| | story | variants | runs |\n|-|-|-|-|\n".to_owned();
+    let mut stories = "| | Scenario | Variants | Runs |\n|-|-|-|-|\n".to_owned();
     let mut missed = String::new();
     let mut rest = verifications;
     for story in chosen {
@@ -403,7 +404,7 @@ fn summary(chosen: &[Chosen], verifications: &[Verification]) -> String {
         }
     }
     if !missed.is_empty() {
-        missed = format!("\n| story | variant | missed | replay |\n|-|-|-|-|\n{missed}");
+        missed = format!("\n| Scenario | Variant | Failed expectation | Replay |\n|-|-|-|-|\n{missed}");
     }
     format!("### anachron catalogue\n\n{stories}{missed}\n")
 }
@@ -437,11 +438,11 @@ fn sum_up(
     let warnings = verifications.iter().map(|verification| verification.warnings.len() as u64).sum();
     let (met, missed, undecided) = (of("met"), of("missed") + of("nothing-observed"), of("undecided"));
     let verdict = match exit {
-        Exit::Fine => "all as expected".to_owned(),
-        Exit::Unsound => format!("as expected, with {}", count(warnings, "warning")),
-        Exit::Interrupted => format!("interrupted; {met} as expected, {missed} not"),
-        _ if undecided > 0 => format!("{met} as expected, {missed} not, {undecided} undecided"),
-        _ => format!("{met} as expected, {missed} not"),
+        Exit::Fine => "all passed".to_owned(),
+        Exit::Unsound => format!("all passed, with {}", count(warnings, "warning")),
+        Exit::Interrupted => format!("interrupted; {met} passed, {missed} failed"),
+        _ if undecided > 0 => format!("{met} passed, {missed} failed, {undecided} undecided"),
+        _ => format!("{met} passed, {missed} failed"),
     };
     let stories = stories(chosen);
     let variants = count(verifications.len() as u64, "variant");

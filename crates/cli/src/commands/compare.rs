@@ -26,16 +26,16 @@ use crate::target::Outputs;
 
 /// What is compared, and what it is called in the picture.
 const COMPARED: [(&str, &str); 6] = [
-    ("latency.read.ok.p50", "read, median ms"),
-    ("latency.write.ok.p50", "write, median ms"),
-    ("messages", "messages an operation"),
-    ("completed", "answered, %"),
-    ("completed.minority", "… at a node cut off, %"),
-    ("stale-reads", "stale reads, %"),
+    ("latency.read.ok.p50", "median read (ms)"),
+    ("latency.write.ok.p50", "median write (ms)"),
+    ("messages", "messages per operation"),
+    ("completed", "availability (%)"),
+    ("completed.minority", "minority availability (%)"),
+    ("stale-reads", "stale reads (%)"),
 ];
 
 const NO_REGISTER: &str =
-    "no strategy can be compared in this story: it has to be one whose clients read and write registers";
+    "use a scenario whose clients read and write registers, such as `lost-acked-write-on-failover`";
 
 /// Sweeps every strategy, and shows what each costs.
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, Failure> {
@@ -44,10 +44,14 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, F
     let picture = args.plot.as_deref().map(|path| Image::open(path, &mut outputs)).transpose()?;
     let Seeds { first, end } = args.seeds;
     if first >= end {
-        return Err(Failure::Told(Exit::Nothing, format!("the range of seeds {first}..{end} is empty")));
+        return Err(sweep::empty_range(first, end));
     }
     if !matches!(source.scenario.model, Model::Register | Model::CasRegister | Model::KeyValue) {
-        return Err(Failure::usage(NO_REGISTER));
+        return Err(Failure::usage(format!(
+            "`compare` does not support the `{}` model",
+            source.scenario.model
+        ))
+        .with_hint(NO_REGISTER));
     }
     let (mut worlds, mut compared) = (Vec::new(), Vec::new());
     for (entry, mode) in chosen(args, output)? {
@@ -56,19 +60,18 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, F
                 worlds.push(world);
                 compared.push(mode);
             }
-            Err(why) => note(&format!("{} is left out: {why}", mode.name)),
+            Err(why) => note(&format!("warning: skipping `{}`: {why}", mode.name)),
         }
     }
     let Some((_, experiment)) = worlds.first() else {
-        let why =
-            "no strategy can run this story: `compare` needs one whose clients read and write registers";
-        return Err(Failure::usage(why));
+        return Err(Failure::usage(format!("none of the selected modes can run `{}`", source.name))
+            .with_hint(NO_REGISTER));
     };
     let wanted: Vec<String> = COMPARED.iter().map(|(name, _)| (*name).to_owned()).collect();
     let header = Header {
         engine: ENGINE,
         scenario: source.scenario.id.clone(),
-        digest: source.digest().to_string(),
+        digest: sweep::digest::digest(&source),
         first_seed: first,
         end_seed: end,
         shard: None,
@@ -170,8 +173,7 @@ fn with_own_names(options: Json, nodes: &[String]) -> Json {
 fn as_table(compared: &[&Mode], numbers: &[Vec<Statistic>], output: &Output) -> String {
     let dash = if output.style.ascii { "-" } else { "–" };
     let mut rows = vec![
-        ["strategy", "promises", "read", "write", "messages", "answered", "cut off", "stale"]
-            .map(str::to_owned),
+        ["mode", "guarantee", "read", "write", "msgs/op", "success", "minority", "stale"].map(str::to_owned),
     ];
     for (mode, numbers) in compared.iter().zip(numbers) {
         let cell = |name: &str| {
@@ -192,7 +194,9 @@ fn as_table(compared: &[&Mode], numbers: &[Vec<Statistic>], output: &Output) -> 
             stale,
         ]);
     }
-    table::table(&rows, output.style)
+    let legend = "(read, write: median latency; success: operations that succeeded; minority: success rate on the \
+                  minority side of a partition; stale: stale reads)";
+    table::table(&rows, output.style) + &super::paragraph("", legend, output.style)
 }
 
 fn as_plot(source: &Source, seeds: u64, compared: &[&Mode], numbers: &[Vec<Statistic>]) -> Plot {
@@ -203,9 +207,10 @@ fn as_plot(source: &Source, seeds: u64, compared: &[&Mode], numbers: &[Vec<Stati
     let names = compared.iter().map(|mode| (mode.name.to_owned(), usize::from(!mode.is_linearizable())));
     let chart = Chart::Rows { names: names.collect(), columns: COMPARED.map(column).into() };
     Plot {
-        title: format!("The price of linearizability: {}", source.scenario.id),
+        title: format!("The cost of linearizability: {}", source.scenario.id),
         notes: vec![format!(
-            "Circles: linearizable. Squares: less is promised. The same operations and faults for each, {}; intervals at 95 %.",
+            "Circles are linearizable modes, and squares have weaker guarantees. Every mode runs the same operations and faults \
+             ({}). Intervals show 95% confidence.",
             count(seeds, "seed")
         )],
         panels: vec![Panel { title: String::new(), chart }],

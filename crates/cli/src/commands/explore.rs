@@ -70,7 +70,12 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, F
     if let Some(story) = &mut found.story {
         named_after(story, &path);
     }
-    output.line(&text::sentence(&format!("{}: {}", variant.name, variant.title), output.style))?;
+    let heading = if variant.title.is_empty() {
+        variant.name.clone()
+    } else {
+        format!("{}: {}", variant.name, variant.title)
+    };
+    output.line(&text::sentence(&heading, output.style))?;
     output.line(&format!(
         "{}, {}, {}",
         count(source.scenario.clients_under(variant).len() as u64, "client"),

@@ -45,11 +45,15 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Fai
             at_length(row, args.seeds, output)?;
         }
         for (guarantee, cell) in row.broken_promises() {
+            let result = if cell.answer == Answer::Undecided {
+                "the result is undecided"
+            } else {
+                "the guarantee does not hold"
+            };
             let said = format!(
-                "{} promises {}, and that is {} ({})",
+                "{} guarantees \"{}\", but {result} ({})",
                 row.mode.name,
                 guarantee.title(),
-                cell.answer.name(),
                 cell.said
             );
             output.text(&paragraph("", &said, output.style))?;
@@ -58,7 +62,7 @@ pub(crate) fn matrix(args: &MatrixArgs, output: &mut Output) -> Result<Exit, Fai
     output.finish()?;
     note(&format!("{} in {}", count(rows.len() as u64, "row"), took(start.elapsed())));
     if rows.len() < asked.len() {
-        note("interrupted: rows are missing, and no report was written");
+        note("interrupted: the results are incomplete, so no report was written");
         return Ok(Exit::Interrupted);
     }
     if let Some((page_target, picture_target)) = targets {
@@ -85,7 +89,7 @@ fn found(
     threads: NonZeroUsize,
     output: &mut Output,
 ) -> Result<Vec<Row>, Failure> {
-    let progress = Progress::of("finding the matrix", asked.len() as u64, "row", output.style);
+    let progress = Progress::of("testing guarantees", asked.len() as u64, "mode", output.style);
     let work = |number: u64| {
         let (entry, mode) = asked[usize::try_from(number).expect("there are few modes")];
         row(entry, mode, seeds, &INTERRUPTED).transpose()
@@ -212,7 +216,8 @@ fn table(rows: &[Row], output: &mut Output) -> Result<(), Failure> {
     let [holds, partly, broken] =
         [Answer::Holds, Answer::Partly, Answer::Broken].map(|answer| mark(answer, style));
     let legend = format!(
-        "{holds} in every run  {partly} for some  {broken} a run shows that not  ? not decided. `anachron matrix MODE` names the runs; `anachron matrix --help` the columns"
+        "{holds} holds in every run, {partly} holds in some cases, {broken} violated, ? undecided. \
+         Run `anachron matrix <MODE>` for the full column names and the evidence for each result."
     );
     output.line("")?;
     output.text(&paragraph("", &legend, style))?;
@@ -223,7 +228,8 @@ fn table(rows: &[Row], output: &mut Output) -> Result<(), Failure> {
 fn at_length(row: &Row, seeds: u64, output: &mut Output) -> Result<(), Failure> {
     let style = output.style;
     output.line("")?;
-    let title = format!("{} ({}, promises {})", row.mode.name, row.entry.name, row.mode.promise.name());
+    let title =
+        format!("{} (strategy: {}, guarantee: {})", row.mode.name, row.entry.name, row.mode.promise.name());
     output.text(&paragraph("", &title, style))?;
     for (guarantee, cell) in row.columns() {
         let said = if style.ascii && cell.answer == Answer::NotDefined { "-" } else { &cell.said };

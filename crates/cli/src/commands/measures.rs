@@ -27,14 +27,15 @@ pub(super) fn list(output: &mut Output) -> Result<(), Failure> {
         output.object(object)?;
     }
     output.line("")?;
-    let more = "A measure with several values a run has a mean, percentiles and a greatest value: latency.read.ok.p99, election.mean, \
-                time-behind.max. A shorter name means all that begin with it.";
+    let more = "A metric with several values per run has a mean, percentiles and a maximum, such as `election.mean`, \
+                `latency.read.ok.p99` and `time-behind.max`. A prefix selects every metric that starts with it.";
     output.text(&paragraph("", more, output.style))?;
     output.line("")?;
     let own = MEASURES.iter().filter(|doc| doc.of_clients).map(|doc| doc.name).collect::<Vec<_>>().join(", ");
     let more = format!(
-        "Of one client, one region, or the operations that one node was asked for: A:latency, tokyo:stale-reads, n2:completed. Of \
-         each: clients:latency, regions:latency, nodes:latency. There are {own}."
+        "To restrict a metric to one client, region or node, put its name first: `A:latency`, `tokyo:stale-reads`, \
+         `n2:completed`. A node's value covers the operations sent to it. For a full breakdown, use `clients:latency`, \
+         `regions:latency` or `nodes:latency`. These metrics support this: {own}."
     );
     Ok(output.text(&paragraph("", &more, output.style))?)
 }
@@ -59,12 +60,9 @@ pub(super) fn wanted(asked: &[String], experiment: &Experiment) -> Result<Vec<St
     for name in &asked {
         if names(experiment, std::slice::from_ref(name)).is_empty() {
             let known = names(experiment, &every());
-            let near = anachron_scenario::nearest(name, known.iter().map(String::as_str));
-            let near = near.map_or(String::new(), |near| format!(" Did you mean `{near}`?"));
-            let why = format!(
-                "nothing in this story is measured as `{name}`.{near} `anachron list --measures` shows what can be"
-            );
-            return Err(Failure::usage(why));
+            let failure = Failure::usage(format!("this scenario has no metric named `{name}`"));
+            return Err(super::campaign::suggest(failure, name, known.iter().map(String::as_str))
+                .with_hint("run `anachron list --metrics` to see all metrics"));
         }
     }
     Ok(each(experiment, &asked))

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anachron_report::number::{count, thousands};
+use anachron_report::number::count;
 
 use super::paragraph;
 use super::sweep::file::{Earlier, Merged, Places};
@@ -18,7 +18,9 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, Failu
     let mut parts = Vec::with_capacity(args.files.len());
     for path in &args.files {
         let part = Earlier::read(path)?;
-        parts.push(part.ok_or_else(|| Failure::usage(format!("{}: there is no sweep in it", shown(path))))?);
+        parts.push(part.ok_or_else(|| {
+            Failure::usage(format!("the sweep file `{}` is missing or empty", shown(path)))
+        })?);
     }
     let files = count(parts.len() as u64, "file");
     let merged = Merged::new(parts)?;
@@ -32,9 +34,14 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, Failu
         args.plot.as_deref().map(|path| Picture::open(path, &args.look, &mut outputs)).transpose()?;
     merged.write(&places)?;
     let Merged { header, state, .. } = &merged;
-    let seeds = thousands(header.end_seed - header.first_seed);
-    output.text(&paragraph("", &format!("{}: {seeds} seeds from {files}", header.scenario), output.style))?;
+    let seeds = count(header.end_seed - header.first_seed, "seed");
+    output.text(&paragraph(
+        "",
+        &format!("{}: merged {seeds} from {files}", header.scenario),
+        output.style,
+    ))?;
     let rows: Vec<Row<'_>> = header.arms.iter().zip(&state.tallies).collect();
+    table::verdict(header, &rows, output)?;
     table::table(&rows, output)?;
     table::measured(header, &rows, output)?;
     table::remarks(&rows, (header.first_seed, header.end_seed), output)?;
@@ -53,10 +60,11 @@ fn keeps(out: &Path, merged: &Merged) -> Result<(), Failure> {
         Ok(None) => return Ok(()),
         Ok(Some(earlier)) => match merged.header.lacks(&earlier.header) {
             None => return Ok(()),
-            Some(why) => format!("{shown} has another sweep ({why}): name another file"),
+            Some(why) => format!("`{shown}` contains a different sweep: {why}"),
         },
         Err(Failure::Told(_, why)) => why,
         Err(failure) => return Err(failure),
     };
-    Err(Failure::usage(format!("{why}, or write over it with `--replace`")))
+    Err(Failure::usage(why)
+        .with_hint("choose another path for `--out`, or pass `--replace` to overwrite the file"))
 }

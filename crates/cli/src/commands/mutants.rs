@@ -19,7 +19,7 @@ use crate::exit::{Exit, Failure, why};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::{Output, note};
 use crate::progress::Progress;
-use crate::source::{quoted, suggestion};
+use crate::source::quoted;
 use crate::target::{Target, shown, takes_files};
 
 /// What became of one bug.
@@ -34,18 +34,24 @@ struct Row {
 
 /// What stands above the rows of the report.
 const HEAD: &str = "\
-# How soon a campaign finds known bugs
+# How quickly a campaign finds injected bugs
 
-A campaign that finds nothing proves little unless it would have found something. Here each known bug is switched on in its
-strategy, one at a time, in the same worlds in which a plain `anachron campaign` holds every strategy to its promise: one plan of
-faults for all, which knows nothing of the bugs.
+A fault-injection campaign that finds nothing is convincing only if it can find real bugs. This report injects known bugs into the
+strategies, one at a time, and runs the same scenarios as `anachron campaign`. The fault plan is not tailored to any bug.
 
-- *found in*: of the strategy's modes, the one in which the bug shows in most seeds.
-- *seeds until found*: half of the time it takes no more than the first number, nine times of ten no more than the second; from the
-  share of seeds that show it. *history*: clients saw something that was not promised. *invariants*: a rule of the protocol was
-  broken. *at rest*: replicas did not hold in the end what was promised. *progress*: operations were not answered after healing. *any*: one of these.
-- *smallest case*: what is left of the first such run once nothing more can go, and which faults (and actions of an operator) it
-  needs. `anachron run NAME` shows it, and `anachron catalogue` verifies it with its cure.
+| Column | Meaning |
+|-|-|
+| mode | The mode of the strategy in which the most seeds expose the bug |
+| history | Seeds needed until a history violates the mode's consistency guarantee |
+| invariants | Seeds needed until a protocol invariant is violated |
+| convergence | Seeds needed until the replicas fail to converge as guaranteed after healing |
+| liveness | Seeds needed until operations fail to complete after healing |
+| any | Seeds needed until any of these four checks fails |
+| smallest case | The size of the first failing run after shrinking |
+| required faults | The faults and operator actions in the smallest case |
+
+Seed counts are given as median / 90th percentile, estimated from the fraction of seeds that expose the bug. `anachron run <BUG>` replays
+the smallest case, and `anachron catalogue` checks that it fails with the bug and passes without it.
 
 ";
 
@@ -88,8 +94,9 @@ pub(crate) fn mutants(args: &MutantsArgs, output: &mut Output) -> Result<Exit, F
         let row = Row { mutant, caught, missed, smallest };
         if let (Some(path), Some((case, _))) = (file, &row.smallest) {
             let text = case.to_json().map_err(Failure::internal)?;
-            fs::create_dir_all(path.parent().expect("it is in a folder"))
-                .map_err(|error| Failure::usage(format!("can't write {}: {}", shown(&path), why(&error))))?;
+            fs::create_dir_all(path.parent().expect("it is in a folder")).map_err(|error| {
+                Failure::usage(format!("cannot write `{}`: {}", shown(&path), why(&error)))
+            })?;
             Target::open(&path, &[])?.sum_up(|file| file.write_all(text.as_bytes()))?;
         }
         output.object(|| object(&row))?;
@@ -97,9 +104,9 @@ pub(crate) fn mutants(args: &MutantsArgs, output: &mut Output) -> Result<Exit, F
         output.finish()?;
         rows.push(row);
     }
-    note(&format!("{} in {}", count(rows.len() as u64, "known bug"), took(start.elapsed())));
+    note(&format!("{} in {}", count(rows.len() as u64, "injected bug"), took(start.elapsed())));
     if rows.len() < wanted {
-        note("interrupted: bugs are missing, and no report was written");
+        note("interrupted: the results are incomplete, so no report was written");
         return Ok(Exit::Interrupted);
     }
     if let Some(target) = target {
@@ -113,10 +120,12 @@ fn chosen(args: &MutantsArgs, output: &Output) -> Result<Vec<Mutant>, Failure> {
     let all = Mutant::all();
     for name in &args.weakening {
         if all.iter().all(|mutant| mutant.weakening.name != name && mutant.entry.name != name) {
-            let known: Vec<&str> = all.iter().map(|mutant| mutant.weakening.name).collect();
-            let near = suggestion(name.as_ref(), &known);
-            let name = quoted(name.as_ref(), output.style);
-            return Err(Failure::usage(format!("there is no weakening or strategy {name}.{near}")));
+            let known = all.iter().map(|mutant| mutant.weakening.name);
+            let failure =
+                Failure::usage(format!("unknown bug or strategy `{}`", quoted(name.as_ref(), output.style)));
+            return Err(super::campaign::suggest(failure, name, known).with_hint(
+                "run `anachron list --strategies <STRATEGY>` to see a strategy's injectable bugs",
+            ));
         }
     }
     let is_meant = |mutant: &Mutant| {
@@ -134,16 +143,15 @@ fn seeds_until(times: u64, seeds: u64) -> String {
 fn line(row: &Row) -> String {
     let id = row.mutant.id();
     let Some(caught) = &row.caught else {
-        let why = row.missed.map_or(String::new(), |missed| format!(": {missed}"));
+        let why = row.missed.map_or(String::new(), |missed| format!(". {missed}"));
         return format!("{id}: not found{why}");
     };
     let (half, most) = until_found(caught.times, caught.seeds).expect("it was found");
     let smallest =
-        row.smallest.as_ref().map_or("no story can tell it".to_owned(), |(_, size)| size.to_string());
-    format!(
-        "{id}: found after {half} seeds or sooner half of the time ({most} at most, nine times of ten) in {}; {smallest}",
-        caught.mode.name
-    )
+        row.smallest.as_ref().map_or("it could not be reduced to a scenario".to_owned(), |(_, size)| {
+            format!("smallest case: {size}")
+        });
+    format!("{id}: found in mode {} (seeds needed: median {half}, p90 {most}); {smallest}", caught.mode.name)
 }
 
 fn object(row: &Row) -> String {
@@ -181,11 +189,11 @@ fn report(rows: &[Row], seeds: u64) -> String {
     let mut put = |line: String| writeln!(out, "{line}").expect("a string takes everything");
     let found = rows.iter().filter(|row| row.caught.is_some()).count();
     put(format!(
-        "Written by `anachron mutants --seeds {seeds} --cases scenarios/weakenings --report reports/mutants.md`, with engine {ENGINE}: \
-         {found} of {} are found within {seeds} seeds.\n",
+        "Generated by `anachron mutants --seeds {seeds} --cases scenarios/weakenings --report reports/mutants.md` with engine version \
+         {ENGINE}. The campaign finds {found} of {} bugs within {seeds} seeds.\n",
         rows.len()
     ));
-    put("| known bug | found in | history | invariants | at rest | progress | any | smallest case | it needs |".to_owned());
+    put("| injected bug | mode | history | invariants | convergence | liveness | any | smallest case | required faults |".to_owned());
     put("|-|-|-|-|-|-|-|-|-|".to_owned());
     for row in rows {
         let Some(caught) = &row.caught else { continue };
@@ -194,7 +202,7 @@ fn report(rows: &[Row], seeds: u64) -> String {
             row.smallest.as_ref().map_or(("–".to_owned(), String::new()), |(case, after)| {
                 let operations = count(after.operations as u64, "operation");
                 let needs = needs(case).unwrap_or_default();
-                let needs = if needs.is_empty() { "nothing".to_owned() } else { needs.join(", ") };
+                let needs = if needs.is_empty() { "none".to_owned() } else { needs.join(", ") };
                 (format!("{operations}, {}", count(after.faults as u64, "fault")), needs)
             });
         put(format!(
@@ -206,11 +214,8 @@ fn report(rows: &[Row], seeds: u64) -> String {
         ));
     }
     put(format!("\n## Not found within {seeds} seeds\n"));
-    put(
-        "Each of these has a hunt of its own in the tests of `crates/replication`, in a world made for it.\n"
-            .to_owned(),
-    );
-    put("| known bug | strategy | what it breaks | why a campaign does not see it |".to_owned());
+    put("Each of these bugs has a targeted test in `crates/replication`.\n".to_owned());
+    put("| injected bug | strategy | description | campaign result |".to_owned());
     put("|-|-|-|-|".to_owned());
     for row in rows.iter().filter(|row| row.caught.is_none()) {
         let Mutant { entry, weakening } = &row.mutant;

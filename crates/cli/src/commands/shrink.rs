@@ -64,7 +64,7 @@ impl Smaller<'_> {
         let threads = self.budget.threads.unwrap_or_else(cores);
         let settings = Settings { threads, limits: self.budget.limits(), most_runs };
         let start = Instant::now();
-        let progress = Progress::start(&format!("making {} smaller", scenario.id), output.style);
+        let progress = Progress::start(&format!("shrinking {}", scenario.id), output.style);
         let observe = |_, size: Size| progress.say(&size.to_string());
         let found = match self.own {
             None => shrink_with(means, scenario, variant, seed, settings, &INTERRUPTED, &observe),
@@ -73,11 +73,10 @@ impl Smaller<'_> {
         };
         drop(progress);
         let mut shrunk = found.map_err(|error| match error {
-            ShrinkError::Sound => Failure::Told(Exit::Nothing, format!("seed {seed}: {error}")),
-            ShrinkError::Undecided => {
-                let more = "give it more with --budget and --memory";
-                Failure::Told(Exit::Undecided, format!("seed {seed}: {error}; {more}"))
-            }
+            ShrinkError::Sound => Failure::Told(Exit::Nothing, format!("seed {seed}: {error}"))
+                .with_hint("find a failing seed with `anachron sweep`, and pass it with `--seed`"),
+            ShrinkError::Undecided => Failure::Told(Exit::Undecided, format!("seed {seed}: {error}"))
+                .with_hint("raise `--budget` or `--memory`"),
             ShrinkError::Interrupted => Failure::Told(Exit::Interrupted, error.to_string()),
             ShrinkError::Experiment(_) => Failure::usage(error.to_string()),
         })?;
@@ -102,12 +101,12 @@ impl Smaller<'_> {
             )
         })?;
         note(&format!(
-            "{failure}\nbefore  {before}\nafter   {after}  ({} in {})",
+            "Failure: {failure}\nBefore:  {before}\nAfter:   {after} ({} in {})",
             count(*runs, "run"),
             took(start.elapsed())
         ));
         if *is_cut_short {
-            note("cut short: there may be a smaller one");
+            note("warning: shrinking stopped early, so a smaller scenario may exist");
         }
         match out {
             None => output.as_it_is(&text)?,
@@ -115,9 +114,10 @@ impl Smaller<'_> {
                 target.sum_up(|file| file.write_all(text.as_bytes()))?;
                 let [option, arguments] = &self.options;
                 let file = source::quoted_file(path, output.style);
-                let command =
-                    self.own.map_or("run".to_owned(), |(workload, _)| format!("test -w {workload} --story"));
-                output.as_it_is(&format!("anachron {command} {file}{option}{arguments}\n"))?;
+                let command = self
+                    .own
+                    .map_or("run".to_owned(), |(workload, _)| format!("test -w {workload} --scenario"));
+                output.as_it_is(&format!("Replay: anachron {command} {file}{option}{arguments}\n"))?;
             }
         }
         Ok(if *is_cut_short && interrupted() { Exit::Interrupted } else { Exit::Fine })

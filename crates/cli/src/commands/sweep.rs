@@ -3,6 +3,7 @@
 //! Seeds are the outer loop: all variants and points run under one seed before the next begins, so that they can be compared
 //! run by run, and a sweep that is cut short has the same seeds of each.
 
+pub(super) mod digest;
 pub(super) mod file;
 mod lines;
 pub(super) mod plot;
@@ -88,9 +89,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, Failu
     let rows: Vec<Row<'_>> = header.arms.iter().zip(&state.tallies).collect();
     let seeds = (header.first_seed, header.end_seed);
     table::objects(&header, &rows, output)?;
-    if !header.weakened.is_empty() {
-        output.line(&format!("weakened by {}", header.weakened.join(", ")))?;
-    }
+    table::verdict(&header, &rows, output)?;
     table::table(&rows, output)?;
     table::measured(&header, &rows, output)?;
     table::remarks(&rows, seeds, output)?;
@@ -103,13 +102,13 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, Failu
             replayed.push(&arm.variant);
             let variant = source::variant(&source.scenario, Some(&arm.variant), output.style)?;
             let replay = source::replay(source, variant, seen.seed, seen.fingerprint);
-            output.line(&format!("replay  {replay}"))?;
+            output.line(&format!("Replay: {replay}"))?;
         }
     }
     output.finish()?;
     match (picture, &args.plot) {
         (Some(picture), _) if state.complete => picture.draw(&header, &rows)?,
-        (_, Some(path)) => note(&format!("interrupted: {} was not drawn", shown(path))),
+        (_, Some(path)) => note(&format!("interrupted: the plot `{}` was not written", shown(path))),
         _ => {}
     }
     let runs = (state.next_seed - header.first_seed - done) * header.arms.len() as u64;
@@ -121,6 +120,12 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, Failu
         return Ok(Exit::Fine);
     }
     Ok(state.tallies.iter().fold(Count::default(), |sum, tally| sum + tally.count()).exit(expected))
+}
+
+/// Returns the error for a seed range that contains no seeds.
+pub(super) fn empty_range(first: u64, end: u64) -> Failure {
+    Failure::Told(Exit::Nothing, format!("the seed range {first}..{end} is empty"))
+        .with_hint("the end of a range is exclusive; `--seeds 0..100` runs seeds 0 to 99")
 }
 
 /// What is to be swept: as asked, and where nothing is asked, as an earlier call began it.
@@ -144,7 +149,7 @@ fn header(
     }
     let Seeds { first, end } = range;
     if first >= end {
-        return Err(Failure::Told(Exit::Nothing, format!("the range of seeds {first}..{end} is empty")));
+        return Err(empty_range(first, end));
     }
     let border = |number: u64, of: u64| {
         let part = u128::from(end - first) * u128::from(number) / u128::from(of);
@@ -158,7 +163,7 @@ fn header(
     let header = Header {
         engine: ENGINE,
         scenario: source.scenario.id.clone(),
-        digest: source.digest().to_string(),
+        digest: digest::digest(source),
         first_seed,
         end_seed,
         shard: shard.map(|Shard { number, of }| Whole { number, of, first_seed: first, end_seed: end }),
@@ -195,9 +200,10 @@ fn header(
         && (before.first_seed, before.end_seed) != (first_seed, end_seed)
     {
         let Header { first_seed, end_seed, .. } = before;
-        let why =
-            format!("the file to go on with has the seeds {first_seed}..{end_seed}, and not those asked for");
-        return Err(Failure::usage(why));
+        return Err(Failure::usage(format!(
+            "cannot resume with a different seed range: the file covers seeds {first_seed}..{end_seed}"
+        ))
+        .with_hint("omit `--seeds` and `--shard` to use the range in the file"));
     }
     Ok(header)
 }
@@ -222,7 +228,8 @@ fn arms(source: &Source, args: &SweepArgs, output: &Output) -> Result<Vec<Arm>, 
     let mut points = vec![serde_json::Map::new()];
     for axis in &args.vary {
         if points[0].contains_key(&axis.path) {
-            return Err(Failure::usage(format!("{} is varied twice", axis.path)));
+            return Err(Failure::usage(format!("`--vary {}` is given more than once", axis.path))
+                .with_hint("list all values in one `--vary`, separated by commas"));
         }
         let changes =
             if axis.changes.is_empty() { settings(source, &axis.path)? } else { axis.changes.clone() };
@@ -245,10 +252,10 @@ fn arms(source: &Source, args: &SweepArgs, output: &Output) -> Result<Vec<Arm>, 
 fn settings(source: &Source, list: &str) -> Result<Vec<Change>, Failure> {
     let lists = &source.scenario.settings;
     let Some(settings) = lists.get(list).and_then(Json::as_object) else {
-        let near = source::suggestion(list.as_ref(), &lists.keys().map(String::as_str).collect::<Vec<_>>());
-        let why =
-            format!("the story has no list of settings `{list}`.{near} A field needs its values: {list}=…");
-        return Err(Failure::usage(text::sentence(&why, Style::default())));
+        let name = text::sentence(list, Style::default());
+        let failure = Failure::usage(format!("the scenario has no list of settings named `{name}`"));
+        return Err(super::campaign::suggest(failure, list, lists.keys().map(String::as_str))
+            .with_hint(format!("to vary a field, list its values: `--vary {name}=VALUE,VALUE`")));
     };
     let setting = |name: &String| Change { path: list.to_owned(), value: name.as_str().into() };
     Ok(settings.keys().map(setting).collect())
@@ -267,7 +274,7 @@ fn worlds(source: &Source, header: &Header) -> Result<Vec<(Source, Experiment)>,
         let source = source.changed(&changes, &header.weakened)?;
         let variant = source.scenario.variant(&arm.variant);
         let variant =
-            variant.ok_or_else(|| Failure::usage(format!("there is no variant {}", arm.variant)))?;
+            variant.ok_or_else(|| Failure::usage(format!("variant `{}` not found", arm.variant)))?;
         let mut experiment = source::experiment(&source, variant)?;
         experiment.own.clone_from(&own);
         Ok((source, experiment))
@@ -277,16 +284,17 @@ fn worlds(source: &Source, header: &Header) -> Result<Vec<(Source, Experiment)>,
 
 /// What `--resume` goes on with: the same sweep, as far as its file is as it was.
 fn goes_on(path: &Path, header: &Header, earlier: Earlier) -> Result<Earlier, Failure> {
-    let refused = |why: &str| Failure::usage(format!("can't go on with {}: {why}", shown(path)));
+    let refused = |why: &str| Failure::usage(format!("cannot resume `{}`: {why}", shown(path)));
     if let Some(why) = header.differs(&earlier.header) {
-        return Err(refused(&why));
+        return Err(refused(&why)
+            .with_hint("use the original scenario and options, or start a new sweep with `--out`"));
     }
     match (&earlier.damage, &earlier.state) {
         (Some(damage), None) => {
-            return Err(refused(&format!("{damage}; `--out` with `--replace` begins anew")));
+            return Err(refused(damage).with_hint("start over with `--out` and `--replace`"));
         }
         (Some(damage), Some(state)) => {
-            note(&format!("{}: {damage}; it goes on from seed {}", shown(path), state.next_seed));
+            note(&format!("warning: {}: {damage}; resuming from seed {}", shown(path), state.next_seed));
         }
         (None, _) => {}
     }
@@ -300,7 +308,8 @@ fn already_there(path: &Path, header: &Header) -> Result<Option<Earlier>, Failur
         return Ok(None);
     }
     let shown = shown(path);
-    let or_anew = |why: String| Failure::usage(format!("{why}, or begin anew with `--replace`"));
+    let or_anew =
+        |why: String| Failure::usage(why).with_hint("pass `--replace` to overwrite the file and start over");
     let earlier = Earlier::read(path).map_err(|failure| match failure {
         Failure::Told(_, why) => or_anew(why),
         failure @ Failure::NobodyReads => failure,
@@ -310,18 +319,24 @@ fn already_there(path: &Path, header: &Header) -> Result<Option<Earlier>, Failur
     let (first, end, _) = seeds(&earlier.header);
     let other = header.differs(&earlier.header);
     let other = other.or_else(|| {
-        (seeds(header) != seeds(&earlier.header)).then(|| format!("it has the seeds {first}..{end}"))
+        (seeds(header) != seeds(&earlier.header)).then(|| format!("it covers seeds {first}..{end}"))
     });
     if let Some(why) = other {
-        return Err(or_anew(format!("{shown} has another sweep ({why}): name another file")));
+        return Err(or_anew(format!(
+            "`{shown}` contains a different sweep: {why}\nhint: choose another path for `--out`"
+        )));
     }
     if let (Some(damage), None) = (&earlier.damage, &earlier.state) {
-        return Err(or_anew(format!("{shown} has this sweep, and {damage}: take it from a copy")));
+        return Err(or_anew(format!("{shown}: {damage}\nhint: restore the file from a backup")));
     }
     if !earlier.is_complete() {
-        return Err(or_anew(format!("{shown} has a part of this sweep: go on with `--resume`")));
+        return Err(or_anew(format!(
+            "`{shown}` contains an unfinished sweep\nhint: continue it with `--resume {shown}`"
+        )));
     }
-    note(&format!("{shown} has this sweep already: nothing is run; `--replace` runs it anew"));
+    note(&format!(
+        "`{shown}` already contains this sweep, so nothing was run\nhint: pass `--replace` to run it again"
+    ));
     Ok(Some(earlier))
 }
 
@@ -338,13 +353,13 @@ pub(super) fn announce(header: &Header, output: &mut Output) -> Result<(), Failu
         })
     })?;
     let range = match end - first {
-        0 => "no seed".to_owned(),
+        0 => "no seeds".to_owned(),
         1 => format!("seed {first}"),
-        seeds => format!("{} seeds, {first} to {}", thousands(seeds), end - 1),
+        seeds => format!("{} seeds ({first} to {})", thousands(seeds), end - 1),
     };
     let of = arms.iter().filter(|arm| arm.variant == arms[0].variant).count() as u64;
     let mut parts = vec![scenario.clone(), count(arms.len() as u64 / of, "variant")];
-    parts.extend((!arms[0].point.is_empty()).then(|| count(of, "point")));
+    parts.extend((!arms[0].point.is_empty()).then(|| count(of, "configuration")));
     parts.extend([range, format!("anachron {version}")]);
     output.text(&verdict::footer(&parts, output.style))?;
     output.finish()?;

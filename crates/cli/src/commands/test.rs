@@ -49,10 +49,8 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure
     });
     let lab = Lab { args, plan: Plan::of(args, output.style)? };
     if args.live && lab.plan.needs_virtual_time() {
-        return Err(Failure::usage(
-            "--live: programs in real time have the machine's clocks, and can't be stopped for a while; \
-             the other faults strike them, too",
-        ));
+        return Err(Failure::usage("`--live` cannot be used with clock or pause faults")
+            .with_hint("these faults require virtual time; remove them, or omit `--live`"));
     }
     let mut files = Files::open(args)?;
     let smallest = files.smallest.take();
@@ -69,7 +67,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, Failure
     files.write(&lab, &tried)?;
     if let Some(out) = args.shrink.as_deref().zip(smallest) {
         if !tried.is_wrong() {
-            note("--shrink: no answer is wrong and no rule is broken, so there is nothing to make smaller");
+            note("warning: no violation was found, so there is nothing to shrink");
         } else if lab.shrink(&tried, out, output)? == Exit::Interrupted {
             return Ok(Exit::Interrupted);
         }
@@ -136,7 +134,7 @@ impl Lab<'_> {
             return Err(failure);
         }
         let kept = kept.into_inner().expect("as above");
-        let nothing = || Failure::Told(Exit::Nothing, "there is no seed to try".to_owned());
+        let nothing = || Failure::Told(Exit::Nothing, "no seeds were run".to_owned());
         Ok((kept.ok_or_else(nothing)?, runs.into_inner()))
     }
 
@@ -157,12 +155,12 @@ impl Lab<'_> {
         }
         output.text(&tried.text(self, &tried.ways()?, style))?;
         output.text(&verdict::footer(&[tried.numbers(), format!("run {}", tried.run.fingerprint)], style))?;
-        let how = if runs == 1 { "computed".to_owned() } else { count(runs, "run") };
+        let how = if runs == 1 { "finished".to_owned() } else { count(runs, "run") };
         output.text(&verdict::footer(&[format!("{how} in {}", took(start.elapsed()))], style))?;
         if self.args.live {
             output.text(&paragraph("! ", LIVE, style))?;
         } else if tried.exit() != Exit::Fine {
-            output.as_it_is(&format!("again: {}\n", replay(tried.seed, style)))?;
+            output.as_it_is(&format!("Replay: {}\n", replay(tried.seed, style)))?;
         }
         output.object(|| {
             let broken: Vec<String> = tried.broken.iter().map(ToString::to_string).collect();
@@ -236,9 +234,9 @@ impl Lab<'_> {
         let explanation = for_level.as_ref().and_then(|(_, explanation)| explanation.as_ref());
         let telling =
             anachron_report::Telling { explanation: explanation.or(telling.explanation), ..telling };
-        output.text(&timeline(&telling.picture(Window::Auto, style)))?;
-        output.line("")?;
         output.text(&Proof { telling, account: &telling.account(style) }.text(style))?;
+        output.line("")?;
+        output.text(&timeline(&telling.picture(Window::Auto, style)))?;
         output.line("")?;
         Ok(())
     }
@@ -271,14 +269,14 @@ fn replay(seed: u64, style: Style) -> String {
 }
 
 /// Said of a run with `--live`.
-const LIVE: &str = "The programs ran in real time, so this run can't be replayed.";
+const LIVE: &str = "The nodes ran in real time, so this run cannot be replayed.";
 
 /// What a replay leaves out: its own seed takes the place of the others, and the files are there.
 const LEFT_OUT: [&str; 6] = ["--seeds", "--seed", "--report", "--history", "--logs", "--shrink"];
 
 /// Said where a second run of a seed is not the first.
-const NOT_REPEATABLE: &str = "The same seed gave another run. So the program looks at something that is not the cell's: a file that it \
-                              has written before, the real time of a file, or the machine's load.";
+const NOT_REPEATABLE: &str = "The node program is not deterministic: the same seed produced a different run. It may depend on state \
+                              outside the simulation, such as a file from an earlier run, a file's timestamp or the system load.";
 
 /// A run that was done again, with all that happened.
 struct Again {
@@ -353,7 +351,7 @@ impl Files {
         }
         if let Some(folder) = &lab.args.logs {
             fs::create_dir_all(folder)
-                .map_err(|error| Failure::usage(format!("can't write {}: {error}", shown(folder))))?;
+                .map_err(|error| Failure::usage(format!("cannot create `{}`: {error}", shown(folder))))?;
             let logs = tried.backstage.logs();
             for (number, name) in tried.scenario.cluster.nodes.iter().enumerate() {
                 let node = NodeId::from_index(number);
@@ -371,7 +369,7 @@ impl Files {
         }
         let mut command = replay(tried.seed, Style::default());
         if lab.args.live {
-            command.push_str("  # in real time: each run is another one");
+            command.push_str("  # runs in real time, so results vary");
         }
         let mut view = again.told().view(&nodes, command);
         view.ruling = ruling;

@@ -25,7 +25,7 @@ fn broken() -> String {
 /// The whole catalogue as an installed program has it, a few seeds of each range: CI holds it with every test run.
 #[test]
 fn the_whole_catalogue_is_as_expected() {
-    let ran = anachron("catalogue --most-seeds 10 --output jsonl").run().ends_with(0);
+    let ran = anachron("catalogue --max-seeds 10 --output jsonl").run().ends_with(0);
     let objects = ran.objects();
     let last = objects.last().expect("a summary");
     assert_eq!(
@@ -45,7 +45,7 @@ fn what_is_missed_is_told_with_the_line_that_replays_it() {
     golden(
         "catalogue",
         &[
-            anachron("catalogue back-in-time --most-seeds 5").run().ends_with(0),
+            anachron("catalogue back-in-time --max-seeds 5").run().ends_with(0),
             anachron("catalogue followers/sticky --ascii").run().ends_with(0),
             folder.anachron(&format!("catalogue broken.json {threads}")).run().ends_with(1),
             folder
@@ -92,6 +92,6 @@ fn ci_gets_junit() {
         xml.contains(r#"<testcase name="raft-read-index" classname="back-in-time-two-followers"/>"#),
         "{xml}"
     );
-    assert!(xml.contains("replay  anachron run broken.json --variant sticky-session"), "{xml}");
+    assert!(xml.contains("Replay: anachron run broken.json --variant sticky-session"), "{xml}");
     folder.anachron("catalogue broken.json --junit broken.json").run().ends_with(2).notes("is to be read");
 }

@@ -26,7 +26,7 @@ fn in_github(call: Call) -> Call {
 #[test]
 fn github_gets_as_many_annotations_as_it_shows_and_a_summary() {
     for (missing, annotations, more) in
-        [(3, 3, ""), (10, 10, ""), (12, 10, "::error::and 3 more, all in the log")]
+        [(3, 3, ""), (10, 10, ""), (12, 10, "::error::3 more errors are listed in the log")]
     {
         let folder = Folder::new();
         missed(&folder, missing);

@@ -46,9 +46,13 @@ fn the_story_that_is_found_is_an_object_too() {
 fn a_strategy_with_a_known_bug_is_not_told_as_the_sound_one() {
     let folder = Folder::new();
     let weak = format!("{STORY} --variant abd --weaken abd-async-write-back");
-    let named = "weakened by abd-async-write-back";
+    let named = "abd-async-write-back";
     folder.anachron(&format!("explore {weak}")).run().ends_with(1).says(named);
-    folder.anachron(&format!("sweep {weak} --seeds 0..2")).run().ends_with(0).says(named);
+    folder
+        .anachron(&format!("sweep {weak} --seeds 0..2"))
+        .run()
+        .ends_with(0)
+        .says(&format!("Injected bug: {named}"));
     folder.anachron(&format!("run {weak}")).run().ends_with(0).says("The store has a known bug");
 }
 

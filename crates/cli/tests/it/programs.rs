@@ -106,7 +106,7 @@ fn a_node_in_rust_with_threads_and_timers_repeats() {
 fn a_stale_read_is_found_and_its_line_replays_it() {
     let Some(ran) = primary("--time-limit 5 --seeds 20", "stale") else { return };
     let ran = ran.ends_with(1).says("of these operations");
-    let again = ran.line("again: ").strip_prefix("again: anachron ").expect("a command");
+    let again = ran.line("Replay: ").strip_prefix("Replay: anachron ").expect("a command");
     assert!(!again.contains("--seeds"), "{again}");
     let replayed = anachron(again).run().ends_with(1);
     assert_eq!(replayed.line("run "), ran.line("run "));
@@ -119,7 +119,9 @@ fn a_failing_test_becomes_a_small_story_for_the_same_program() {
     let with_program = |call: Call| call.arg(&PYTHON).arg("--").arg(&program.to_string_lossy()).arg("stale");
     let call = folder.anachron("test -w lin-kv --time-limit 2 --rate 50 --shrink small.json --bin");
     let Some(ran) = run(with_program(call)) else { return };
-    ran.ends_with(1).notes("after   2 operations, 0 faults").says("\nanachron run small.json --bin ");
+    ran.ends_with(1)
+        .notes("After:   2 operations, 0 faults")
+        .says("\nReplay: anachron run small.json --bin ");
     with_program(folder.anachron("run small.json --bin")).run().ends_with(1).says("Stale read: program");
     folder.anachron("run small.json").run().ends_with(2).notes("name it with `--bin ./node`");
 }
@@ -142,7 +144,7 @@ fn a_workload_with_a_judge_of_its_own_is_made_smaller_too() {
             vec![&**PYTHON, &logs, "forgets"],
             "Monotonicity",
             "3 operations, 0 faults",
-            "is told nothing",
+            "no offset",
         ),
     ] {
         let call =
@@ -150,17 +152,23 @@ fn a_workload_with_a_judge_of_its_own_is_made_smaller_too() {
         let Some(ran) = run(program.iter().fold(folder.anachron(&call), |call, word| call.arg(word))) else {
             return;
         };
-        let ran = ran.ends_with(1).notes(rule).notes(&format!("after   {after}"));
-        let again = ran.line("anachron test ").strip_prefix("anachron ").expect("a command");
+        let ran = ran.ends_with(1).notes(rule).notes(&format!("After:   {after}"));
+        let again = ran
+            .stdout
+            .lines()
+            .last()
+            .and_then(|line| line.strip_prefix("Replay: anachron "))
+            .expect("a command");
         folder.anachron(again).run().ends_with(1).says(said);
     }
-    let story =
-        |flags: &str| folder.anachron(&format!("test --story small.json {flags} --bin")).arg(&gossip).run();
-    story("-w broadcast").ends_with(2).notes("name its workload with -w");
+    let story = |flags: &str| {
+        folder.anachron(&format!("test --scenario small.json {flags} --bin")).arg(&gossip).run()
+    };
+    story("-w broadcast").ends_with(2).notes("select a matching workload with `-w`");
     story("-w kafka --rate 5").ends_with(2).notes("cannot be used with");
     story("-w kafka --history small.json").ends_with(2);
     let right = folder.anachron("test -w echo --time-limit 1 --shrink none.json --bin").arg(&gossip).run();
-    right.ends_with(0).notes("nothing to make smaller");
+    right.ends_with(0).notes("nothing to shrink");
     assert!(!folder.path().join("none.json").exists());
 }
 
@@ -190,8 +198,8 @@ fn a_slow_program_that_is_right_passes_the_smallest_story_of_a_wrong_one() {
     let drawn = "--node-count 1 --concurrency 2 --time-limit 24 --rate 10 --shrink small.json";
     let Some(wrong) = test(drawn, "miscounts") else { return };
     wrong.ends_with(1).notes("Convergence");
-    let again = |mistake| test("--story small.json", mistake).expect("it ran before");
-    again("miscounts").ends_with(1).says("All additions together");
+    let again = |mistake| test("--scenario small.json", mistake).expect("it ran before");
+    again("miscounts").ends_with(1).says("The expected sum");
     again("right").ends_with(0);
 }
 
@@ -205,14 +213,18 @@ fn a_test_in_real_time_is_judged_and_drawn_and_says_that_it_cannot_be_replayed()
         if mistake.is_empty() { call.run() } else { call.arg(mistake).run() }
     };
     let right = test("--time-limit 2 --nemesis partition --nemesis-interval 0.5 --report page.html", "");
-    right.ends_with(0).says("linearizable").says("can't be replayed");
+    right.ends_with(0).says("linearizable").says("cannot be replayed");
     assert!(folder.read("page.html").contains("<title>lin-kv on 3 nodes"));
     let wrong = test("--time-limit 3 --log-net-recv", "stale").ends_with(1);
-    wrong.says("of these operations").says("received  n1 → n0").says("can't be replayed");
+    wrong.says("of these operations").says("received  n1 → n0").says("cannot be replayed");
     let ends =
         folder.anachron("test --live --time-limit 1 --node-count 1 --bin").arg(&PYTHON).arg("--").arg("-c");
-    ends.arg("input(); raise KeyError('x')").run().ends_with(6).says("ended by itself").says("KeyError: 'x'");
-    test("--nemesis pause", "").ends_with(2).notes("can't be stopped for a while");
+    ends.arg("input(); raise KeyError('x')")
+        .run()
+        .ends_with(6)
+        .says("exited unexpectedly")
+        .says("KeyError: 'x'");
+    test("--nemesis pause", "").ends_with(2).notes("clock or pause faults");
 }
 
 #[test]
@@ -264,7 +276,7 @@ fn logs_and_messages_are_printed_as_maelstrom_does() {
     // So one looks on while nodes elect a leader.
     let Some(ran) = test("--nodes n1,n2 --rate 0 --log-stderr --log-net-send --log-net-recv") else { return };
     let ran =
-        ran.ends_with(5).says("2 nodes").says("nothing to judge").says("  @state {\"role\": \"leader\"");
+        ran.ends_with(5).says("2 nodes").says("nothing to check").says("  @state {\"role\": \"leader\"");
     ran.says("  sent      n1 → n2  {").says("  received  n1 → n2  {");
 }
 
@@ -278,21 +290,21 @@ fn the_page_says_what_the_judge_of_the_workload_says() {
         Some(folder.read("page.html"))
     };
     let Some(right) = page("totals") else { return };
-    assert!(right.contains("Every node shows the right sum"));
+    assert!(right.contains("Every node returns the correct sum"));
     let wrong = page("changes").expect("as before");
-    assert!(wrong.contains("answers are wrong") && wrong.contains("for the last time"));
+    assert!(wrong.contains("responses are incorrect") && wrong.contains("final read"));
 }
 
 #[test]
 fn each_workload_names_the_wrong_answer() {
     let Some(right) = gossip("-w unique-ids", "") else { return };
-    right.ends_with(0).says("no id was given twice");
-    gossip("-w echo", "").expect("as before").ends_with(0).says("every answer is what was asked");
-    gossip("-w unique-ids", "same").expect("as before").ends_with(1).says("The id \"0\" was given twice");
+    right.ends_with(0).says("all IDs are unique");
+    gossip("-w echo", "").expect("as before").ends_with(0).says("every response echoes its request");
+    gossip("-w unique-ids", "same").expect("as before").ends_with(1).says("Duplicate ID \"0\"");
     let deaf = gossip("-w broadcast", "deaf").expect("as before").ends_with(1);
-    deaf.says("is missing").says("gossip, arrived at");
+    deaf.says("is missing").says("gossip, delivered at");
     let changes = binary(&COUNTER, "-w pn-counter --time-limit 5 --nemesis partition", "changes");
-    changes.expect("as before").ends_with(1).says("for the last time").says("All additions");
+    changes.expect("as before").ends_with(1).says("final read").says("The expected sum");
 }
 
 #[test]
@@ -301,15 +313,16 @@ fn logs_with_offsets_are_judged() {
         python(&source("logs.py"), "-w kafka --time-limit 4 --node-count 2 --nemesis partition", mistake)
     };
     let Some(right) = test("") else { return };
-    right.ends_with(0).says("no message is lost, moved or skipped");
+    right.ends_with(0).says("no message was lost, reordered or skipped");
     // Clients that wait for a slow node don't ask on when they should read for the last time.
-    let slow = test("slow").expect("as before").ends_with(0).says("no message is lost, moved or skipped");
+    let slow =
+        test("slow").expect("as before").ends_with(0).says("no message was lost, reordered or skipped");
     assert!(!slow.stdout.contains("187 operations"), "{}", slow.stdout);
     for (mistake, said) in [
         ("loses", "has two messages"),
-        ("skips", "is shown offset"),
-        ("mixes", "behind offset"),
-        ("forgets", "and is told nothing"),
+        ("skips", "but skipped offset"),
+        ("mixes", "after offset"),
+        ("forgets", "received no offset"),
         ("repeats", "twice: at offset"),
     ] {
         test(mistake).expect("as before").ends_with(1).says(said);
@@ -333,7 +346,7 @@ fn a_raft_in_python_keeps_its_votes_or_is_caught() {
     // Clients notice, or whoever looks on at what nodes say of themselves.
     assert!([1, 6].contains(&caught.code), "{}", caught.stdout);
     assert!(caught.stdout.contains("NOT linearizable") || caught.stdout.contains("were both leader of term"));
-    let again = caught.line("again: ").strip_prefix("again: anachron ").expect("a command");
+    let again = caught.line("Replay: ").strip_prefix("Replay: anachron ").expect("a command");
     assert_eq!(anachron(again).run().line("run "), caught.line("run "));
 }
 
@@ -348,9 +361,9 @@ fn a_program_that_is_no_node_is_told_why() {
         run(folder.anachron("test --node-count 2 --time-limit 11 --bin").arg(&PYTHON).arg("--").arg(name))
     };
     let Some(talks) = test("talks.py") else { return };
-    talks.ends_with(6).says("which is no JSON").says("\n    listening on 8080\n");
-    test("ends.py").expect("as before").ends_with(6).says("ended by itself").says("    KeyError: 'x'\n");
-    test("silent.py").expect("as before").ends_with(6).says("has not answered `init` within 10 s");
+    talks.ends_with(6).says("it is not valid JSON").says("\n    listening on 8080\n");
+    test("ends.py").expect("as before").ends_with(6).says("exited unexpectedly").says("    KeyError: 'x'\n");
+    test("silent.py").expect("as before").ends_with(6).says("did not respond to `init` within 10 s");
     folder.anachron("test --bin ./script").run().ends_with(2).notes("chmod +x");
     folder.anachron("test --bin ./nothing").run().ends_with(2).notes("there is no such program");
 }

@@ -68,7 +68,7 @@ fn measures_come_with_intervals_and_in_pairs() {
         .run()
         .says("latency.read.ok.p50  ");
     folder.anachron("sweep rough.json --measure latency.read.ok.p95").run().ends_with(2).notes(
-        "nothing in this story is measured as `latency.read.ok.p95`. Did you mean `latency.read.ok.p9",
+        "this scenario has no metric named `latency.read.ok.p95`\nhint: did you mean `latency.read.ok.p9",
     );
     // Where chance has no part, there is nothing that an interval could be about.
     let lesson = "sweep lost-acked-write-on-failover --variant asynchronous --seeds 0..9 --measure completed";
@@ -105,11 +105,11 @@ fn a_plot_has_its_numbers_beside_it() {
     let folder = folder();
     let sweep = "sweep rough.json --seeds 0..12 --measure stale-reads,election";
     for (vary, panels) in [
-        ("", ["stale-reads, %", "election: % up to a value"]),
-        ("--vary cluster.nodes=3,5", ["stale-reads, %", "election.p99, ms"]),
+        ("", ["stale-reads (%)", "election: cumulative distribution (%)"]),
+        ("--vary cluster.nodes=3,5", ["stale-reads (%)", "election.p99 (ms)"]),
         (
             "--vary cluster.nodes=3,5 --vary clients.c.timeout=50ms,100ms",
-            ["weak: stale-reads, %", "sound: election.p50, ms"],
+            ["weak: stale-reads (%)", "sound: election.p50 (ms)"],
         ),
     ] {
         folder.anachron(&format!("{sweep} {vary} --plot picture.svg")).run();
@@ -172,7 +172,7 @@ fn strategies_are_compared_under_the_same_faults() {
     assert_ne!(named, ROUGH);
     folder.file("named.json", named);
     let compared = folder.anachron("compare named.json raft-read-index abd --seeds 0..2").run().ends_with(0);
-    assert!(!compared.stderr.contains("left out"), "{}", compared.stderr);
+    assert!(!compared.stderr.contains("skipping"), "{}", compared.stderr);
     // A lock is no register.
     anachron("compare redlock-clock-jump --seeds 0..2").run().ends_with(2);
 }
@@ -258,21 +258,22 @@ fn what_does_not_belong_together_is_refused_by_name() {
     }
     let merge = |files: &str| folder.anachron(&format!("merge {files} --out all.jsonl")).run().ends_with(2);
     merge("rough-1.jsonl other-2.jsonl")
-        .notes("other-2.jsonl: it does not belong to rough-1.jsonl: it is of another scenario");
-    merge("rough-1.jsonl rough-2.jsonl").notes("the seeds 6..9 are missing");
-    merge("rough-2.jsonl").notes("the seeds 0..3 are missing");
-    merge("rough-1.jsonl rough-1.jsonl").notes("rough-1.jsonl: another file has its seeds from 0 on already");
-    merge("rough.json").notes("rough.json: this is no file that `anachron sweep --out` has written");
-    merge("nowhere.jsonl").notes("nowhere.jsonl: there is no sweep in it");
+        .notes("cannot merge `other-2.jsonl`: it was created from a different scenario");
+    merge("rough-1.jsonl rough-2.jsonl").notes("seeds 6..9 are missing");
+    merge("rough-2.jsonl").notes("seeds 0..3 are missing");
+    merge("rough-1.jsonl rough-1.jsonl")
+        .notes("`rough-1.jsonl`: its seeds overlap those of another file, starting at seed 0");
+    merge("rough.json").notes("rough.json: not a sweep file");
+    merge("nowhere.jsonl").notes("`nowhere.jsonl` is missing or empty");
     let older = unsealed(&folder.read("rough-2.jsonl")).replacen("\"engine\":", "\"engine\":9", 1);
     folder.file("older.jsonl", older);
-    merge("rough-1.jsonl older.jsonl").notes("older.jsonl: it does not belong to rough-1.jsonl: engine 9");
+    merge("rough-1.jsonl older.jsonl").notes("`older.jsonl`: it was created by engine version 9");
     assert!(!folder.path().join("all.jsonl").exists());
     folder
         .anachron("sweep other.json --resume rough-1.jsonl")
         .run()
         .ends_with(2)
-        .notes("can't go on with rough-1.jsonl: it is of another scenario");
+        .notes("cannot resume `rough-1.jsonl`: it was created from a different scenario");
     folder.anachron("sweep rough.json --seeds 0..9 --resume rough-1.jsonl").run().ends_with(2);
     folder
         .anachron("sweep rough.json --seeds 0..9 --out rough.txt")
@@ -329,8 +330,8 @@ fn each_point_of_a_grid_has_the_same_seeds_and_replays() {
     let folder = folder();
     let call = "sweep rough.json --seeds 0..60 --variant weak --vary cluster.nodes=3,5 \
                 --vary cluster.network.latency=2ms,{\"uniform\":{\"low\":\"1ms\",\"high\":\"10ms\"}}";
-    let swept = folder.anachron(call).run().ends_with(1).says("1 variant · 4 points · 60 seeds");
-    let replay = swept.line("replay ").strip_prefix("replay  anachron ").expect("a call").to_owned();
+    let swept = folder.anachron(call).run().ends_with(1).says("1 variant · 4 configurations · 60 seeds");
+    let replay = swept.line("Replay: ").strip_prefix("Replay: anachron ").expect("a call").to_owned();
     assert!(replay.contains("--set cluster.nodes=3 --set cluster.network.latency=2ms"), "{replay}");
     folder.anachron(&replay).run().ends_with(1);
     for (vary, said) in [

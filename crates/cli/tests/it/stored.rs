@@ -1,12 +1,14 @@
 //! The files of sweeps lie on disks for years: older versions wrote them, disks damage them, and commands are given twice.
 
 use std::fs;
+use std::hash::Hasher as _;
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anachron_experiment::ENGINE;
+use anachron_trace::FingerprintHasher;
 
 use crate::harness::{Folder, skipped};
 use crate::streams::{Group, end, interrupt, piped};
@@ -58,6 +60,81 @@ fn files_of_the_first_builds_are_read_gone_on_with_and_merged() {
     again.run().ends_with(0).says("followers");
 }
 
+/// The shard was created from the text that `lamport-1-5-1` had in release 0.1.0. Only its prose has changed since.
+#[test]
+fn rewording_a_built_in_scenario_keeps_its_sweep_files_valid() {
+    let folder = Folder::new();
+    folder.file("old.jsonl", include_str!("../data/sweeps-released-scenario/shard-1.jsonl"));
+    let sweep = "sweep lamport-1-5-1 --seeds 0..4";
+    folder.anachron(&format!("{sweep} --shard 1/2 --resume old.jsonl")).run().ends_with(0);
+    folder.anachron(&format!("{sweep} --shard 2/2 --out new.jsonl")).run().ends_with(0);
+    folder.anachron("merge old.jsonl new.jsonl --out all.jsonl").run().ends_with(0).says("merged 4 seeds");
+
+    let changed = format!("{sweep} --set cluster.network.latency=7ms");
+    let resumed = folder.anachron(&format!("{changed} --shard 1/2 --resume old.jsonl")).run();
+    resumed.ends_with(2).notes("a different scenario");
+    folder.anachron(&format!("{changed} --shard 2/2 --out changed.jsonl")).run().ends_with(0);
+    let merged = folder.anachron("merge old.jsonl changed.jsonl --out mixed.jsonl").run();
+    merged.ends_with(2).notes("a different scenario");
+}
+
+/// Copies an artefact that uses every command, and whose text and scenario prose differ from this build's.
+fn old_artefact() -> Folder {
+    let folder = Folder::new();
+    let directory = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/artefact-text-format-1");
+    for entry in fs::read_dir(directory).expect("the artefact exists") {
+        let entry = entry.expect("a directory entry");
+        fs::copy(entry.path(), folder.path().join(entry.file_name())).expect("the file is copied");
+    }
+    folder
+}
+
+#[test]
+fn an_artefact_with_different_wording_reproduces() {
+    old_artefact().anachron("reproduce .").run().says("14 of 14 figures reproduced").ends_with(0);
+}
+
+#[test]
+fn an_artefact_with_different_wording_and_different_results_fails() {
+    let checksum = |text: &str| {
+        let mut hasher = FingerprintHasher::default();
+        hasher.write(text.as_bytes());
+        hasher.fingerprint().to_string()
+    };
+    let edits = [
+        ("output-1.txt", "616ebcca", "616ebccb"),
+        ("output-2.txt", "\"lost\":3", "\"lost\":4"),
+        ("output-3.txt", "✓ read your writes", "✗ read your writes"),
+        ("output-4.txt", "66.7 %", "66.8 %"),
+        ("output-5.txt", "seeds 3", "seeds 4"),
+        ("output-6.txt", "stale-read 3", "phantom 3"),
+        ("output-7.txt", "14.2 ms", "14.3 ms"),
+        ("output-8.txt", "abd   2", "abd   3"),
+        ("output-10.txt", "abd   ✓", "abd   ✗"),
+        ("output-11.txt", "after 7 steps", "after 8 steps"),
+        ("output-13.txt", " runs", "0 runs"),
+        ("output-14.txt", "after 1 seeds", "after 2 seeds"),
+        ("all.csv", "not-linearizable", "linearizable"),
+        ("all.jsonl", "\"stale-read\"", "\"phantom\""),
+        ("campaign.md", "| abd | 1 |", "| abd | 2 |"),
+        ("junit.xml", "failures=\"0\"", "failures=\"1\""),
+        ("small.json", "\"nodes\": 2", "\"nodes\": 3"),
+    ];
+    let folder = old_artefact();
+    for (name, from, to) in edits {
+        let old = folder.read(name);
+        assert!(old.contains(from), "{name} has no {from}");
+        let new = old.replace(from, to);
+        // Update the manifest, so that the artefact looks as if it had recorded these results.
+        let manifest = folder.read("artefact.json").replace(&checksum(&old), &checksum(&new));
+        folder.file(name, new).file("artefact.json", manifest);
+    }
+    let ran = folder.anachron("reproduce .").run().ends_with(4);
+    for (name, ..) in edits {
+        assert!(ran.stdout.contains(&format!("{name} differs")), "{name}: {}", ran.stdout);
+    }
+}
+
 /// What can be refused is refused before anything changes, and what took hours is not begun anew by a command that is given
 /// twice.
 #[test]
@@ -68,14 +145,17 @@ fn a_finished_sweep_is_kept() {
         let first = folder.anachron(&sweep).run().ends_with(1);
         let whole = folder.read(name);
         let is_kept = || assert_eq!(folder.read(name), whole);
-        let again =
-            folder.anachron(&sweep).run().ends_with(1).notes("has this sweep already: nothing is run");
+        let again = folder
+            .anachron(&sweep)
+            .run()
+            .ends_with(1)
+            .notes("already contains this sweep, so nothing was run");
         assert_eq!(again.stdout, first.stdout);
         is_kept();
         let refused = |call: &str| folder.anachron(call).run().ends_with(2);
         refused(&format!("{sweep} --plot nowhere/a.svg")).notes("there is no such folder");
         refused(&format!("{sweep} --replace --plot nowhere/a.svg")).notes("there is no such folder");
-        refused(&sweep.replace("0..12", "0..9")).notes("it has the seeds 0..12");
+        refused(&sweep.replace("0..12", "0..9")).notes("it covers seeds 0..12");
         refused(&format!("{sweep} --variant leader")).notes("--replace");
         refused(&format!("run story.json --history {name}")).notes("has the results of a sweep");
         is_kept();
@@ -98,7 +178,7 @@ fn a_merged_file_takes_the_place_of_what_it_has() {
     folder.anachron("merge one.jsonl --out all.jsonl").run().ends_with(0);
     folder.anachron("merge one.jsonl two.jsonl --out all.jsonl").run().ends_with(0);
     let all = folder.read("all.jsonl");
-    folder.anachron("merge late.jsonl --out all.jsonl").run().ends_with(2).notes("it has the seeds 0..12");
+    folder.anachron("merge late.jsonl --out all.jsonl").run().ends_with(2).notes("it covers seeds 0..12");
     folder.anachron("merge two.jsonl --out one.jsonl").run().ends_with(2).notes("--replace");
     assert_eq!(folder.read("all.jsonl"), all);
     folder.anachron("merge late.jsonl --out all.jsonl --replace").run().ends_with(0);
@@ -122,8 +202,8 @@ fn damage_is_noticed_and_what_stands_before_it_is_kept() {
     ] {
         assert_ne!(damaged, whole);
         folder.file("damaged.jsonl", &damaged);
-        folder.anachron("merge damaged.jsonl --out all.jsonl").run().ends_with(2).notes("written");
-        folder.anachron("sweep story.json --resume damaged.jsonl").run().ends_with(2).notes("written");
+        folder.anachron("merge damaged.jsonl --out all.jsonl").run().ends_with(2).notes("corrupted");
+        folder.anachron("sweep story.json --resume damaged.jsonl").run().ends_with(2).notes("corrupted");
         assert_eq!(folder.read("damaged.jsonl"), damaged);
     }
     let table = folder.read("whole.csv");
@@ -132,7 +212,7 @@ fn damage_is_noticed_and_what_stands_before_it_is_kept() {
         .anachron("merge whole.csv --out all.csv")
         .run()
         .ends_with(2)
-        .notes("its rows are not as they were");
+        .notes("its rows do not match their checksum");
     // An editor takes the last line feed, and nothing is wrong.
     folder.file("whole.csv", table.trim_end()).file("short.jsonl", whole.trim_end());
     folder.anachron("merge whole.csv --out all.csv").run().ends_with(0);
@@ -170,7 +250,7 @@ fn a_damaged_part_goes_on_from_the_checkpoint_before_the_damage() {
     std::thread::sleep(Duration::from_millis(300));
     interrupt(&child);
     let (code, _, stderr) = end(child);
-    assert!(code != Some(2) && stderr.contains("it goes on from seed "), "{code:?} {stderr}");
+    assert!(code != Some(2) && stderr.contains("resuming from seed "), "{code:?} {stderr}");
 }
 
 /// After a power cut a file has what the system was told to write; the rest it writes when it likes.
@@ -225,7 +305,7 @@ fn a_full_disk_and_a_closed_pipe_lose_nothing() {
             let said = [output.stdout, output.stderr].map(|said| String::from_utf8_lossy(&said).into_owned());
             assert_eq!(said[0], "code 70\nsame\n", "{}", said[1]);
             assert!(
-                said[1].contains("small/all.jsonl") && said[1].contains("--resume goes on"),
+                said[1].contains("small/all.jsonl") && said[1].contains("continue with `--resume`"),
                 "{}",
                 said[1]
             );

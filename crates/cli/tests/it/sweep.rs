@@ -20,7 +20,20 @@ fn small_ranges() {
 fn a_variant_named_twice_is_swept_once() {
     let twice =
         anachron(&format!("sweep {STORY} --seeds 0..9 --variant raft --variant raft")).run().ends_with(0);
-    assert_eq!(twice.stdout.lines().filter(|line| line.starts_with("raft")).count(), 1, "{}", twice.stdout);
+    assert_eq!(twice.stdout.lines().filter(|line| line.starts_with("raft ")).count(), 1, "{}", twice.stdout);
+}
+
+#[test]
+fn the_verdict_precedes_the_table() {
+    for (arguments, verdict) in [
+        ("", "✗ NOT LINEARIZABLE in 2 of 6 runs"),
+        ("--variant raft", "✓ No violations in 2 runs"),
+        ("--variant asynchronous --expect not-linearizable", "✓ Expected verdict in 2 of 2 runs"),
+        ("--expect not-linearizable", "✗ Unexpected verdict in 4 of 6 runs"),
+    ] {
+        let ran = anachron(&format!("sweep {STORY} --seeds 0..2 --width 120 {arguments}")).run();
+        assert_eq!(ran.stdout.lines().nth(1), Some(verdict), "{}", ran.stdout);
+    }
 }
 
 #[test]
@@ -42,7 +55,7 @@ fn expectations() {
 #[test]
 fn a_sweep_ends_with_what_replays() {
     let swept = anachron(&format!("sweep {STORY} --seeds 3..10 --variant asynchronous")).run().ends_with(1);
-    let replay = swept.line("replay ").strip_prefix("replay  anachron ").expect("the start").to_owned();
+    let replay = swept.line("Replay: ").strip_prefix("Replay: anachron ").expect("the start").to_owned();
     assert!(replay.contains("--seed 3 --engine ") && replay.contains(" --expect-run "), "{replay}");
     anachron(&replay).run().ends_with(1);
 }
@@ -81,7 +94,7 @@ fn a_file_of_ones_own_is_swept_like_a_story() {
     assert!(
         call.run()
             .ends_with(1)
-            .line("replay ")
-            .starts_with("replay  anachron run 'own story.json' --variant ")
+            .line("Replay: ")
+            .starts_with("Replay: anachron run 'own story.json' --variant ")
     );
 }

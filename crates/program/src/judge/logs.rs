@@ -134,7 +134,7 @@ impl<'c, 'h> Logs<'c, 'h> {
     fn source(&self, id: OperationId) -> String {
         let record = self.court.history.record(id);
         let (client, node) = self.court.who(record);
-        format!("{node} told {client} at {}", Court::when(record))
+        format!("reported by {node} to {client} at {}", Court::when(record))
     }
 
     /// Offsets with two messages, messages with two offsets, and messages that nobody sent.
@@ -158,11 +158,14 @@ impl<'c, 'h> Logs<'c, 'h> {
             let (rule, text) = if !sent.contains(&(log, message)) {
                 (
                     INTEGRITY,
-                    format!("In the log {log} is {message}, as {}. Nobody sent that there.", source()),
+                    format!(
+                        "Log {log} contains {message} ({}), but no client sent that message to it.",
+                        source()
+                    ),
                 )
             } else if known.message != message {
                 let text = format!(
-                    "Offset {offset} of the log {log} has two messages: {}, as {}, and {message}, as {}.",
+                    "Offset {offset} of log {log} has two messages: {} ({}) and {message} ({}).",
                     known.message,
                     self.source(known.by),
                     source()
@@ -170,7 +173,7 @@ impl<'c, 'h> Logs<'c, 'h> {
                 (ONE_ORDER, text)
             } else if place != offset {
                 let text = format!(
-                    "The message {message} is in the log {log} twice: at offset {place} and at offset {offset}, as {}.",
+                    "Log {log} contains {message} twice: at offset {place} and at offset {offset} ({}).",
                     source()
                 );
                 (INTEGRITY, text)
@@ -199,9 +202,8 @@ impl<'c, 'h> Logs<'c, 'h> {
             findings.push(Finding {
                 rule: ONE_ORDER,
                 text: format!(
-                    "{client} sent {} to the log {} and then {}, and {node} gave them the offsets {first} and {second}: the later \
-                     message stands first.",
-                    before.message, sent.log, sent.message
+                    "{client} sent {} and then {} to log {}, but {node} assigned them offsets {first} and {second}, which \
+                     reverses their order.", before.message, sent.message, sent.log
                 ),
                 operations: vec![before.id, sent.id],
                 about: Some(sent.message.clone()),
@@ -214,19 +216,17 @@ impl<'c, 'h> Logs<'c, 'h> {
     fn wrong_order(&self, shown: &Shown<'_>) -> Option<Finding> {
         let Shown { id, record, log, from, entries } = shown;
         let (client, node) = self.court.who(record);
-        let asks = format!(
-            "{client} polls {node} at {} from offset {from} of the log {log} on",
-            Court::when(record)
-        );
+        let asks =
+            format!("{client}'s poll of log {log} from offset {from} on {node} at {}", Court::when(record));
         let (offset, why) = if let Some(early) = entries.iter().find(|(offset, _)| offset < from) {
-            (early, format!("is shown offset {}", early.0))
+            (early, format!("returned the earlier offset {}", early.0))
         } else {
             let turn = entries.windows(2).find(|pair| pair[1].0 <= pair[0].0)?;
-            (&turn[1], format!("is shown offset {} behind offset {}", turn[1].0, turn[0].0))
+            (&turn[1], format!("returned offset {} after offset {}", turn[1].0, turn[0].0))
         };
         Some(Finding {
             rule: ONE_ORDER,
-            text: format!("{asks}, and {why}."),
+            text: format!("{asks} {why}."),
             operations: vec![*id],
             about: Some(offset.1.clone()),
         })
@@ -244,8 +244,8 @@ impl<'c, 'h> Logs<'c, 'h> {
         Some(Finding {
             rule: NO_GAPS,
             text: format!(
-                "{client} polls {node} at {} from offset {from} of the log {log} on, and is shown offset {next} but not {offset}. \
-                 There is {}, as {}.",
+                "{client}'s poll of log {log} from offset {from} on {node} at {} returned offset {next} but skipped offset \
+                 {offset}, which contains {} ({}).",
                 Court::when(record),
                 known.message,
                 self.source(known.by)
@@ -275,8 +275,8 @@ impl<'c, 'h> Logs<'c, 'h> {
                 findings.push(Finding {
                     rule: DURABILITY,
                     text: format!(
-                        "{client} reads all of the log {} from {node} at {}, and {} is missing. {other} had sent it to {told}, which \
-                         gave it offset {} at {}.",
+                        "{client} read all of log {} from {node} at {}, but {} is missing. {other} had sent it to {told}, which \
+                         assigned it offset {} at {}.",
                         sent.log,
                         Court::when(record),
                         sent.message,
@@ -324,12 +324,12 @@ impl<'c, 'h> Logs<'c, 'h> {
                     continue;
                 }
                 let (client, node) = self.court.who(record);
-                let found = found.map_or("nothing".to_owned(), |found| format!("offset {found}"));
+                let found = found.map_or("no offset".to_owned(), |found| format!("offset {found}"));
                 findings.push(Finding {
                     rule: COMMITS_GROW,
                     text: format!(
-                        "{client} asks {node} at {} what is committed of the log {log}, and is told {found}. It had committed offset \
-                         {offset} at {}, and nobody a lower one since.",
+                        "{client} requested the committed offset of log {log} from {node} at {} and received {found}. It had committed \
+                     offset {offset} at {}, and no client has committed a lower offset since.",
                         Court::when(record),
                         Court::when(commit.record)
                     ),

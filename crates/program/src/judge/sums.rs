@@ -49,9 +49,9 @@ impl Sums {
 
     pub(super) fn told(&self, doubtful: usize) -> String {
         match self.bounds() {
-            (first, last) if first == last => format!("All additions together are {first}."),
+            (first, last) if first == last => format!("The expected sum is {first}."),
             (first, last) => format!(
-                "The additions give a sum from {first} to {last}: of {doubtful} nobody knows whether they took effect."
+                "The possible sums range from {first} to {last}, because the outcome is unknown for {doubtful} of the increments."
             ),
         }
     }

@@ -58,7 +58,8 @@ pub(in super::super) fn reproduce(
             sandbox: sandbox.path(),
             reproduced: &files,
             stdout: &stdout_file(number),
-            other_release: (!is_same_release).then_some(&artefact.anachron),
+            subcommand: command.subcommand(),
+            is_same_release,
         };
         let mut found = comparison.differences();
         if code != figure.code {
@@ -115,7 +116,7 @@ fn print_figure(
     }
     if differences.is_empty() && !reformatted.is_empty() {
         let names = text::sentence(&reformatted.join(", "), style);
-        output.line(&format!("    the numbers match, but this release formats {names} differently"))?;
+        output.line(&format!("    the results match, but this release formats {names} differently"))?;
     }
     output.object(|| {
         let fields = json!({

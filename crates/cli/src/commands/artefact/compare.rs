@@ -1,11 +1,12 @@
 //! Compares a figure's files with those recorded in the artefact.
 //!
 //! Files from the same release must be identical. Wording and layout change between releases, so files from another release
-//! are compared by their results instead: see [`Comparison::has_same_results`].
+//! are compared by their results instead: see [`super::results`].
 
 use std::path::Path;
 
 use super::figure::{Files, checksum};
+use super::results;
 use super::sandbox::read_inside;
 
 /// The recorded and the reproduced files of one figure.
@@ -16,8 +17,10 @@ pub(super) struct Comparison<'a> {
     pub reproduced: &'a Files,
     /// The file that holds the command's standard output.
     pub stdout: &'a str,
-    /// The version that created the artefact, if it is another release.
-    pub other_release: Option<&'a str>,
+    /// The subcommand that wrote the files.
+    pub subcommand: &'a str,
+    /// Whether the artefact was created with this version and text format.
+    pub is_same_release: bool,
 }
 
 /// The result of a [`Comparison`].
@@ -47,17 +50,29 @@ impl Comparison<'_> {
 
     /// Returns whether a changed file from another release still agrees with the artefact.
     ///
-    /// Every figure is decided by numbers: those in its data files or, if it has none, those that it prints. Plots and HTML
-    /// reports only present them.
+    /// Plots and HTML reports only present results that the command also prints, so they are not compared.
     fn has_same_results(&self, name: &str) -> bool {
-        let Some(version) = self.other_release else { return false };
-        let has_data = self.recorded.keys().any(|name| has_extension(name, &["csv", "dat", "jsonl"]));
-        if name == self.stdout && has_data || has_extension(name, &["svg", "pdf", "png", "html"]) {
+        if self.is_same_release || has_extension(name, &["csv", "dat"]) {
+            return false;
+        }
+        if has_extension(name, &["svg", "pdf", "png", "html"]) {
             return true;
         }
-        self.texts(name).is_some_and(|(recorded, reproduced)| {
-            checksum(recorded.as_bytes()) == self.recorded[name]
-                && numbers(&recorded, version).eq(numbers(&reproduced, env!("CARGO_PKG_VERSION")))
+        let Some((recorded, reproduced)) = self.texts(name) else { return false };
+        if checksum(recorded.as_bytes()) != self.recorded[name] {
+            return false;
+        }
+        results::is_same_json(&recorded, &reproduced).unwrap_or_else(|| {
+            let extract = |text: &str| {
+                if name == self.stdout {
+                    results::printed(self.subcommand, text)
+                } else {
+                    results::reported(text)
+                }
+            };
+            let recorded = extract(&recorded);
+            // `shrink --out` prints no results. Anywhere else, finding none means that the format is unknown.
+            (!recorded.is_empty() || self.subcommand == "shrink") && recorded == extract(&reproduced)
         })
     }
 
@@ -81,25 +96,4 @@ impl Comparison<'_> {
 fn has_extension(name: &str, extensions: &[&str]) -> bool {
     let extension = Path::new(name).extension().unwrap_or_default();
     extensions.iter().any(|known| extension.eq_ignore_ascii_case(known))
-}
-
-/// Returns the words of a text that are numbers or fingerprints, except for the version of Anachron.
-fn numbers<'a>(text: &'a str, version: &'a str) -> impl Iterator<Item = &'a str> {
-    let words = text.split(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c));
-    words.map(|word| word.trim_end_matches('.')).filter(move |word| {
-        let is_fingerprint = word.len() == 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let is_number = word.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit());
-        (is_number || is_fingerprint) && *word != version
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_ignore_wording_but_keep_signs_and_order() {
-        let found: Vec<_> = numbers("op1 took -1.5 ms (2–3), anachron 0.1.0; seed 7.", "0.1.0").collect();
-        assert_eq!(found, ["-1.5", "2", "3", "7"]);
-    }
 }

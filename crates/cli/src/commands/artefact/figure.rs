@@ -7,9 +7,11 @@ use std::path::Path;
 use std::process::Stdio;
 
 use anachron_trace::FingerprintHasher;
+use clap::CommandFactory as _;
 
 use super::policy::{Approved, approve};
 use super::sandbox::{Sandbox, referenced_files};
+use crate::args::Cli;
 use crate::exit::{Exit, Failure};
 use crate::interrupt::interrupted;
 use crate::target::shown;
@@ -58,6 +60,12 @@ impl Command {
     /// Returns the title, or the command line if there is none.
     pub(super) fn name(&self) -> &str {
         self.title.as_deref().unwrap_or(&self.line)
+    }
+
+    /// Returns the name of the subcommand, such as `sweep`.
+    pub(super) fn subcommand(&self) -> &str {
+        let cli = Cli::command();
+        self.arguments.iter().find(|word| cli.find_subcommand(word).is_some()).map_or("", String::as_str)
     }
 
     /// Returns the files under `root` that the command reads. Others are built in, or written by an earlier command.

@@ -24,22 +24,26 @@ pub(super) fn write(file: &mut impl Write, rows: &[Row], seeds: u64) -> io::Resu
         begins: begins(guarantee).map(str::to_owned),
     });
     let matrix = Matrix {
-        title: "Strategies and guarantees, found by running".to_owned(),
+        title: "Guarantees of each strategy, tested by simulation".to_owned(),
         description: format!(
-            "Five nodes, and a session at home at each (with locks: five that give them, and three workers who are asked). What clients see, and what replicas hold at rest: {seeds} seeds of the faults that every strategy's model allows; a cross names the first seed that shows it. In a minority: any two nodes cut off from the others, and at how many of the 20 nodes so cut off (of 10, where workers use locks) a client gets its answer. f: the most nodes that may crash for good, whichever they are, so that each one left answers. A cell links to the runs that show it."
+            "Each test uses five nodes with one client session per node; lock services add three workers. Consistency and convergence are \
+             checked for {seeds} seeds, with the faults that every strategy's fault model allows. A cross shows the first seed with a \
+             violation. The minority columns partition each pair of nodes from the rest, and count how many of the 20 isolated nodes \
+             (10 for lock services) still serve requests. After any f nodes crash permanently, all remaining nodes still serve requests. \
+             Each cell links to the command that reproduces it."
         ),
         columns: columns.to_vec(),
         groups,
         legend: [
-            (Mark::Holds, "holds in every run"),
-            (Mark::Partly, "holds for some"),
-            (Mark::Broken, "a run shows that not"),
-            (Mark::Undecided, "not decided"),
-            (Mark::NotDefined, "not defined"),
+            (Mark::Holds, Answer::Holds),
+            (Mark::Partly, Answer::Partly),
+            (Mark::Broken, Answer::Broken),
+            (Mark::Undecided, Answer::Undecided),
+            (Mark::NotDefined, Answer::NotDefined),
         ]
-        .map(|(mark, said)| (mark, said.to_owned()))
+        .map(|(mark, answer)| (mark, label(answer).to_owned()))
         .to_vec(),
-        promised: "promised".to_owned(),
+        promised: "guaranteed by the mode".to_owned(),
     };
     file.write_all(svg(&matrix).as_bytes())
 }
@@ -47,10 +51,21 @@ pub(super) fn write(file: &mut impl Write, rows: &[Row], seeds: u64) -> io::Resu
 /// The heading above the columns that begin here.
 fn begins(guarantee: Guarantee) -> Option<&'static str> {
     match guarantee {
-        Guarantee::Level(anachron_checker::levels::Level::Linearizable) => Some("what clients see"),
-        Guarantee::Convergence => Some("at rest"),
-        Guarantee::MinorityReads => Some("who gets an answer"),
+        Guarantee::Level(anachron_checker::levels::Level::Linearizable) => Some("consistency"),
+        Guarantee::Convergence => Some("liveness"),
+        Guarantee::MinorityReads => Some("availability"),
         _ => None,
+    }
+}
+
+/// Describes a result in the legend and in tooltips.
+fn label(answer: Answer) -> &'static str {
+    match answer {
+        Answer::Holds => "holds in every run",
+        Answer::Partly => "holds in some cases",
+        Answer::Broken => "violated",
+        Answer::Undecided => "undecided",
+        Answer::NotDefined => "not applicable",
     }
 }
 
@@ -67,7 +82,7 @@ fn line(row: &Row, seeds: u64) -> Line {
         said: if cell.answer == Answer::NotDefined { String::new() } else { cell.said.clone() },
         is_promised: promised.contains(&guarantee) && cell.answer != Answer::NotDefined,
         hint: [
-            Some(format!("{}, {}: {} ({})", row.mode.name, guarantee.title(), cell.answer.name(), cell.said)),
+            Some(format!("{}, {}: {} ({})", row.mode.name, guarantee.title(), label(cell.answer), cell.said)),
             replay(row, guarantee, cell, seeds),
         ]
         .into_iter()

@@ -95,11 +95,15 @@ impl Header {
                     Some((path, value)) if rival.point.contains_key(path) => {
                         rival.point.insert(path.to_owned(), Change::new(path, value).value);
                     }
-                    Some((path, _)) => return Err(format!("--against {said}: `{path}` is not varied")),
+                    Some((path, _)) => {
+                        return Err(format!(
+                            "`--against {said}` refers to a field that is not varied\nhint: add `--vary {path}=VALUE,VALUE`"
+                        ));
+                    }
                 }
             }
             let place = self.arms.iter().position(|arm| *arm == rival);
-            place.ok_or_else(|| format!("--against: the sweep has no row {}", rival.label()))
+            place.ok_or_else(|| format!("the baseline `{}` is not part of this sweep\nhint: pass `--against` a variant or value that the sweep includes", rival.label()))
         };
         self.arms.iter().map(rival).collect()
     }
@@ -110,23 +114,29 @@ impl Header {
         [
             (
                 self.engine == other.engine,
-                format!("engine {} made it, and not {}", other.engine, self.engine),
+                format!("it was created by engine version {}, not {}", other.engine, self.engine),
             ),
             (
                 is_same_scenario,
-                format!("it is of another scenario, `{}` with digest {}", other.scenario, other.digest),
+                format!(
+                    "it was created from a different scenario (`{}`, hash {})",
+                    other.scenario, other.digest
+                ),
             ),
-            (self.arms == other.arms, "it has other variants or points".to_owned()),
+            (self.arms == other.arms, "it has different variants or `--vary` values".to_owned()),
             (
                 self.weakened == other.weakened,
-                format!("it has the weakenings [{}]", other.weakened.join(", ")),
+                format!("it has different injected bugs ([{}])", other.weakened.join(", ")),
             ),
-            (self.defined == other.defined, "it defines other measures".to_owned()),
-            (self.measures == other.measures, "it has other measures".to_owned()),
-            (self.against == other.against, "its rows are compared with others".to_owned()),
-            (self.expect == other.expect, "it was to expect something else".to_owned()),
-            (self.until == other.until, "it was to end otherwise".to_owned()),
-            (self.every_run == other.every_run, "one has every run, and the other has not".to_owned()),
+            (self.defined == other.defined, "it has different custom metrics (`--define`)".to_owned()),
+            (self.measures == other.measures, "it has different metrics (`--metric`)".to_owned()),
+            (self.against == other.against, "it has a different baseline (`--against`)".to_owned()),
+            (self.expect == other.expect, "it has a different expected verdict (`--expect`)".to_owned()),
+            (
+                self.until == other.until,
+                "it has a different stop condition (`--until-violation` or `--fail-fast`)".to_owned(),
+            ),
+            (self.every_run == other.every_run, "only one of the sweeps uses `--every-run`".to_owned()),
         ]
         .into_iter()
         .find_map(|(is_same, why)| (!is_same).then_some(why))
@@ -136,7 +146,7 @@ impl Header {
     pub(in super::super) fn lacks(&self, other: &Self) -> Option<String> {
         let (first, end) = (other.first_seed, other.end_seed);
         let has_all = self.first_seed <= first && end <= self.end_seed;
-        self.differs(other).or_else(|| (!has_all).then(|| format!("it has the seeds {first}..{end}")))
+        self.differs(other).or_else(|| (!has_all).then(|| format!("it covers seeds {first}..{end}")))
     }
 }
 
@@ -186,7 +196,8 @@ impl Format {
             Some("csv") => Ok(Self::Csv),
             None | Some("jsonl" | "ndjson" | "json") => Ok(Self::JsonLines),
             Some(_) => {
-                Err(Failure::usage(format!("{}: expected a name that ends with .jsonl or .csv", shown(path))))
+                Err(Failure::usage(format!("unsupported extension for the sweep file `{}`", shown(path)))
+                    .with_hint("use a name that ends in .jsonl or .csv"))
             }
         }
     }

@@ -68,9 +68,10 @@ impl<'a> Picture<'a> {
             .collect();
         let seeds = header.end_seed - header.first_seed;
         let is_by_chance = rows.iter().any(|(_, tally)| !tally.summary.is_one_run());
-        let intervals = if is_by_chance { "Intervals are at 95 %." } else { "Every seed gave the same run." };
+        let intervals =
+            if is_by_chance { "Intervals show 95% confidence." } else { "Every seed produced the same run." };
         let title = self.look.title.as_ref().unwrap_or(&header.scenario).clone();
-        let note = format!("{} each. {intervals}", anachron_report::number::count(seeds, "seed"));
+        let note = format!("{} per variant. {intervals}", anachron_report::number::count(seeds, "seed"));
         // Where a figure has no headline, its caption says the rest, too.
         let notes = if title.is_empty() { Vec::new() } else { vec![note] };
         let (panels, axes) = panels(header, rows, &numbers, self.look).into_iter().unzip();
@@ -146,7 +147,7 @@ fn panels(header: &Header, rows: &[Row<'_>], numbers: &[Drawn<'_>], look: &PlotA
 fn titled(name: &str, unit: Unit, look: &PlotArgs) -> String {
     let (_, unit) = measures::scale(unit);
     let name = look.words(name);
-    if unit.is_empty() { name } else { format!("{name}, {}", unit.trim()) }
+    if unit.is_empty() { name } else { format!("{name} ({})", unit.trim()) }
 }
 
 /// A value and its interval, as people read them.
@@ -164,7 +165,7 @@ fn distribution(name: &str, unit: Unit, rows: &[Row<'_>], look: &PlotArgs) -> Pa
     };
     let curves = rows.iter().filter_map(steps).collect();
     Panel {
-        title: format!("{}: % up to a value", look.words(name)),
+        title: format!("{}: cumulative distribution (%)", look.words(name)),
         chart: Chart::Distribution { over: titled(name, unit, look), curves },
     }
 }
@@ -187,7 +188,7 @@ fn curves(rows: &[Row<'_>], of: &Of<'_>, look: &PlotArgs) -> Chart {
     let ticks = values.iter().map(|value| (shown(value), number(value))).collect();
     let is_time = values.iter().all(|value| value.as_str().is_some_and(|text| milliseconds(text).is_some()));
     let over = look.words(over);
-    let over = if is_time { format!("{over}, ms") } else { over };
+    let over = if is_time { format!("{over} (ms)") } else { over };
     let ticks = if is_time { in_milliseconds(ticks) } else { ticks };
     Chart::Curves { over, ticks, curves: names.iter().map(curve).collect() }
 }

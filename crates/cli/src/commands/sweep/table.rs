@@ -11,12 +11,47 @@ use super::{Row, Tally, lines};
 use crate::exit::Failure;
 use crate::output::Output;
 
+/// Prints the overall result in one line, followed by the injected bugs.
+pub(in super::super) fn verdict(
+    header: &Header,
+    rows: &[Row<'_>],
+    output: &mut Output,
+) -> Result<(), Failure> {
+    let sum = |of: fn(&Tally) -> u64| rows.iter().map(|(_, tally)| of(tally)).sum::<u64>();
+    let total = sum(|tally| tally.summary.seeds);
+    let runs = count(total, "run");
+    let (pass, fail) = if output.style.ascii { ("ok", "X") } else { ("✓", "✗") };
+    // The first problem that occurred is reported. A violation is no problem if `--expect` asked for it.
+    let violations = if header.expect.is_some() { 0 } else { sum(|tally| tally.summary.violations) };
+    let problems = [
+        (fail, "Unexpected verdict", sum(|tally| tally.missed)),
+        (fail, "NOT LINEARIZABLE", violations),
+        (fail, "Invariant, liveness or convergence failure", sum(|tally| tally.summary.unsound)),
+        ("?", "Undecided", sum(|tally| tally.summary.undecided)),
+        ("?", "No successful operations", sum(|tally| tally.summary.nothing_observed)),
+    ];
+    let line = match problems.into_iter().find(|(_, _, times)| *times > 0) {
+        Some((mark, problem, times)) => format!("{mark} {problem} in {} of {runs}", thousands(times)),
+        None if total == 0 => "? No runs completed".to_owned(),
+        None if header.expect.is_some() => {
+            format!("{pass} Expected verdict in {} of {runs}", thousands(total))
+        }
+        None => format!("{pass} No violations in {runs}"),
+    };
+    output.line(&line)?;
+    if !header.weakened.is_empty() {
+        let label = if header.weakened.len() == 1 { "Injected bug: " } else { "Injected bugs: " };
+        output.text(&paragraph(label, &header.weakened.join(", "), output.style))?;
+    }
+    Ok(output.line("")?)
+}
+
 /// One line a row, the columns aligned.
 pub(in super::super) fn table(rows: &[Row<'_>], output: &mut Output) -> Result<(), Failure> {
     let dash = if output.style.ascii { "-" } else { "–" };
     let (wrong, missing) = (if output.style.ascii { "X" } else { "✗" }, dash.to_owned());
     let seed = |seed: Option<u64>| seed.map_or(missing.clone(), |seed| seed.to_string());
-    let header = ["variant", "seeds", wrong, "per 1,000 (95%)", "?", "first", "core", "diverged", "stuck"];
+    let header = ["variant", "seeds", wrong, "per 1,000 (95%)", "?", "first", "size", "diverged", "stuck"];
     let mut cells = vec![header.map(str::to_owned)];
     for (arm, tally) in rows {
         let summary = &tally.summary;
@@ -38,7 +73,11 @@ pub(in super::super) fn table(rows: &[Row<'_>], output: &mut Output) -> Result<(
             thousands(summary.stuck),
         ]);
     }
-    Ok(output.text(&columns::table(&cells, output.style))?)
+    output.text(&columns::table(&cells, output.style))?;
+    let legend = format!(
+        "({wrong} violations, ? undecided, first: first {wrong} seed, size: smallest counterexample)"
+    );
+    Ok(output.text(&paragraph("", &legend, output.style))?)
 }
 
 /// What the table has no column for.
@@ -47,6 +86,7 @@ pub(in super::super) fn remarks(
     seeds: (u64, u64),
     output: &mut Output,
 ) -> Result<(), Failure> {
+    let mut remarks = String::new();
     for (arm, tally) in rows {
         let Summary { kinds, cut_off, nothing_observed, troubles, .. } = &tally.summary;
         let name = arm.label();
@@ -54,35 +94,36 @@ pub(in super::super) fn remarks(
             .iter()
             .map(|(kind, (times, first))| format!("{kind} {} (first at seed {first})", thousands(*times)))
             .collect();
+        let mut remark = |text: String| remarks += &paragraph("", &format!("{name}: {text}"), output.style);
         if !kinds.is_empty() {
-            output.text(&paragraph(&format!("kinds ({name})  "), &kinds.join(", "), output.style))?;
+            remark(format!("anomalies: {}", kinds.join(", ")));
         }
-        let mut say = |said: String| output.text(&paragraph("", &format!("{name}: {said}"), output.style));
         if tally.summary.is_one_run() {
-            say("every seed gave the same run; nothing in it is left to chance, so there is no rate"
-                .to_owned())?;
+            remark("every seed produced the same run, so no rate is estimated".to_owned());
         }
         if *cut_off > 0 {
-            say(format!("{} cut off by the limit on steps", count(*cut_off, "run")))?;
+            remark(format!("{} reached the step limit", count(*cut_off, "run")));
         }
         if *nothing_observed > 0 {
-            let runs = count(*nothing_observed, "run");
-            say(format!("no operation was answered in {runs}; those say nothing"))?;
+            remark(format!("{} had no successful operations to check", count(*nothing_observed, "run")));
         }
         for (times, first, text) in troubles.values() {
-            say(format!("{text}; in {}, first at seed {first}", count(*times, "run")))?;
+            remark(format!("{text} ({}, starting with seed {first})", count(*times, "run")));
         }
         if let Some(first) = tally.worth_seeing[0] {
-            let missed = count(tally.missed + tally.open, "seed");
-            say(format!("{missed} not as expected, first {}", first.seed))?;
+            let missed = count(tally.missed + tally.open, "run");
+            remark(format!("{missed} did not have the expected verdict, starting with seed {}", first.seed));
         }
         if tally.summary.interrupted {
-            say(format!(
-                "interrupted, {} of {} judged; these figures are of those",
+            remark(format!(
+                "interrupted after {} of {}; the results cover only those seeds",
                 thousands(tally.summary.seeds),
                 count(seeds.1 - seeds.0, "seed")
-            ))?;
+            ));
         }
+    }
+    if !remarks.is_empty() {
+        output.text(&format!("\n{remarks}"))?;
     }
     Ok(())
 }
@@ -110,9 +151,10 @@ pub(in super::super) fn measured(
         };
         header.against.iter().map(short).collect::<Vec<_>>().join(" ")
     };
-    let against = text::sentence(&format!("above {against}"), output.style);
+    let against = text::sentence(&format!("difference from {against}"), output.style);
     let mut cells = vec![
-        ["measure", "variant", "value (95%)", if rows.len() > 1 { &against } else { "" }].map(str::to_owned),
+        ["metric", "variant", "value (95% CI)", if rows.len() > 1 { &against } else { "" }]
+            .map(str::to_owned),
     ];
     for name in &header.numbers {
         for (place, ((arm, tally), statistics)) in rows.iter().zip(&all).enumerate() {
@@ -133,6 +175,7 @@ pub(in super::super) fn measured(
             ]);
         }
     }
+    output.line("")?;
     output.text(&columns::table(&cells, output.style))?;
     few_runs(rows, &rivals, &all, output)
 }
@@ -161,8 +204,8 @@ fn few_runs(
         let (one, two) = (wilson(own.0, own.1), wilson(theirs.0, theirs.1));
         if is_hidden && (one.low > two.high || two.low > one.high) {
             let said = format!(
-                "{}: {} of {} runs have a violation, and {} of {} with {}: few runs have stale reads at all, so their share \
-                 says little; `--measure violations` compares runs",
+                "{}: {} of {} runs have a violation, compared with {} of {} for {}. Too few runs have stale reads \
+                 for `stale-reads` to show this difference; use `--metric violations` instead.",
                 arm.label(),
                 thousands(own.0),
                 thousands(own.1),

@@ -207,7 +207,7 @@ impl TryFrom<Sums> for Tally {
         let fingerprint = |text: &str| text.parse::<Fingerprint>().map_err(|error| error.to_string());
         let kinds = sums.kinds.into_iter().map(|(name, found)| {
             let kind = AnomalyKind::from_name(&name);
-            kind.map(|kind| (kind, found)).ok_or_else(|| format!("there is no kind of anomaly `{name}`"))
+            kind.map(|kind| (kind, found)).ok_or_else(|| format!("unknown anomaly `{name}`"))
         });
         let troubles = sums.troubles.into_iter().map(|(kind, found)| (known(kind), found));
         let mut worth_seeing = [None; 6];
@@ -240,7 +240,7 @@ impl TryFrom<Sums> for Tally {
             interrupted: false,
         };
         if summary.violations.checked_add(summary.undecided).is_none_or(|sum| sum > summary.seeds) {
-            return Err("more verdicts than seeds".to_owned());
+            return Err("there are more verdicts than seeds".to_owned());
         }
         let Sums { missed, open, measures, pairs, .. } = sums;
         Ok(Self { summary, missed, open, worth_seeing, measures, pairs })

@@ -22,7 +22,8 @@ impl Plan {
     pub(super) fn of(args: &TestArgs, style: Style) -> Result<Self, Failure> {
         let Some(story) = &args.story else { return Ok(Self::Drawn(drawn(args))) };
         let source = source::load(story, style)?;
-        let unfit = |why: String| Failure::usage(format!("--story {}: {why}", source.name));
+        let unfit =
+            |why: String| Failure::usage(format!("cannot test with the scenario `{}`: {why}", source.name));
         let story = as_test(args.workload, source.scenario.clone()).map_err(unfit)?;
         program::setting(&story).map_err(unfit)?;
         Ok(Self::Story(Box::new(story)))

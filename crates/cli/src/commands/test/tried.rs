@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anachron_checker::Decision;
-use anachron_checker::explain::circled;
+
 use anachron_checker::levels::State;
 use anachron_experiment::judge::judge as linearizable;
 use anachron_experiment::watch::{Breach, Watch};
@@ -101,7 +101,7 @@ impl Lab<'_> {
             (run, backstage) = simulate(&world, &setting, &mut watch, &INTERRUPTED);
         }
         if let Some(why) = backstage.refusal() {
-            return Err(Failure::usage(format!("--bin {}: {why}", shown(&self.args.bin))));
+            return Err(Failure::usage(format!("cannot run `{}`: {why}", shown(&self.args.bin))));
         }
         let broken = watch.breaches(false);
         let history = &run.history;
@@ -204,7 +204,7 @@ impl Tried {
             let (first, rest) = promise(lab.args.workload).split_at(1);
             let headline = match is_right {
                 Some(_) => format!("{}{rest}", first.to_uppercase()),
-                None => "Nobody was answered who could tell whether it is right".to_owned(),
+                None => "Undecided: there are too few responses to check".to_owned(),
             };
             return Some(Ruling {
                 is_right,
@@ -214,15 +214,15 @@ impl Tried {
             });
         };
         let first = &findings[0];
-        let numbers: Vec<String> = (1..=first.operations.len()).map(circled).collect();
+        let numbers: Vec<String> = (1..=first.operations.len()).map(|number| format!("op{number}")).collect();
         let mut all: Vec<String> = sentences(self.findings().into_iter().take(TOLD_ON_A_PAGE).collect());
-        all[0] = format!("{} {}", numbers.join(" "), all[0]);
+        all[0] = format!("{}: {}", numbers.join(", "), all[0]);
         if findings.len() > TOLD_ON_A_PAGE {
             all.push(more(findings.len() - TOLD_ON_A_PAGE));
         }
         let headline = match findings.len() {
-            1 => "One answer is wrong".to_owned(),
-            all => format!("{} answers are wrong", thousands(all as u64)),
+            1 => "One response is incorrect".to_owned(),
+            all => format!("{} responses are incorrect", thousands(all as u64)),
         };
         Some(Ruling { is_right: Some(false), headline, sentences: all, operations: first.operations.clone() })
     }
@@ -248,15 +248,14 @@ impl Tried {
             // Told before, at length.
             Verdict::NotLinearizable => {}
             Verdict::Undecided => {
-                out.push_str(&paragraph("? ", "The judge did not decide in its time and memory.", style));
+                out.push_str(&paragraph("? ", "Undecided: the checker ran out of time or memory.", style));
             }
-            Verdict::Nothing => out.push_str(&paragraph(
-                "? ",
-                "No operation was answered, so there is nothing to judge.",
-                style,
-            )),
+            Verdict::Nothing => {
+                out.push_str(&paragraph("? ", "No operation succeeded, so there is nothing to check.", style))
+            }
             Verdict::Unread => {
-                let said = format!("{}, so it is not known whether anything is lost.", self.why_unread(lab));
+                let said =
+                    format!("Undecided: {}, so lost updates cannot be detected.", self.why_unread(lab));
                 out.push_str(&paragraph("? ", &said, style));
             }
             Verdict::Wrong(findings) => {
@@ -275,7 +274,10 @@ impl Tried {
             }
         }
         if let Some(share) = self.too_few_answers {
-            let said = format!("Only {:.1} % of the operations were answered.", share * 100.0);
+            let said = format!(
+                "Only {:.1}% of operations succeeded, which is less than `--availability` requires.",
+                share * 100.0
+            );
             out.push_str(&paragraph(&format!("{wrong} "), &said, style));
         }
         out
@@ -283,12 +285,14 @@ impl Tried {
 
     fn why_unread(&self, lab: &Lab<'_>) -> String {
         let history = &self.run.history;
-        let Some(last) = lab.plan.last_reads(history) else { return "A fault lasts to the end".to_owned() };
+        let Some(last) = lab.plan.last_reads(history) else {
+            return "a fault lasts until the end of the run".to_owned();
+        };
         let is_late = |record: &Record| u64::try_from(record.call.0).is_ok_and(|call| call >= last.0);
         if history.records.iter().any(is_late) {
-            return "No node answered the last reads".to_owned();
+            return "none of the final reads succeeded".to_owned();
         }
-        format!("Nodes have until {last} to agree, and no read begins after that")
+        format!("no read starts after the convergence deadline of {last}")
     }
 
     /// How many operations there were, what they cost, and how long they took.
@@ -307,10 +311,10 @@ impl Tried {
         #[allow(clippy::cast_precision_loss)] // for people
         let each = self.messages as f64 / records.len().max(1) as f64;
         if times.is_empty() {
-            return format!("{}, none answered", count(records.len() as u64, "operation"));
+            return format!("{}, none successful", count(records.len() as u64, "operation"));
         }
         format!(
-            "{}, {} answered; {each:.1} messages between nodes an operation; answers after {} (median), {} (95 %), {} (slowest)",
+            "{}, {} successful; {each:.1} inter-node messages per operation; latency: median {}, p95 {}, max {}",
             count(records.len() as u64, "operation"),
             thousands(times.len() as u64),
             quantile(50),
@@ -324,14 +328,14 @@ impl Tried {
 fn mistake(breach: &Breach, wrong: &str, style: Style) -> String {
     let mut lines = breach.text.lines();
     let when =
-        if breach.at == VirtualTime::ZERO { "At the start".to_owned() } else { format!("At {}", breach.at) };
-    let said = format!("{when} {}", lines.next().unwrap_or_default());
+        if breach.at == VirtualTime::ZERO { "At startup".to_owned() } else { format!("At {}", breach.at) };
+    let said = format!("{when}, {}", lines.next().unwrap_or_default());
     let mut out = paragraph(&format!("{wrong} "), &said, style);
     for line in lines {
         writeln!(out, "    {}", text::sentence(line, style)).expect("a string takes everything");
     }
     if breach.times > 1 {
-        let again = format!("The same happened {} more.", count(breach.times - 1, "time"));
+        let again = format!("This happened {} in total.", count(breach.times, "time"));
         out.push_str(&paragraph("  ", &again, style));
     }
     out
@@ -339,8 +343,8 @@ fn mistake(breach: &Breach, wrong: &str, style: Style) -> String {
 
 fn more(findings: usize) -> String {
     match findings {
-        1 => "One more answer is wrong.".to_owned(),
-        all => format!("{} more answers are wrong.", thousands(all as u64)),
+        1 => "One more response is incorrect.".to_owned(),
+        all => format!("{} more responses are incorrect.", thousands(all as u64)),
     }
 }
 
@@ -348,17 +352,18 @@ fn more(findings: usize) -> String {
 fn rule(workload: Workload) -> Option<&'static str> {
     Some(match workload {
         Workload::LinKv | Workload::TxnListAppend | Workload::TxnRwRegister => return None,
-        Workload::Echo => "An answer has to be what was asked.",
-        Workload::UniqueIds => "No id may be given twice.",
+        Workload::Echo => "Each response must echo its request.",
+        Workload::UniqueIds => "Every generated ID must be unique.",
         Workload::Broadcast | Workload::GSet => {
-            "10 s after the last fault, every node has to show all that was acknowledged, once, and nothing that nobody added."
+            "From 10 s after the last fault, every node must return each acknowledged value exactly once, and no value that \
+             was never added."
         }
         Workload::GCounter | Workload::PnCounter => {
-            "10 s after the last fault, every node has to show the sum of all additions."
+            "From 10 s after the last fault, every node must return the sum of all increments."
         }
         Workload::Kafka => {
-            "Each log has to have all that was acknowledged, in one order. A poll must not skip anything, and committed offsets \
-             don't go back."
+            "Each log must contain every acknowledged message in a single order. Polls must not skip messages, and committed \
+             offsets must not decrease."
         }
     })
 }
@@ -367,12 +372,14 @@ fn rule(workload: Workload) -> Option<&'static str> {
 fn promise(workload: Workload) -> &'static str {
     match workload {
         Workload::LinKv => "linearizable",
-        Workload::Echo => "every answer is what was asked",
-        Workload::UniqueIds => "no id was given twice",
-        Workload::Broadcast => "every node knows all that was acknowledged",
-        Workload::GSet => "every node has all that was acknowledged",
-        Workload::GCounter | Workload::PnCounter => "every node shows the right sum",
-        Workload::TxnListAppend | Workload::TxnRwRegister => "transactions are isolated as asked",
-        Workload::Kafka => "no message is lost, moved or skipped",
+        Workload::Echo => "every response echoes its request",
+        Workload::UniqueIds => "all IDs are unique",
+        Workload::Broadcast => "every node received every acknowledged broadcast",
+        Workload::GSet => "every node has every acknowledged element",
+        Workload::GCounter | Workload::PnCounter => "every node returns the correct sum",
+        Workload::TxnListAppend | Workload::TxnRwRegister => {
+            "transactions satisfy the required isolation level"
+        }
+        Workload::Kafka => "no message was lost, reordered or skipped",
     }
 }

@@ -62,9 +62,14 @@ impl Earlier {
         }
         let beside = state_of(path);
         if !beside.is_file() {
-            let why =
-                format!("this is no table of a sweep, or {} is gone, which belongs to it", shown(&beside));
-            return Err(Failure::usage(format!("{}: {why}", shown(path))));
+            let problem = format!(
+                "`{}` is not a sweep file, or its state file `{}` is missing",
+                shown(path),
+                shown(&beside)
+            );
+            return Err(
+                Failure::usage(problem).with_hint("keep a sweep's CSV file and its state file together")
+            );
         }
         let mut earlier = Self::of_log(path, &beside, Format::JsonLines)?;
         earlier.format = format;
@@ -108,11 +113,8 @@ impl Earlier {
                 Err(Wrong::Senseless(why)) => return Err(wrong(&why)),
                 Err(Wrong::Short | Wrong::Damaged) => {
                     earlier.damage = Some(match number - certain {
-                        1 => format!("line {number} is not as it was written"),
-                        _ => format!(
-                            "not all of the lines {} to {number} are as they were written",
-                            certain + 1
-                        ),
+                        1 => format!("line {number} is corrupted"),
+                        _ => format!("at least one of lines {} to {number} is corrupted", certain + 1),
                     });
                     break;
                 }
@@ -123,7 +125,7 @@ impl Earlier {
             let found = found.map_err(|error| Failure::unreadable(path, &error))?;
             if found.is_none() {
                 (earlier.state, earlier.damage) =
-                    (None, Some("its rows are not as they were written".to_owned()));
+                    (None, Some("its rows do not match their checksum".to_owned()));
             }
             earlier.table = Some(found.unwrap_or_default());
         }
@@ -185,15 +187,15 @@ fn header(line: &[u8], format: Format) -> Result<Header, String> {
     let text = if format == Format::Csv { line.strip_prefix(b"# ").unwrap_or(line) } else { line };
     let fields: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
     if fields["kind"] != "header" || !fields["v"].is_u64() {
-        return Err("this is no file that `anachron sweep --out` has written".to_owned());
+        return Err("not a sweep file\nhint: sweep files are written by `anachron sweep --out`".to_owned());
     }
     if fields["v"] != 1 {
         let version = &fields["v"];
         return Err(format!(
-            "a newer anachron wrote it: its format has version {version}, and this one reads 1"
+            "unsupported sweep format version {version}\nhint: this build reads version 1; upgrade Anachron"
         ));
     }
-    serde_json::from_value(fields).map_err(|error| format!("its header can't be read: {error}"))
+    serde_json::from_value(fields).map_err(|error| format!("invalid header: {error}"))
 }
 
 /// The checkpoint or the end that a line is; nothing if it is a run, a summary or a row.
@@ -218,9 +220,9 @@ fn frame(line: &[u8], format: Format, before: &Sum, header: &Header) -> Result<O
         return Err(Wrong::Damaged);
     }
     let tallies = written.sums.into_iter().map(Tally::try_from).collect::<Result<Vec<_>, _>>();
-    let tallies = tallies.map_err(|why| Wrong::Senseless(format!("its sums can't be read: {why}")))?;
+    let tallies = tallies.map_err(|why| Wrong::Senseless(format!("invalid totals: {why}")))?;
     if tallies.len() != header.arms.len() {
-        let why = "its sums are not those of its variants and points";
+        let why = "the totals do not match the variants and configurations in the header";
         return Err(Wrong::Senseless(why.to_owned()));
     }
     let state = State { complete: written.complete, next_seed: written.next_seed, tallies };

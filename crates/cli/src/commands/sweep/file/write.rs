@@ -226,9 +226,10 @@ impl Results {
     fn lost(&mut self, error: &io::Error) -> Failure {
         self.is_cut_off = true;
         match self.places.file.lost(error) {
-            Failure::Told(exit, why) if self.places.file.is_file() => {
-                Failure::Told(exit, format!("{why}; what it has is kept, and --resume goes on with it"))
-            }
+            Failure::Told(exit, why) if self.places.file.is_file() => Failure::Told(
+                exit,
+                format!("{why}\nhint: the results written so far are intact; continue with `--resume`"),
+            ),
             failure => failure,
         }
     }

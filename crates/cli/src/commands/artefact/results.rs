@@ -1,0 +1,282 @@
+//! Extracts the results from a command's output, so that releases with different wording can be compared.
+//!
+//! | Output | Compared |
+//! |-|-|
+//! | JSON and JSON Lines | every recorded field, except prose and metadata |
+//! | `sweep`, `merge`, `compare`, `campaign`, `matrix` | table rows, anomaly counts and fingerprints |
+//! | `run` | the fingerprint, metrics and consistency levels |
+//! | `check` | the verdict of each file, and consistency levels |
+//! | `explore` | the length of the counterexample, or the number of states |
+//! | `catalogue` | the result and number of runs of each scenario |
+//! | `mutants` | the seed counts and smallest case of each bug |
+//! | Markdown and JUnit reports | table cells and test counts |
+//!
+//! The same rules apply to the recorded and the reproduced output, so they must recognize the text of every release.
+
+use anachron_scenario::Scenario;
+use serde_json::{Deserializer, Value as Json};
+
+/// JSON fields that hold prose, describe the checker's work, or depend on the release.
+const IGNORED_FIELDS: [&str; 14] = [
+    "title",
+    "theme",
+    "story",
+    "setup",
+    "notice",
+    "source",
+    "sentences",
+    "said",
+    "text",
+    "version",
+    "checksum",
+    "check_ms",
+    "road",
+    "configurations",
+];
+/// The symbols that represent a verdict, in Unicode and ASCII.
+const MARKS: [&str; 10] = ["✓", "✗", "◐", "?", "!", "ok", "OK", "X", "+", "~"];
+/// Words in table cells that are neither labels nor numbers.
+const UNITS: [&str; 6] = ["ms", "%", "points", "to", "–", "-"];
+/// The headings of the first column of each table.
+const HEADINGS: [&str; 5] = ["variant", "measure", "metric", "mode", "strategy"];
+
+/// Returns whether two JSON or JSON Lines texts have the same results, or `None` if the recorded text is not JSON.
+pub(super) fn is_same_json(recorded: &str, reproduced: &str) -> Option<bool> {
+    let parse = |text| {
+        let mut values: Vec<Json> =
+            Deserializer::from_str(text).into_iter().collect::<Result<_, _>>().ok()?;
+        // A walkthrough narrates the run.
+        values.retain(|value| value["kind"] != "moment");
+        Some(Json::Array(values))
+    };
+    let recorded = parse(recorded)?;
+    Some(parse(reproduced).is_some_and(|reproduced| is_same_value(&recorded, &reproduced)))
+}
+
+fn is_same_value(recorded: &Json, reproduced: &Json) -> bool {
+    match (recorded, reproduced) {
+        (Json::Object(_), Json::Object(_)) => {
+            match normalize_scenario(recorded).zip(normalize_scenario(reproduced)) {
+                // A scenario omits default values, so an added field is a difference too.
+                Some((old, new)) => has_same_fields(&old, &new) && has_same_fields(&new, &old),
+                None => has_same_fields(recorded, reproduced),
+            }
+        }
+        (Json::Array(old), Json::Array(new)) => {
+            old.len() == new.len() && old.iter().zip(new).all(|(old, new)| is_same_value(old, new))
+        }
+        // Names and enumerated values have no spaces; sentences do.
+        (Json::String(old), Json::String(new)) => old == new || old.contains(' ') && new.contains(' '),
+        _ => recorded == reproduced,
+    }
+}
+
+/// Compares the fields of a recorded object. A later release may add fields.
+fn has_same_fields(recorded: &Json, reproduced: &Json) -> bool {
+    recorded.as_object().into_iter().flatten().all(|(name, value)| {
+        // A sweep's header hashes the scenario's text, including its prose.
+        let is_scenario_hash = name == "digest" && recorded["kind"] == "header";
+        let is_ignored = IGNORED_FIELDS.contains(&name.as_str()) && !value.is_object();
+        is_scenario_hash || is_ignored || is_same_value(value, &reproduced[name])
+    })
+}
+
+/// Rewrites a scenario with this release's field names. Returns `None` for any other value.
+fn normalize_scenario(value: &Json) -> Option<Json> {
+    value.get("cluster")?;
+    serde_json::from_str(&Scenario::parse(&value.to_string()).ok()?.to_json().ok()?).ok()
+}
+
+/// Returns the results in the human-readable output of a subcommand.
+pub(super) fn printed(subcommand: &str, text: &str) -> Vec<String> {
+    let all_words: Vec<&str> = text.split_whitespace().collect();
+    let mut results: Vec<&str> = Vec::new();
+    match subcommand {
+        "sweep" | "merge" | "compare" | "campaign" | "matrix" => {
+            results.extend(blocks(text).into_iter().flat_map(|block| row(block, subcommand == "matrix")));
+            for window in all_words.windows(6) {
+                if let [anomaly, runs, "(first", "at", "seed", seed] = *window {
+                    results.extend([anomaly, runs, seed]);
+                }
+            }
+        }
+        "run" => results.extend(text.lines().flat_map(metric).chain(text.lines().filter_map(level))),
+        "check" => {
+            results.extend(text.lines().filter_map(leading_mark).chain(text.lines().filter_map(level)));
+        }
+        "explore" => {
+            for window in all_words.windows(3) {
+                if let ["after" | "all", number, unit] = *window
+                    && (unit.starts_with("step") || unit.starts_with("state"))
+                {
+                    results.push(number);
+                }
+            }
+        }
+        "catalogue" => {
+            for line in text.lines().filter(|line| line.contains(" run") && line.contains(" variant")) {
+                if !line.starts_with(' ') && line.contains("  ") {
+                    results.extend(line.split_whitespace().take(2).chain(numbers(line)));
+                }
+            }
+        }
+        "mutants" => {
+            for block in blocks(text) {
+                results.extend(block.split_whitespace().next());
+                results.extend(numbers(block).filter(|_| !block.contains(": not found")));
+            }
+        }
+        _ => {}
+    }
+    let mut fingerprints: Vec<&str> = words(text).filter(|word| is_fingerprint(word)).collect();
+    fingerprints.dedup();
+    results.into_iter().chain(fingerprints).map(str::to_owned).collect()
+}
+
+/// Returns the results in a JUnit or Markdown report.
+pub(super) fn reported(text: &str) -> Vec<String> {
+    let mut results = Vec::new();
+    for line in text.lines().map(str::trim) {
+        if line.starts_with("<test") {
+            results.push(line);
+        } else if line.starts_with('|') {
+            // Longer cells are prose or commands.
+            for cell in line.split('|').filter(|cell| cell.split_whitespace().count() <= 4) {
+                results.extend(cell.matches(['✓', '✗', '◐']).chain(numbers(cell)));
+                results.extend(Some(cell.trim()).filter(|cell| ["yes", "no", "linearizable"].contains(cell)));
+            }
+        }
+    }
+    results.into_iter().map(str::to_owned).collect()
+}
+
+/// Splits a text before each line that is not indented.
+fn blocks(text: &str) -> Vec<&str> {
+    let mut blocks = Vec::new();
+    let mut start = 0;
+    for (newline, _) in text.match_indices('\n') {
+        if !text[newline + 1..].starts_with(' ') {
+            blocks.push(&text[start..newline]);
+            start = newline + 1;
+        }
+    }
+    blocks.push(&text[start..]);
+    blocks
+}
+
+/// Returns the name and values of a table row, or nothing if the block is a heading or prose.
+///
+/// In a narrow table, a row is a name followed by indented lines of headings and values.
+fn row(block: &str, has_marks: bool) -> Vec<&str> {
+    let is_value = |word: &str| is_number(word.trim_start_matches('(')) || has_marks && MARKS.contains(&word);
+    let mut all = block.split_whitespace();
+    let Some(name) = all.next().filter(|name| !HEADINGS.contains(name) && !name.ends_with([':', ','])) else {
+        return Vec::new();
+    };
+    let mut values = Vec::new();
+    let mut previous = name;
+    for word in all {
+        // The headings `per 1,000` and `(95% CI)` contain numbers.
+        if is_value(word) && previous != "per" && !word.starts_with("(95%") {
+            values.push(word);
+        }
+        previous = word;
+    }
+    let first_line = block.lines().next().unwrap_or_default();
+    let is_label = |word: &&str| !is_value(word) && !UNITS.contains(word) && !word.contains('=');
+    let labels = first_line.split_whitespace().skip(1).filter(is_label).count();
+    let is_row = if block.contains('\n') {
+        labels == 0
+    } else {
+        labels <= 1 && (block.contains("  ") || values.len() > 3)
+    };
+    if !is_row || values.is_empty() {
+        return Vec::new();
+    }
+    values.insert(0, name);
+    values
+}
+
+/// Returns the name and value from a line such as `latency.read.ok.p50  2 ms`.
+fn metric(line: &str) -> Vec<&str> {
+    let Some((name, rest)) = line.split_once("  ") else { return Vec::new() };
+    match rest.split_whitespace().collect::<Vec<_>>()[..] {
+        [value] | [value, "ms" | "%"] if is_number(value) && !name.is_empty() && !name.contains(' ') => {
+            vec![name, value]
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the mark from a line such as `✗ sequential  violated`.
+fn level(line: &str) -> Option<&str> {
+    let has_state = line.split("  ").any(|cell| ["holds", "broken", "violated"].contains(&cell.trim()));
+    leading_mark(line.trim_start()).filter(|_| has_state)
+}
+
+fn leading_mark(line: &str) -> Option<&str> {
+    line.split(' ').next().filter(|word| MARKS.contains(word))
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c))
+        .map(|word| word.trim_end_matches('.'))
+}
+
+/// Returns the numbers and fingerprints in a text.
+fn numbers(text: &str) -> impl Iterator<Item = &str> {
+    words(text).filter(|word| is_number(word) || is_fingerprint(word))
+}
+
+fn is_number(word: &str) -> bool {
+    word.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit())
+}
+
+fn is_fingerprint(word: &str) -> bool {
+    word.len() == 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_ignore_wording_but_keep_signs_and_order() {
+        let found: Vec<_> = numbers("op1 took -1.5 ms (2–3); seed 7.").collect();
+        assert_eq!(found, ["-1.5", "2", "3", "7"]);
+    }
+
+    #[test]
+    fn a_row_has_the_same_results_in_every_layout() {
+        let expected = ["raft", "20", "1", "50", "(9–236)"];
+        for text in [
+            "✗ NOT LINEARIZABLE in 1 of 20 runs\nvariant  seeds  ✗  per 1,000 (95%)\nraft n=3  20     1  50 (9–236)\n",
+            "variant seeds ✗ per 1,000\n                (95%)\nraft n=3 20 1 50 (9–236)\nraft: 2 runs reached the step limit\n",
+            "raft n=3\n  seeds 20   ✗ 1\n  per 1,000 (95%) 50\n  (9–236)\n",
+        ] {
+            assert_eq!(printed("sweep", text), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn explore_output_of_the_first_release_is_recognized() {
+        assert_eq!(printed("explore", "✗ stale read after 7 steps: 744 states in 9 ms"), ["7"]);
+        assert_eq!(printed("explore", "✓ no violation in all 6,960 states in 2 s"), ["6,960"]);
+    }
+
+    #[test]
+    fn json_may_change_its_prose_but_not_its_values() {
+        let recorded = r#"{"verdict":"linearizable","seed":1,"headline":"all is well"}"#;
+        for (from, to, is_same) in [
+            ("all is well", "no violations found", true),
+            ("\"seed\"", "\"added\":2,\"seed\"", true),
+            ("linearizable", "undecided", false),
+            (":1", ":2", false),
+            ("\"seed\":1,", "", false),
+            ("}", "}{}", false),
+        ] {
+            assert_eq!(is_same_json(recorded, &recorded.replace(from, to)), Some(is_same), "{to}");
+        }
+        assert_eq!(is_same_json("variant  seeds", recorded), None);
+    }
+}
