@@ -274,7 +274,7 @@ fn remarks(tally: &Tally, weakening: Option<&str>, output: &mut Output) -> Resul
         ))?;
     }
     if !kinds.is_empty() {
-        let anomalies = format!("{}: anomalies: {}", tally.mode.name, kinds.join(", "));
+        let anomalies = format!("Anomalies in {}: {}", tally.mode.name, kinds.join(", "));
         output.text(&paragraph("", &anomalies, output.style))?;
     }
     let Some(finding) = &tally.first_unclean else { return Ok(()) };

@@ -216,8 +216,9 @@ fn table(rows: &[Row], output: &mut Output) -> Result<(), Failure> {
     let [holds, partly, broken] =
         [Answer::Holds, Answer::Partly, Answer::Broken].map(|answer| mark(answer, style));
     let legend = format!(
-        "{holds} holds in every run, {partly} holds in some cases, {broken} violated, ? undecided. \
-         Run `anachron matrix <MODE>` for the full column names and the evidence for each result."
+        "{holds} holds in every run, {partly} holds in some cases, {broken} violated, ? undecided. The columns are \
+         consistency levels, convergence, reads and writes in a minority (r<, w<), and the number of crashes tolerated (f). \
+         Run `anachron matrix <MODE>` for their full names and the evidence for each result."
     );
     output.line("")?;
     output.text(&paragraph("", &legend, style))?;

@@ -320,7 +320,7 @@ fn logs_with_offsets_are_judged() {
     assert!(!slow.stdout.contains("187 operations"), "{}", slow.stdout);
     for (mistake, said) in [
         ("loses", "has two messages"),
-        ("skips", "but skipped offset"),
+        ("skips", "skipped offset"),
         ("mixes", "after offset"),
         ("forgets", "received no offset"),
         ("repeats", "twice: at offset"),
@@ -361,7 +361,7 @@ fn a_program_that_is_no_node_is_told_why() {
         run(folder.anachron("test --node-count 2 --time-limit 11 --bin").arg(&PYTHON).arg("--").arg(name))
     };
     let Some(talks) = test("talks.py") else { return };
-    talks.ends_with(6).says("it is not valid JSON").says("\n    listening on 8080\n");
+    talks.ends_with(6).says("wrote an invalid message").says("\n    listening on 8080\n");
     test("ends.py").expect("as before").ends_with(6).says("exited unexpectedly").says("    KeyError: 'x'\n");
     test("silent.py").expect("as before").ends_with(6).says("did not respond to `init` within 10 s");
     folder.anachron("test --bin ./script").run().ends_with(2).notes("chmod +x");

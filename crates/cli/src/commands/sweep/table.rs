@@ -94,10 +94,10 @@ pub(in super::super) fn remarks(
             .iter()
             .map(|(kind, (times, first))| format!("{kind} {} (first at seed {first})", thousands(*times)))
             .collect();
-        let mut remark = |text: String| remarks += &paragraph("", &format!("{name}: {text}"), output.style);
         if !kinds.is_empty() {
-            remark(format!("anomalies: {}", kinds.join(", ")));
+            remarks += &paragraph("", &format!("Anomalies in {name}: {}", kinds.join(", ")), output.style);
         }
+        let mut remark = |text: String| remarks += &paragraph("", &format!("{name}: {text}"), output.style);
         if tally.summary.is_one_run() {
             remark("every seed produced the same run, so no rate is estimated".to_owned());
         }
