@@ -321,8 +321,8 @@ fn logs_with_offsets_are_judged() {
     for (mistake, said) in [
         ("loses", "has two messages"),
         ("skips", "skipped offset"),
-        ("mixes", "after offset"),
-        ("forgets", "received no offset"),
+        ("mixes", "returned offset 0 after"),
+        ("forgets", "no offset. It had committed"),
         ("repeats", "twice: at offset"),
     ] {
         test(mistake).expect("as before").ends_with(1).says(said);
