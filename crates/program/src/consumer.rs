@@ -281,7 +281,7 @@ mod tests {
         assert_eq!(hear(json!({"type": "poll_ok"})), Err("`poll` without a `msgs` object".to_owned()));
         assert_eq!(
             hear(json!({"type": "poll_ok", "msgs": {"1": [5]}})),
-            Err("a `poll` with 5, which is no [offset, message]".to_owned())
+            Err("`poll` with 5, which is not an [offset, message] pair".to_owned())
         );
     }
 }

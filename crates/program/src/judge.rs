@@ -325,7 +325,7 @@ mod tests {
         let echo = |asked: i64, got| (1, Operation::Contains(asked.into()), value(got));
         assert_eq!(
             texts(Workload::Echo, vec![echo(1, 1), echo(2, 3)]),
-            ["c2 asked n2 to echo 2, and got 3 at 1500 ms."]
+            ["c2 asked n2 to echo 2, but received 3 at 1500 ms."]
         );
     }
 }

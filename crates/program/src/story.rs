@@ -206,7 +206,7 @@ mod tests {
         let refusal = |of, by| as_test(by, as_story(of, test(of).scenario(3))).expect_err("it does not fit");
         assert!(refusal(Workload::GSet, Workload::GCounter).contains("uses the `set` model"));
         assert!(refusal(Workload::Echo, Workload::Broadcast).contains("does not support `contains`"));
-        assert!(refusal(Workload::UniqueIds, Workload::Kafka).contains("not `unique-ids`"));
+        assert!(refusal(Workload::UniqueIds, Workload::Kafka).contains("invalid key `unique-ids`"));
     }
 
     #[test]
@@ -219,8 +219,8 @@ mod tests {
         let all = |operation: Operation| {
             move |story: &mut Scenario| scripted(story).for_each(|one| one.operation = operation.clone())
         };
-        assert!(refusal(Workload::GCounter, &all(Operation::Increment(-1))).contains("only grows"));
-        assert!(refusal(Workload::PnCounter, &all(Operation::Increment(i64::MAX))).contains("64 bits"));
+        assert!(refusal(Workload::GCounter, &all(Operation::Increment(-1))).contains("decrements"));
+        assert!(refusal(Workload::PnCounter, &all(Operation::Increment(i64::MAX))).contains("64-bit"));
         assert!(refusal(Workload::Kafka, &all(Operation::Enqueue(1.into()))).contains("twice"));
         assert!(refusal(Workload::LinKv, &all(Operation::Dequeue)).contains("does not support `dequeue`"));
         let retries = |story: &mut Scenario| {
