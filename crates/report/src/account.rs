@@ -79,10 +79,10 @@ fn headline(telling: &Telling<'_>, style: Style) -> Vec<Part> {
     let observed = telling.history.records.iter().any(|record| matches!(record.outcome, Outcome::Ok(_)));
     let plain = |text: &str| vec![Part::plain(text)];
     match (telling.judgement.decision(), telling.explanation) {
-        _ if !observed => plain("Nothing was observed"),
-        (Decision::Linearizable, _) => plain("An order explains every answer"),
-        (Decision::Undecided, _) => plain("Not decided: neither pass nor fail"),
-        (Decision::NotLinearizable, None) => plain("No order explains these answers"),
+        _ if !observed => plain("No operation succeeded"),
+        (Decision::Linearizable, _) => plain("The history is linearizable"),
+        (Decision::Undecided, _) => plain("Undecided: the history may or may not be linearizable"),
+        (Decision::NotLinearizable, None) => plain("The history is not linearizable"),
         (Decision::NotLinearizable, Some(explanation)) => {
             let clash = telling.clash();
             let show = |of| cut(&value(of, style), LONGEST_VALUE, style);

@@ -25,7 +25,7 @@ pub(crate) fn fill(pieces: &[Piece], picture: &Picture<'_>) -> String {
         Piece::Blank(Blank::Operation { client, number, fact }) => match operation(picture, *client, *number)
         {
             Some(id) => about(picture, id, *fact, journeys.as_ref()),
-            None => "nothing (it never asked)".to_owned(),
+            None => "nothing (no request was sent)".to_owned(),
         },
         Piece::Blank(Blank::Holds { node, at }) => holds(picture, *node, *at),
         Piece::Blank(Blank::Leader { at }) => leader(picture, *at),
@@ -55,7 +55,7 @@ fn about(
             record.returned().map_or_else(|| "never".to_owned(), |end| true_time(time(end.0), picture.style))
         }
         OperationFact::Took => record.returned().map_or_else(
-            || "for ever".to_owned(),
+            || "forever".to_owned(),
             |end| VirtualDuration(time(end.0 - record.call.0).0).to_string(),
         ),
         OperationFact::By => {
@@ -72,7 +72,7 @@ fn about(
             };
             let node = |node: NodeId| picture.nodes.get(node.index()).map(|node| &*node.name);
             let names = Named::new(picture.history, node);
-            written.map_or_else(|| "no stamp".to_owned(), |clock| clock.shown(&names))
+            written.map_or_else(|| "no timestamp".to_owned(), |clock| clock.shown(&names))
         }
     }
 }
@@ -82,10 +82,10 @@ fn answer(picture: &Picture<'_>, id: OperationId) -> String {
     let record = picture.history.record(id);
     let is_question = record.operation.is_read() || record.operation == Operation::Dequeue;
     match &record.outcome {
-        Outcome::Unknown if is_question => "no answer".to_owned(),
-        Outcome::Unknown => "never answered".to_owned(),
+        Outcome::Unknown if is_question => "no response".to_owned(),
+        Outcome::Unknown => "never acknowledged".to_owned(),
         Outcome::Failed if is_question => "an error".to_owned(),
-        Outcome::Failed => "answered with an error".to_owned(),
+        Outcome::Failed => "rejected with an error".to_owned(),
         Outcome::Ok(Reply::Value(_) | Reply::Done) if record.operation == Operation::Acquire => {
             "granted".to_owned()
         }
@@ -102,7 +102,7 @@ fn answer(picture: &Picture<'_>, id: OperationId) -> String {
         Outcome::Ok(Reply::Value(found)) => cut(&value(found, picture.style), LONGEST_VALUE, picture.style),
         Outcome::Ok(Reply::Answer(yes)) if is_question => (if *yes { "yes" } else { "no" }).to_owned(),
         Outcome::Ok(Reply::Answer(true) | Reply::Done) => "acknowledged".to_owned(),
-        Outcome::Ok(Reply::Answer(false)) => "refused".to_owned(),
+        Outcome::Ok(Reply::Answer(false)) => "rejected".to_owned(),
     }
 }
 

@@ -316,7 +316,7 @@ pub struct Explained<'a> {
     pub anomaly: &'a str,
     /// The whole in one line.
     pub headline: &'a str,
-    /// The numbered operations: ① first.
+    /// The numbered operations: `op1` first.
     pub numbered: &'a [OperationId],
     /// The operations that prove it.
     pub core: &'a [OperationId],

@@ -12,7 +12,7 @@ use crate::style::{Ink, Style};
 use crate::text::{cut, pad, sentence, width, wrap};
 
 /// A line of evidence is cut after this many columns.
-const LONGEST_LINE: usize = 1200;
+const LONGEST_LINE: usize = 480;
 /// Of longer evidence, this many lines are shown.
 const MOST_LINES: usize = 12;
 
@@ -46,8 +46,8 @@ impl Standing {
     fn word(self) -> &'static str {
         match self {
             Self::Holds => "holds",
-            Self::Broken => "broken",
-            Self::Undecided => "not decided",
+            Self::Broken => "violated",
+            Self::Undecided => "undecided",
             Self::NotDefined => "not defined",
         }
     }
@@ -113,7 +113,7 @@ pub fn ladder(rungs: &[Rung<'_>], style: Style) -> String {
         }
         if rung.evidence.len() > MOST_LINES {
             let more = rung.evidence.len() - MOST_LINES;
-            let said = format!("{} {more} more, all of them in JSON Lines", style.glyphs().cut);
+            let said = format!("{} and {more} more (see `--output jsonl`)", style.glyphs().cut);
             writeln!(out, "        {}", style.paint(Ink::Dim, &said)).expect(WRITES);
         }
     }
@@ -145,6 +145,6 @@ mod tests {
         let rung = Rung { title: "PRAM", standing: Standing::Broken, said: "a circle".to_owned(), evidence };
         let text = ladder(&[rung], Style::default());
         assert_eq!(text.matches("step").count(), MOST_LINES);
-        assert!(text.ends_with("… 18 more, all of them in JSON Lines\n"), "{text}");
+        assert!(text.ends_with("… and 18 more (see `--output jsonl`)\n"), "{text}");
     }
 }

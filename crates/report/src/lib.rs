@@ -1,20 +1,19 @@
-//! Text, JSON Lines and JUnit XML from data; decides nothing.
+//! Renders histories, traces and verdicts as text, JSON Lines and JUnit XML.
 //!
-//! Why it exists: a verdict is worth what its reader understands of it. This crate turns a history, a trace and a
-//! verdict into what people and programs read.
+//! [`Telling`] holds a history with its verdict and trace. [`timeline()`] draws it, and [`verdict`] formats the result.
 //!
-//! What it promises:
-//! - the same data and [`Style`] give the same bytes, anywhere;
-//! - foreign text (key names, values, client names, labels) is escaped before it is shown; see [`text::safe`];
-//! - the cause chain is told from the trace and labelled as a story: the proof is the verdict's, not this crate's.
+//! - The same data and [`Style`] produce the same bytes on every platform.
+//! - Untrusted text, such as keys, values and client names, is escaped; see [`text::safe`].
+//! - The cause of a violation is derived from the trace. Unlike the counterexample, it is not verified.
 //!
-//! Left out on purpose: printing (`cli`), and any judgement.
+//! This crate does no checking and no I/O.
 
 mod account;
 mod caption;
 mod cause;
 pub mod certificate;
 pub mod clash;
+mod counterexample;
 mod digest;
 pub mod jsonl;
 pub mod junit;
@@ -38,4 +37,4 @@ pub use cause::{CauseLine, Involved, MOST_LINES, cause, involved};
 pub use clash::{Clash, Tone};
 pub use style::Style;
 pub use telling::Telling;
-pub use timeline::{Marks, NodeName, Picture, Window, timeline};
+pub use timeline::{Marks, NodeName, Picture, Window, detailed_timeline, timeline};

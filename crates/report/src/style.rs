@@ -71,13 +71,9 @@ pub(crate) struct Glyphs {
     pub(crate) leader: char,
     pub(crate) role: char,
     pub(crate) paused: char,
-    pub(crate) crash: char,
     pub(crate) fault: char,
     pub(crate) tick: char,
     pub(crate) operator: char,
-    pub(crate) window: char,
-    pub(crate) some: char,
-    pub(crate) empty: char,
     pub(crate) arrow: &'static str,
     pub(crate) wrong: &'static str,
     pub(crate) right: &'static str,
@@ -100,13 +96,9 @@ const UNICODE: Glyphs = Glyphs {
     leader: '━',
     role: '─',
     paused: '┄',
-    crash: '✗',
     fault: '░',
     tick: '│',
     operator: '▸',
-    window: '▔',
-    some: '▪',
-    empty: '·',
     arrow: "→",
     wrong: "✗",
     right: "✓",
@@ -129,13 +121,9 @@ const ASCII: Glyphs = Glyphs {
     leader: '=',
     role: '-',
     paused: '.',
-    crash: 'X',
     fault: ':',
     tick: '|',
     operator: '>',
-    window: '^',
-    some: '*',
-    empty: '.',
     arrow: "->",
     wrong: "X",
     right: "OK",
@@ -175,29 +163,9 @@ impl Style {
         self.glyphs().silent
     }
 
-    /// The sign of the `number`-th marked operation, counted from 1: `①` to `㊿` as far as Unicode goes, else `(51)`.
+    /// Returns the label of the `number`-th marked operation, counting from 1: `op1`.
     pub fn mark(self, number: usize) -> String {
-        let code = match number {
-            1..=20 => 0x2460 + number - 1,
-            21..=35 => 0x3251 + number - 21,
-            36..=50 => 0x32B1 + number - 36,
-            _ => 0,
-        };
-        match u32::try_from(code).ok().filter(|&code| code > 0).and_then(char::from_u32) {
-            Some(sign) if !self.ascii => sign.to_string(),
-            _ => format!("({number})"),
-        }
-    }
-
-    /// The number that a sign stands for.
-    pub(crate) fn marked_number(sign: char) -> Option<usize> {
-        let code = u32::from(sign) as usize;
-        match code {
-            0x2460..=0x2473 => Some(code - 0x2460 + 1),
-            0x3251..=0x325F => Some(code - 0x3251 + 21),
-            0x32B1..=0x32BF => Some(code - 0x32B1 + 36),
-            _ => None,
-        }
+        format!("op{number}")
     }
 }
 
@@ -206,14 +174,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn marks_are_circled_as_far_as_unicode_goes() {
+    fn labels_are_the_same_in_every_style() {
         let style = Style::default();
-        for number in 1..=50 {
-            let sign: Vec<char> = style.mark(number).chars().collect();
-            assert_eq!((sign.len(), Style::marked_number(sign[0])), (1, Some(number)));
-        }
-        assert_eq!((style.mark(1), style.mark(50), style.mark(51)), ("①".into(), "㊿".into(), "(51)".into()));
-        assert_eq!(Style { ascii: true, ..style }.mark(3), "(3)");
+        assert_eq!((style.mark(1), style.mark(51)), ("op1".into(), "op51".into()));
+        assert_eq!(Style { ascii: true, ..style }.mark(3), "op3");
     }
 
     #[test]

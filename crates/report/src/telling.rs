@@ -10,17 +10,17 @@
 //! doing are decided here.
 
 use anachron_checker::explain::Explanation;
-use anachron_checker::{CheckOptions, Core, Decision, Extent, Judgement, PartVerdict, Verdict};
+use anachron_checker::{CheckOptions, Core, Extent, Judgement, PartVerdict, Verdict};
 use anachron_history::{History, Timestamp};
 use anachron_trace::Event;
 use anachron_vocabulary::{OperationId, Piece};
 
 use crate::caption::fill;
-use crate::cause::refused;
+use crate::cause::{Detail, chain};
 use crate::number::{count, thousands};
 use crate::verdict::Placed;
 use crate::words::{counted, origin};
-use crate::{Account, CauseLine, Clash, Marks, NodeName, Picture, Style, Window, cause};
+use crate::{Account, CauseLine, Clash, Marks, NodeName, Picture, Style, Window};
 
 /// An order of more operations than this is not numbered.
 const NUMBERED_ORDER: usize = 20;
@@ -61,8 +61,8 @@ impl<'a> Telling<'a> {
         let Extent { wrong, stale, reads, answers, first, last, complete } = extent;
         let at = |time| counted(self.history, self.origin(), time, style);
         let least = if complete { "" } else { "At least " };
-        let of = count(answers as u64, if reads { "read" } else { "answer" });
-        let wrong_or_stale = if stale == wrong { "stale" } else { "wrong" };
+        let of = count(answers as u64, if reads { "read" } else { "result" });
+        let wrong_or_stale = if stale == wrong { "stale" } else { "anomalous" };
         let among_them = match stale {
             0 => String::new(),
             all if all == wrong => String::new(),
@@ -129,12 +129,12 @@ impl<'a> Telling<'a> {
 
     /// What the servers were doing: on the way to a wrong answer, or where they refused one. Empty without a trace.
     pub fn cause(&self, style: Style) -> Vec<CauseLine> {
-        let picture = self.picture(Window::Auto, style);
-        match self.judgement.decision() {
-            Decision::NotLinearizable => cause(&picture),
-            Decision::Linearizable => refused(&picture),
-            Decision::Undecided => Vec::new(),
-        }
+        chain(&self.picture(Window::Auto, style), self.judgement.decision(), Detail::Full)
+    }
+
+    /// Returns the few most important events of [`cause`](Self::cause), without details that the timeline shows.
+    pub fn brief_cause(&self, style: Style) -> Vec<CauseLine> {
+        chain(&self.picture(Window::Auto, style), self.judgement.decision(), Detail::Brief)
     }
 
     /// How many operations of a run were answered, and from when on none was.
@@ -155,7 +155,7 @@ impl<'a> Telling<'a> {
     /// The violation in one line.
     pub fn headline(&self) -> &'a str {
         self.explanation
-            .map_or("no order of these operations works", |explanation| explanation.headline.as_str())
+            .map_or("these operations have no linearization", |explanation| explanation.headline.as_str())
     }
 
     /// The proof, step by step.

@@ -55,10 +55,6 @@ pub fn sentence(text: &str, style: Style) -> String {
         return out + sign;
     }
     for c in text.chars() {
-        if let Some(number) = Style::marked_number(c) {
-            out.push_str(&style.mark(number));
-            continue;
-        }
         let plain = match c {
             '→' => "->",
             '–' | '—' | '−' | '·' => "-",
@@ -148,8 +144,17 @@ pub fn value(value: &Value, style: Style) -> String {
         Value::Null => "null".to_owned(),
         Value::Integer(number) => number.to_string(),
         Value::List(values) => {
-            let shown: Vec<String> = values.iter().map(|one| self::value(one, style)).collect();
-            format!("[{}]", shown.join(", "))
+            let mut out = String::from('[');
+            for (index, element) in values.iter().enumerate() {
+                if index > 0 {
+                    out.push_str(", ");
+                }
+                if out.len() > LONGEST {
+                    return out + style.glyphs().cut;
+                }
+                out.push_str(&self::value(element, style));
+            }
+            out + "]"
         }
         // A literal keeps the backslashes of its own notation.
         Value::Literal(text) => {
@@ -233,7 +238,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     lines
 }
 
-/// `text` with every line broken that is wider than `columns`. A command to copy (`replay  anachron run …`) stays in one piece,
+/// `text` with every line broken that is wider than `columns`. A command to copy (`Replay: anachron run …`) stays in one piece,
 /// and a long label before it gets a line of its own.
 pub fn fold(text: &str, columns: usize) -> Cow<'_, str> {
     if text.lines().all(|line| width(line) <= columns) {

@@ -1,19 +1,25 @@
-//! The verdict in words: what was found, why, and how to see it again.
+//! Formats verdicts and their evidence.
 //!
-//! Why it exists: this is the text most people ever see of Anachron. It opens with the answer, then the proof, then,
-//! apart and named as such, the story of the servers.
+//! ```text
+//! ✗ NOT LINEARIZABLE: stale read
+//!   Client B read X=5 after X=10 had been written.
 //!
-//! What it promises: three verdicts that can't be taken for each other by sign, word or colour; *not decided* says
-//! that it is neither pass nor fail, how far it got, and what to try.
+//! Counterexample (3 of 5 operations):
+//!   1. …
+//! ```
+//!
+//! The verdict always comes first. A blank line separates it from the evidence, so [`split`] can make room for a timeline. The
+//! length of the text is bounded, whatever the size of the history.
 
-use anachron_history::{History, Timestamp, get_no_answer};
+use anachron_history::{History, Timestamp};
 use anachron_vocabulary::{Key, OperationId, Outcome, VirtualTime};
 
+use crate::account::capital;
 use crate::cause::CauseLine;
 use crate::number::{count, thousands};
 use crate::style::{Ink, Style};
 use crate::text::{cut, pad, safe, sentence, width, wrap};
-use crate::words::{counted, phrase, rounded, true_time};
+use crate::words::{counted, interval, phrase, rounded, true_time};
 
 /// Orders longer than this are not printed whole.
 const WHOLE_ORDER: usize = 20;
@@ -26,7 +32,7 @@ const PROOF_HEAD: usize = 6;
 /// …and this many from its end, where the contradiction is.
 const PROOF_TAIL: usize = 4;
 /// A sentence is cut after this many columns: a value of a megabyte must not bury the verdict.
-const LONGEST_SENTENCE: usize = 1200;
+const LONGEST_SENTENCE: usize = 480;
 
 /// A violation, ready to be told. The proof's words come from the judge, which has checked them.
 #[derive(Clone, Copy, Debug)]
@@ -45,54 +51,39 @@ pub struct Violation<'a> {
     pub cause: &'a [CauseLine],
 }
 
-/// `✗ NOT linearizable`, the proof, the story.
+/// Splits the text of a verdict into the verdict itself and its evidence, which may be empty.
+pub fn split(text: &str) -> (&str, &str) {
+    text.find("\n\n").map_or((text, ""), |at| (&text[..=at], &text[at + 2..]))
+}
+
+/// Formats a violation: the verdict, the counterexample and the cause.
 pub fn violation(found: &Violation<'_>, style: Style) -> String {
     let glyphs = style.glyphs();
-    let mut out: Vec<String> = Vec::new();
-    let badge = format!("{} NOT linearizable", glyphs.wrong);
+    let badge = style.paint(Ink::Violation, &format!("{} NOT LINEARIZABLE", glyphs.wrong));
     let headline = cut(&sentence(found.headline, style), LONGEST_SENTENCE, style);
-    let mut lines = wrap(&headline, style.columns().saturating_sub(width(&badge) + 2).max(20)).into_iter();
-    let indent = " ".repeat(width(&badge) + 2);
-    let first = lines.next().unwrap_or_default();
-    out.push(format!("{}  {first}", style.paint(Ink::Violation, &badge)).trim_end().to_owned());
-    for line in lines {
-        out.push(format!("{indent}{line}"));
-    }
-    let count_said = found.sentences.len();
-    let left_out = if count_said > WHOLE_PROOF { PROOF_HEAD..count_said - PROOF_TAIL } else { 0..0 };
-    for (index, said) in found.sentences.iter().enumerate() {
-        if !left_out.contains(&index) {
-            numbered(&mut out, &format!("{}.", index + 1), said, style);
-        } else if index == left_out.start {
-            let more =
-                format!("{} more like these, all of them in JSON Lines", thousands(left_out.len() as u64));
-            out.push(format!("  {} {}", glyphs.cut, style.paint(Ink::Dim, &more)));
-        }
-    }
-    let enough = if found.core >= found.operations && found.minimal {
-        match found.core {
-            1 => "The one operation shows it.".to_owned(),
-            all => format!("All {} are needed to show it.", count(all as u64, "operation")),
-        }
-    } else {
-        let named = (1..=found.core).take_while(|&number| {
-            let mark = Style::default().mark(number);
-            found.sentences.iter().any(|said| said.contains(&mark))
-        });
-        let more = match found.core - named.count() {
-            all if all == found.core => String::new(),
-            0 => String::new(),
-            more => format!(": the numbered ones and {more} more"),
-        };
-        format!(
-            "{} of {} {} enough to show it (checked){more}.",
-            thousands(found.core as u64),
-            count(found.operations as u64, "operation"),
-            if found.core == 1 { "is" } else { "are" }
-        )
+    let (title, summary) = match headline.split_once(": ") {
+        Some((anomaly, summary)) => (format!("{badge}: {}", uncapitalized(anomaly)), summary),
+        None => (badge, headline.as_str()),
     };
-    let smaller = if found.minimal { "" } else { " There may be a shorter proof." };
-    paragraph(&mut out, &format!("{enough}{smaller}"), Ink::Dim, style);
+    let mut out = vec![title];
+    paragraph(&mut out, &format!("{}.", capital(summary.trim_end_matches('.'))), Ink::Plain, style);
+    out.push(String::new());
+    out.extend(counterexample_heading(found.core, found.operations, found.minimal, style));
+    let steps = found.sentences.len();
+    let omitted = if steps > WHOLE_PROOF { PROOF_HEAD..steps - PROOF_TAIL } else { 0..0 };
+    for (index, step) in found.sentences.iter().enumerate() {
+        if !omitted.contains(&index) {
+            numbered(&mut out, &format!("{}.", index + 1), step, style);
+        } else if index == omitted.start {
+            let more = count(omitted.len() as u64, "more step");
+            paragraph(
+                &mut out,
+                &format!("{} and {more} (see `--output jsonl`)", glyphs.cut),
+                Ink::Dim,
+                style,
+            );
+        }
+    }
     let mut text = finish(&out);
     if !found.cause.is_empty() {
         text.push('\n');
@@ -101,30 +92,60 @@ pub fn violation(found: &Violation<'_>, style: Style) -> String {
     text
 }
 
+/// Lowers the first letter of a title, unless it starts with an acronym.
+fn uncapitalized(title: &str) -> String {
+    match title.as_bytes() {
+        [first @ b'A'..=b'Z', b'a'..=b'z', ..] => {
+            format!("{}{}", char::from(first.to_ascii_lowercase()), &title[1..])
+        }
+        _ => title.to_owned(),
+    }
+}
+
+/// Returns the lines of `Counterexample (3 of 5 operations):`.
+pub(crate) fn counterexample_heading(
+    size: usize,
+    total: usize,
+    is_minimal: bool,
+    style: Style,
+) -> Vec<String> {
+    let caveat = if is_minimal { "" } else { ", may not be minimal" };
+    let (size, total) = (thousands(size as u64), count(total as u64, "operation"));
+    heading(&format!("Counterexample ({size} of {total}{caveat}):"), style)
+}
+
+fn heading(text: &str, style: Style) -> Vec<String> {
+    wrap(text, style.columns()).iter().map(|line| style.paint(Ink::Strong, line)).collect()
+}
+
 fn finish(lines: &[String]) -> String {
     lines.iter().flat_map(|line| [line.as_str(), "\n"]).collect()
 }
 
-/// The cause chain under its title.
+/// Formats the events that led to a violation.
 pub fn story(cause: &[CauseLine], style: Style) -> String {
-    let title = "What the servers were doing";
-    let label = "(a story from the trace, not part of the proof)";
-    let (title_painted, paint) = (style.paint(Ink::Strong, title), |line: &str| style.paint(Ink::Dim, line));
-    let out = if width(title) + 1 + width(label) <= style.columns() {
-        vec![format!("{title_painted} {}", paint(label))]
-    } else {
-        let label = wrap(label, style.columns());
-        std::iter::once(title_painted).chain(label.iter().map(|line| paint(line))).collect()
-    };
-    let lines: Vec<(VirtualTime, &str)> = cause.iter().map(|line| (line.at, &*line.text)).collect();
-    finish(&out) + &timed(&lines, style)
+    titled("Cause (from the trace):", cause, style)
+}
+
+/// Formats the notable events of a run without a violation.
+pub fn key_events(events: &[CauseLine], style: Style) -> String {
+    titled("Key events (from the trace):", events, style)
+}
+
+fn titled(title: &str, events: &[CauseLine], style: Style) -> String {
+    let lines: Vec<(VirtualTime, &str)> = events.iter().map(|line| (line.at, &*line.text)).collect();
+    finish(&heading(title, style)) + &timed(&lines, style)
 }
 
 /// Sentences with their times before them.
 pub(crate) fn timed(lines: &[(VirtualTime, impl AsRef<str>)], style: Style) -> String {
     let mut out = Vec::new();
-    let times: Vec<String> =
-        lines.iter().map(|(at, _)| true_time(VirtualTime(rounded(at.0)), style)).collect();
+    // Whole milliseconds get a decimal too, so that the column lines up.
+    let time = |at: VirtualTime| match true_time(VirtualTime(rounded(at.0)), style) {
+        whole if !whole.contains('.') => whole.replace(" ms", ".0 ms"),
+        time => time,
+    };
+    let times: Vec<String> = lines.iter().map(|(at, _)| time(*at)).collect();
     let widest = times.iter().map(|time| width(time)).max().unwrap_or(0);
     for ((_, said), time) in lines.iter().zip(&times) {
         let text = wrap(said.as_ref(), style.columns().saturating_sub(widest + 4).max(20));
@@ -149,7 +170,7 @@ pub struct Placed<'a> {
     pub order: &'a [OperationId],
 }
 
-/// `✓ linearizable`, and the order, whole for small histories.
+/// Formats a pass: the verdict and a linearization, which is abbreviated for large histories.
 pub fn linearizable(history: &History, placed: &[Placed<'_>], style: Style) -> String {
     linearizable_since(Timestamp(0), history, placed, style)
 }
@@ -161,6 +182,11 @@ pub fn linearizable_since(
     placed: &[Placed<'_>],
     style: Style,
 ) -> String {
+    let badge = style.paint(Ink::Good, &format!("{} LINEARIZABLE", style.glyphs().right));
+    format!("{badge}\n\n{}", linearization(origin, history, placed, style))
+}
+
+fn linearization(origin: Timestamp, history: &History, placed: &[Placed<'_>], style: Style) -> String {
     let glyphs = style.glyphs();
     let unknown = history.records.iter().filter(|record| record.outcome == Outcome::Unknown).count();
     let total: usize = placed.iter().map(|part| part.order.len()).sum();
@@ -169,12 +195,12 @@ pub fn linearizable_since(
         .flat_map(|part| part.order)
         .filter(|&&id| history.record(id).outcome == Outcome::Unknown)
         .count();
-    let badge = style.paint(Ink::Good, &format!("{} linearizable", glyphs.right));
-    let objects = match placed.len() {
-        0 | 1 => "here is one order".to_owned(),
-        objects => format!("here is one order for each of {objects} objects"),
+    let operations = count(total as u64, "operation");
+    let title = match placed.len() {
+        0 | 1 => format!("Linearization ({operations}):"),
+        objects => format!("Linearizations of {} ({operations}):", count(objects as u64, "object")),
     };
-    let mut out = vec![format!("{badge}: {objects} ({})", count(total as u64, "operation"))];
+    let mut out = heading(&title, style);
     let several = placed.len() > 1;
     let shown = if total > WHOLE_ORDER { ORDER_HEAD } else { total };
     let mut left = shown;
@@ -198,7 +224,7 @@ pub fn linearizable_since(
         let widths = [widest(0), widest(1), widest(2)];
         for line in &lines {
             let joined = format!(
-                "  {} {}  {}  {}",
+                "  {}  {}  {}  {}",
                 pad(&line[0], widths[0]),
                 pad(&line[1], widths[1]),
                 pad(&line[2], widths[2]),
@@ -208,13 +234,13 @@ pub fn linearizable_since(
         }
     }
     if total > shown {
-        let more = format!("  {} {} more, in order", glyphs.cut, thousands((total - shown) as u64));
+        let more = format!("  {} and {} more", glyphs.cut, thousands((total - shown) as u64));
         out.push(style.paint(Ink::Dim, &more));
     }
     if unknown > 0 {
         let text = format!(
-            "{} timed out: {} taken to have happened, {} left out.",
-            thousands(unknown as u64),
+            "{} timed out; the linearization includes {} and omits {}.",
+            count(unknown as u64, "operation"),
             thousands(assumed as u64),
             thousands((unknown - assumed) as u64)
         );
@@ -223,26 +249,23 @@ pub fn linearizable_since(
     finish(&out)
 }
 
-/// `○ no answer`: whom the run is about, and the order of the answers that others got. `unanswered` are names of clients.
+/// Formats a linearizable run in which the clients named in `unanswered` received no response.
 pub fn no_answer(history: &History, unanswered: &[String], placed: &[Placed<'_>], style: Style) -> String {
-    let names: Vec<String> = unanswered.iter().map(|name| cut(&safe(name, style), 40, style)).collect();
-    let badge = format!("{} no answer", style.no_answer());
-    let said = format!(
-        "{}. Nothing wrong was said to {}, because nothing was said.",
-        get_no_answer(&names),
-        if names.len() == 1 { "it" } else { "them" }
-    );
-    let lead = width(&badge) + 2;
-    let mut out = Vec::new();
-    for (index, line) in wrap(&said, style.columns().saturating_sub(lead).max(20)).iter().enumerate() {
-        let before =
-            if index == 0 { format!("{}  ", style.paint(Ink::Unknown, &badge)) } else { " ".repeat(lead) };
-        out.push(format!("{before}{line}"));
+    const MAX_NAMES: usize = 8;
+    let names = unanswered.iter().take(MAX_NAMES).map(|name| cut(&safe(name, style), 40, style));
+    let mut names: Vec<String> = names.collect();
+    if unanswered.len() > MAX_NAMES {
+        names.push(count((unanswered.len() - MAX_NAMES) as u64, "other"));
     }
-    let all: usize = placed.iter().map(|part| part.order.len()).sum();
-    out.push(format!("  The other answers have an order ({}):", count(all as u64, "operation")));
-    let order = linearizable(history, placed, style);
-    finish(&out) + order.split_once('\n').map_or("", |(_, below)| below)
+    let clients = match names.as_slice() {
+        [] => "Some clients".to_owned(),
+        [only] => format!("Client {only}"),
+        [first @ .., last] => format!("Clients {} and {last}", first.join(", ")),
+    };
+    let mut out =
+        vec![style.paint(Ink::Unknown, &format!("{} LINEARIZABLE, BUT UNAVAILABLE", style.no_answer()))];
+    paragraph(&mut out, &format!("{clients} received no successful response."), Ink::Plain, style);
+    format!("{}\n{}", finish(&out), linearization(Timestamp(0), history, placed, style))
 }
 
 /// Mark, client, operation, interval.
@@ -254,10 +277,10 @@ fn placed_line(
     style: Style,
 ) -> [String; 4] {
     let record = history.record(id);
-    let at = |time| counted(history, origin, time, style);
+    let since = |time: Timestamp| time.0.saturating_sub(origin.0);
     let interval = match record.returned() {
-        Some(end) => format!("{} {} {}", at(record.call), style.glyphs().dash, at(end)),
-        None => format!("{} {} ? (timed out)", at(record.call), style.glyphs().dash),
+        Some(end) => interval(history.time_unit, since(record.call), since(end), style),
+        None => format!("called at {}, timed out", counted(history, origin, record.call, style)),
     };
     [
         style.mark(number),
@@ -282,17 +305,17 @@ pub struct Undecided<'a> {
     pub advice: &'a str,
 }
 
-/// `? not decided`: how far, and what to try.
+/// Formats an undecided verdict: how far the search got, and what to try.
 pub fn undecided(far: &Undecided<'_>, style: Style) -> String {
-    let mut out = vec![style.paint(Ink::Unknown, "? not decided")];
+    let mut out = vec![style.paint(Ink::Unknown, "? UNDECIDED")];
     let reached = format!(
-        "Stopped by {} after {}.",
+        "The search was stopped by {} after {}.",
         safe(far.limit, style),
         count(far.configurations, "configuration")
     );
     paragraph(&mut out, &reached, Ink::Plain, style);
     let text = format!(
-        "Longest order found: {} of {}. This is neither pass nor fail.",
+        "The longest partial linearization has {} of {}. The history may or may not be linearizable.",
         thousands(far.placed as u64),
         count(far.required as u64, "operation")
     );
@@ -356,9 +379,9 @@ mod tests {
             violation(&found, Style::default())
         };
         let short = told(12);
-        assert!(short.contains("  12. Fact 12.") && !short.contains("more like these"), "{short}");
+        assert!(short.contains("  12. Fact 12.") && !short.contains("more steps"), "{short}");
         let long = told(30);
-        assert!(long.contains("  … 20 more like these, all of them in JSON Lines\n"), "{long}");
+        assert!(long.contains("  … and 20 more steps (see `--output jsonl`)\n"), "{long}");
         assert_eq!(long.matches("Fact").count(), 10, "{long}");
         assert!(long.contains(" 1. Fact 1.") && long.contains("30. Fact 30."), "{long}");
     }

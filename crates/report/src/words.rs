@@ -1,18 +1,17 @@
-//! An operation in a few characters, a moment in its unit.
+//! Formats operations, logical clocks and times.
 //!
-//! Why it exists: the picture, the verdict and the cause chain speak of the same operations and must call them the
-//! same: `w1` and `r→1` where there is room for a few characters, `write x=1` in a sentence.
+//! The timeline, the verdict and the cause chain all use these functions, so an operation has the same name everywhere.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
 use anachron_history::{History, Record, TimeUnit, Timestamp};
-use anachron_node::Naming;
+use anachron_node::{Clock, Naming, Writer};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Step, Value, VirtualDuration, VirtualTime,
 };
 
 use crate::NodeName;
+use crate::number::thousands;
 use crate::style::{Ink, Style};
 use crate::text::{cut, safe, value};
 
@@ -21,142 +20,119 @@ const LABEL_PART: usize = 12;
 /// Values and names in a sentence are cut to this many columns.
 const SENTENCE_PART: usize = 40;
 
-/// The label of an operation in the picture; with its key if the history has several.
+/// The number of steps of a transaction that are spelled out.
+const MAX_STEPS: usize = 4;
+
+/// Returns the timeline label of an operation: `write 5`, or `write x=5` if the history has several keys.
 pub(crate) fn label(history: &History, record: &Record, style: Style) -> String {
-    let show = |v: &Value| cut(&value(v, style), LABEL_PART, style);
-    let key = if history.keys.len() > 1 {
-        Some(cut(&safe(history.key_name(record.key), style), LABEL_PART, style))
-    } else {
-        None
-    };
-    let arrow = style.glyphs().arrow;
-    let on = |name: &str| key.as_ref().map_or_else(|| name.to_owned(), |key| format!("{name} {key}"));
-    match (&record.operation, &record.outcome) {
-        (Operation::Read, Outcome::Ok(Reply::Value(found))) => format!("{}{arrow}{}", on("r"), show(found)),
-        (Operation::Read, _) => on("r"),
-        (Operation::Write(written), _) => {
-            let shown = show(written);
-            let gap = if shown.starts_with(|c: char| c.is_alphabetic() || c == '"') { " " } else { "" };
-            key.as_ref().map_or_else(|| format!("w{gap}{shown}"), |key| format!("w {key}={shown}"))
-        }
-        (Operation::CompareAndSet { expected, new }, outcome) => {
-            let no = if *outcome == Outcome::Ok(Reply::Answer(false)) { " no" } else { "" };
-            format!("{} {}{arrow}{}{no}", on("cas"), show(expected), show(new))
-        }
-        (Operation::Append(piece), _) => format!("{} {}", on("app"), show(piece)),
-        (Operation::Acquire, Outcome::Ok(Reply::Value(token))) => format!("{} #{}", on("acq"), show(token)),
-        (Operation::Acquire, _) => on("acq"),
-        (Operation::Release, _) => on("rel"),
-        (Operation::ReleaseToken(token), _) => format!("{} #{token}", on("rel")),
-        (Operation::MultiRead(names), outcome) => {
-            let names = names.iter().map(|name| safe(name, style)).collect::<Vec<_>>().join(",");
-            let found = answered(outcome, &show);
-            if found.is_empty() { format!("r {names}") } else { format!("r {names}{arrow}{found}") }
-        }
-        (Operation::MultiWrite(pairs), _) => {
-            let pair = |(name, to): &(Arc<str>, Value)| format!("{}={}", safe(name, style), show(to));
-            format!("w {}", pairs.iter().map(pair).collect::<Vec<_>>().join(","))
-        }
-        (Operation::Transaction(steps), outcome) => transaction(steps, outcome, &show, style),
-        (other, outcome) => {
-            let asked = other.arguments_shown(show);
-            let found = answered(outcome, &show);
-            let gap = if found.is_empty() { "" } else { arrow };
-            format!("{}{asked}{gap}{found}", on(short_name(other)))
-        }
+    let key = if history.keys.len() > 1 { history.key_name(record.key) } else { "" };
+    let text = describe(record, key, LABEL_PART, style);
+    match record.outcome {
+        Outcome::Ok(_) => text,
+        Outcome::Failed => text + " (failed)",
+        Outcome::Unknown if record.end.is_some() => text + " (timed out)",
+        Outcome::Unknown => text + " (pending)",
     }
 }
 
-/// What a transaction did, step by step: `r x→1, w y=2`.
-fn transaction(steps: &[Step], outcome: &Outcome, show: &impl Fn(&Value) -> String, style: Style) -> String {
-    let arrow = style.glyphs().arrow;
-    let answers = match outcome {
-        Outcome::Ok(Reply::Value(Value::List(answers))) => &**answers,
-        _ => &[],
-    };
-    let step = |(index, step): (usize, &Step)| {
-        let name = safe(step.register(), style);
-        match (step, answers.get(index)) {
-            (Step::Read(_), Some(found)) => format!("r {name}{arrow}{}", show(found)),
-            (Step::Read(_), None) => format!("r {name}"),
-            (Step::Write(_, to), _) => format!("w {name}={}", show(to)),
-            (Step::Append(_, piece), _) => format!("app {name} {}", show(piece)),
-        }
-    };
-    steps.iter().enumerate().map(step).collect::<Vec<_>>().join(", ")
-}
-
-/// An operation in a sentence: `write x=1`, `read x→1`, `cas x 1→2`, `acquire the lock`.
+/// Describes an operation for use in a sentence: `write x=1`, `read x=1`, `CAS x 1→2`.
 pub(crate) fn phrase(history: &History, id: OperationId, style: Style) -> String {
     let record = history.record(id);
-    let show = |v: &Value| cut(&value(v, style), SENTENCE_PART, style);
-    let name = history.key_name(record.key);
-    let key = if name.is_empty() { "it".to_owned() } else { cut(&safe(name, style), SENTENCE_PART, style) };
+    describe(record, history.key_name(record.key), SENTENCE_PART, style)
+}
+
+/// Describes an operation and its result. An empty `key` is omitted; names and values are truncated to `columns`.
+fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String {
+    let show = |v: &Value| cut(&value(v, style), columns, style);
+    let name = |text: &str| cut(&safe(text, style), columns, style);
+    let key = name(key);
+    let object = |before: &str| if key.is_empty() { String::new() } else { format!("{before}{key}") };
+    let assigned = |v: &Value| if key.is_empty() { show(v) } else { format!("{key}={}", show(v)) };
     let arrow = style.glyphs().arrow;
-    match (&record.operation, &record.outcome) {
-        (Operation::Read, Outcome::Ok(Reply::Value(found))) => format!("read {key}{arrow}{}", show(found)),
-        (Operation::Read, _) => format!("read {key}"),
-        (Operation::Write(written), _) => format!("write {key}={}", show(written)),
-        (Operation::CompareAndSet { expected, new }, outcome) => {
-            let no = if *outcome == Outcome::Ok(Reply::Answer(false)) { " (refused)" } else { "" };
-            format!("cas {key} {}{arrow}{}{no}", show(expected), show(new))
-        }
-        (Operation::Append(piece), _) => format!("append {} to {key}", show(piece)),
-        (Operation::Transaction(steps), outcome) => transaction(steps, outcome, &show, style),
-        (Operation::Acquire, _) => format!("acquire {key}"),
-        (Operation::Release, _) => format!("release {key}"),
-        (Operation::ReleaseToken(token), _) => format!("release {key} (token {token})"),
-        (other, outcome) => {
-            let found = answered(outcome, &show);
-            let gap = if found.is_empty() { "" } else { arrow };
-            format!("{}{gap}{found}", asked_of(other, &key, &show))
-        }
-    }
-}
-
-/// What is asked of a collection, a leadership or several registers: `enqueue 1 in q`, `dequeue from q`.
-fn asked_of(operation: &Operation, key: &str, show: &impl Fn(&Value) -> String) -> String {
-    let name = operation.name();
-    match operation {
-        Operation::Enqueue(element) => format!("enqueue {} in {key}", show(element)),
-        Operation::Insert(element) => format!("insert {} into {key}", show(element)),
-        Operation::Add(element) => format!("add {} to {key}", show(element)),
-        Operation::Remove(element) => format!("remove {} from {key}", show(element)),
-        Operation::Contains(element) => format!("look for {} in {key}", show(element)),
-        Operation::Dequeue | Operation::Pop => format!("{name} from {key}"),
-        Operation::ExtractMin => format!("take the smallest from {key}"),
-        Operation::Increment(amount) => format!("increment {key} by {amount}"),
-        Operation::Claim(candidate) => format!("claim {key} for {}", show(candidate)),
-        Operation::Resign(leader) => format!("resign {key} for {}", show(leader)),
-        Operation::Delete => format!("delete {key}"),
-        other => format!("{name}{} on {key}", other.arguments_shown(show)),
-    }
-}
-
-/// What an operation answered, if it told anything.
-fn answered(outcome: &Outcome, show: &impl Fn(&Value) -> String) -> String {
-    match outcome {
-        Outcome::Ok(Reply::Value(value)) => show(value),
-        Outcome::Ok(Reply::Answer(true)) => "yes".to_owned(),
-        Outcome::Ok(Reply::Answer(false)) => "no".to_owned(),
+    let result = match &record.outcome {
+        Outcome::Ok(Reply::Value(value)) => format!(" {arrow} {}", show(value)),
+        Outcome::Ok(Reply::Answer(answer)) => format!(" {arrow} {answer}"),
         Outcome::Ok(Reply::Done) | Outcome::Failed | Outcome::Unknown => String::new(),
+    };
+    match (&record.operation, &record.outcome) {
+        (Operation::Read, Outcome::Ok(Reply::Value(found))) => format!("read {}", assigned(found)),
+        (Operation::Write(written), _) => format!("write {}", assigned(written)),
+        (Operation::CompareAndSet { expected, new }, outcome) => {
+            let mismatch = if *outcome == Outcome::Ok(Reply::Answer(false)) { " (mismatch)" } else { "" };
+            format!("CAS{} {}{arrow}{}{mismatch}", object(" "), show(expected), show(new))
+        }
+        (Operation::Acquire, Outcome::Ok(Reply::Value(token))) => {
+            format!("acquire{} (token {})", object(" "), show(token))
+        }
+        (Operation::ReleaseToken(token), _) => format!("release{} (token {token})", object(" ")),
+        (Operation::MultiRead(keys), _) => {
+            format!("read {}{result}", abbreviated(keys.iter().map(|key| name(key))))
+        }
+        (Operation::MultiWrite(pairs), _) => {
+            let pairs = pairs.iter().map(|(key, written)| format!("{}={}", name(key), show(written)));
+            format!("write {}", abbreviated(pairs))
+        }
+        (Operation::Transaction(steps), outcome) => {
+            let results = match outcome {
+                Outcome::Ok(Reply::Value(Value::List(results))) => &**results,
+                _ => &[],
+            };
+            abbreviated(steps.iter().enumerate().map(|(index, step)| {
+                let key = name(step.register());
+                match (step, results.get(index)) {
+                    (Step::Read(_), Some(found)) => format!("read {key}={}", show(found)),
+                    (Step::Read(_), None) => format!("read {key}"),
+                    (Step::Write(_, written), _) => format!("write {key}={}", show(written)),
+                    (Step::Append(_, element), _) => format!("append {} to {key}", show(element)),
+                }
+            }))
+        }
+        (operation, _) => {
+            let preposition = match operation {
+                Operation::Append(_) | Operation::Add(_) | Operation::Enqueue(_) => " to ",
+                Operation::Insert(_) => " into ",
+                Operation::Remove(_) | Operation::Dequeue | Operation::Pop | Operation::ExtractMin => {
+                    " from "
+                }
+                Operation::Read | Operation::Acquire | Operation::Release | Operation::Delete => " ",
+                _ => " on ",
+            };
+            format!("{}{}{}{result}", operation.name(), operation.arguments_shown(show), object(preposition))
+        }
     }
 }
 
-/// The name of an operation in a picture, where space is scarce.
-fn short_name(operation: &Operation) -> &'static str {
-    match operation {
-        Operation::Delete => "del",
-        Operation::Enqueue(_) => "enq",
-        Operation::Dequeue => "deq",
-        Operation::Increment(_) => "inc",
-        Operation::Insert(_) => "ins",
-        Operation::ExtractMin => "min",
-        Operation::Contains(_) => "has",
-        Operation::Remove(_) => "rem",
-        Operation::AcquireAs(_) | Operation::AcquirePermits(_) => "acq",
-        Operation::ReleaseAs(_) | Operation::ReleasePermits(_) => "rel",
-        other => other.name(),
+/// Joins the first few items with commas and counts the rest, which are never formatted.
+fn abbreviated(items: impl ExactSizeIterator<Item = String>) -> String {
+    let omitted = items.len().saturating_sub(MAX_STEPS);
+    let text = items.take(MAX_STEPS).collect::<Vec<_>>().join(", ");
+    if omitted == 0 { text } else { format!("{text} and {} more", thousands(omitted as u64)) }
+}
+
+/// Formats a logical clock: `(2, B)` for a Lamport timestamp, `{A:3, B:1}` for a version vector.
+pub(crate) fn clock(clock: &Clock, names: &dyn Naming) -> String {
+    let entry = |(writer, count): &(Writer, u64)| match writer {
+        Writer::Node(node, None) => format!("{}:{count}", names.node(*node)),
+        Writer::Node(node, Some(disk)) => {
+            format!("{} (disk {:04x}):{count}", names.node(*node), disk & 0xFFFF)
+        }
+        Writer::Client(client) => format!("{}:{count}", names.client(*client)),
+    };
+    let vector = |entries: &[(Writer, u64)]| {
+        format!("{{{}}}", entries.iter().map(entry).collect::<Vec<_>>().join(", "))
+    };
+    match clock {
+        Clock::Stamp { counter: number @ 1.., node } | Clock::Ballot { round: number, node } => {
+            format!("({number}, {})", names.node(*node))
+        }
+        Clock::Stamp { .. } => "0".to_owned(),
+        Clock::Wall { nanoseconds, counter, node } => {
+            let time = moment(TimeUnit::Nanoseconds, Timestamp(*nanoseconds), Style::default());
+            let counter = if *counter > 0 { format!(", {counter}") } else { String::new() };
+            format!("({time}{counter}, {})", names.node(*node))
+        }
+        Clock::Vector(entries) => vector(entries),
+        Clock::Dotted { dot, past } => format!("{} after {}", entry(dot), vector(past)),
     }
 }
 
@@ -226,6 +202,23 @@ pub fn with_node_names(text: &str, names: &dyn Naming) -> String {
 pub(crate) fn rounded(nanoseconds: u64) -> u64 {
     const TENTH: u64 = 100_000;
     if nanoseconds < 10 * TENTH { nanoseconds } else { (nanoseconds + TENTH / 2) / TENTH * TENTH }
+}
+
+/// Formats the times from `from` to `to` for a reader: `8.0–10.1 ms`, `events 3–7`.
+pub(crate) fn interval(unit: TimeUnit, from: i64, to: i64, style: Style) -> String {
+    const TENTH_MS: i64 = 100_000;
+    let dash = style.glyphs().dash;
+    let millis = |time: i64| {
+        let tenths = time.saturating_add(TENTH_MS / 2) / TENTH_MS;
+        format!("{}.{}", tenths / 10, tenths % 10)
+    };
+    match unit {
+        TimeUnit::Nanoseconds if from >= 0 && to.saturating_sub(from) >= 5 * TENTH_MS => {
+            format!("{}{dash}{} ms", millis(from), millis(to))
+        }
+        TimeUnit::EventIndex => format!("events {from}{dash}{to}"),
+        _ => format!("{} to {}", moment(unit, Timestamp(from), style), moment(unit, Timestamp(to), style)),
+    }
 }
 
 /// The colour of an operation.

@@ -28,8 +28,8 @@ use crate::progress::Progress;
 /// Orders of more operations than this are counted, not told.
 const WHOLE_ORDER: usize = 12;
 
-/// How evidence begins that lists operations which no order fits.
-const NO_ORDER: &str = "these operations fit no order";
+/// The start of evidence that lists operations without a valid order.
+const NO_ORDER: &str = "these operations";
 
 /// Grades a history that was judged.
 pub(super) fn grade(
@@ -47,11 +47,11 @@ pub(super) fn grade(
         reserved.set(if level == Level::Sequential { Duration::ZERO } else { deadline.remaining() / 2 });
         // The one before ends first, so that there are never two bars.
         progress = None;
-        progress = Some(Progress::start(&format!("grading {name}: {}", level.title()), style));
+        progress = Some(Progress::start(&format!("checking {name}: {}", level.title()), style));
     };
     let mut budget = Budget::with_stop(&mut stop).memory(deadline.memory());
     grade_judged(history, options, judgement.clone(), &mut budget, &mut begins)
-        .expect("the model judged it just now")
+        .expect("the model has already accepted this history")
 }
 
 /// Grades with the history that they are of.
@@ -81,7 +81,7 @@ impl Graded<'_> {
             }
             rungs.push(rung);
         }
-        format!("How far from linearizable:\n{}", ladder(&rungs, style))
+        format!("Consistency levels:\n{}", ladder(&rungs, style))
     }
 
     fn rung(&self, level: Level) -> Rung<'static> {
@@ -104,7 +104,7 @@ impl Graded<'_> {
             && self.measured(level).is_some()
             && line.starts_with(NO_ORDER)
         {
-            *line = format!("with less, {line}");
+            *line = format!("with a smaller bound, {line}");
         }
         let mut said = self.measured(level).or_else(|| self.reason(level)).unwrap_or_default();
         // A reason of one line stands beside the answer.
@@ -143,9 +143,9 @@ impl Graded<'_> {
         match measure {
             Measure::Least { value, too_little: None, .. } => Some(shown(*value)),
             Measure::Least { value, too_little: Some(_), .. } => {
-                Some(format!("{} is enough, less is not", shown(*value)))
+                Some(format!("{} is the smallest bound that holds", shown(*value)))
             }
-            Measure::Never(_) => Some("no number is enough".to_owned()),
+            Measure::Never(_) => Some("no bound holds".to_owned()),
             Measure::Undecided { at_least, limit } => {
                 Some(format!("at least {}; {}", shown(*at_least), limited(*limit)))
             }
@@ -170,11 +170,11 @@ impl Graded<'_> {
         let number = orders.len() as u64;
         match evidence {
             Evidence::Judgement(_) => "see above".to_owned(),
-            Evidence::Order(_) => format!("one order of {}", count(placed, "operation")),
-            Evidence::Orders(_) => format!("{}, one for each object", count(number, "order")),
-            Evidence::Views(_) => format!("{}, one for each client that reads", count(number, "order")),
-            Evidence::Versions(_) => format!("{} of writes", count(number, "order")),
-            Evidence::EveryReadFits => "every read fits".to_owned(),
+            Evidence::Order(_) => format!("a total order of {}", count(placed, "operation")),
+            Evidence::Orders(_) => format!("{}, one per object", count(number, "order")),
+            Evidence::Views(_) => format!("{}, one per reading client", count(number, "order")),
+            Evidence::Versions(_) => count(number, "version order"),
+            Evidence::EveryReadFits => "every read returns a permitted value".to_owned(),
             _ => String::new(),
         }
     }
@@ -229,7 +229,11 @@ impl Graded<'_> {
 /// Which limit was reached, and what to try.
 fn limited(reached: Limit) -> String {
     let (reached, advice) = limit(reached);
-    if advice.is_empty() { reached } else { format!("{reached}; try {advice}") }
+    if advice.is_empty() {
+        format!("stopped by {reached}")
+    } else {
+        format!("stopped by {reached}; try {advice}")
+    }
 }
 
 fn enough(measure: &Measure) -> Option<&Evidence> {

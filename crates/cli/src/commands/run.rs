@@ -1,4 +1,6 @@
-//! `anachron run`: one story, one variant, one seed.
+//! `anachron run`: runs one variant of a scenario with one seed.
+
+mod human;
 
 use std::io::Write as _;
 use std::path::Path;
@@ -11,22 +13,21 @@ use anachron_experiment::soundness::{Trouble, Unanswered};
 use anachron_experiment::{ENGINE, Ending, Experiment, Trial};
 use anachron_history::write_json_lines;
 use anachron_page::node_names;
-use anachron_report::number::{count, thousands, took};
-use anachron_report::{Style, Telling, Window, jsonl, moments, text, timeline, verdict};
-use anachron_scenario::{ExpectedVerdict, Scenario, Variant};
-use anachron_sorted::SortedSet;
-use anachron_trace::{EVENTS_MAX, Event, Fingerprint, Happening, Room, Trace};
-use anachron_vocabulary::{Blank, OperationFact, Outcome, Piece, Value, VirtualTime};
+use anachron_report::number::count;
+use anachron_report::{Style, jsonl};
+use anachron_scenario::{Scenario, Variant};
+use anachron_trace::{EVENTS_MAX, Event, Fingerprint, Room, Trace};
+use anachron_vocabulary::{Blank, OperationFact, Outcome, Piece, VirtualTime};
 use serde_json::json;
 
 use super::deadline::Deadline;
-use super::explain::invariants;
 use super::initial_writes::with_initial_writes;
+use super::isolation::{Isolation, Request};
 use super::levels::{Graded, grade};
 use super::page;
 use super::proof::{Proof, recheck};
 use super::{Count, measures, paragraph, troubles, verdict_name};
-use crate::args::RunArgs;
+use crate::args::{Format, RunArgs};
 use crate::exit::{Exit, Failure};
 use crate::interrupt::{INTERRUPTED, interrupted};
 use crate::output::{Output, note};
@@ -46,7 +47,7 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
     experiment.weighs_messages = !measured.is_empty();
     let seed = args.seed.unwrap_or(variant.seed);
     let mut files = Files::open(args)?;
-    announce(&source.scenario, variant, seed, output)?;
+    announce(&source.scenario, variant, seed, args, output)?;
 
     let start = Instant::now();
     let progress = Progress::start(&format!("running {}", source.scenario.id), output.style);
@@ -62,7 +63,8 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
         // What is there is a part, and no seed gives that part again.
         let operations = trial.run.history.records.len();
         let shown = count(operations as u64, "operation");
-        output.line(&format!("interrupted after {shown}: no verdict, and no file was written"))?;
+        output
+            .line(&format!("Interrupted after {shown}. There is no verdict, and no files were written."))?;
         output.object(|| jsonl::line("interrupted", json!({ "operations": operations })))?;
         return Ok(Exit::Interrupted);
     }
@@ -77,22 +79,23 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
         explanation: explanation.as_ref(),
     };
     let unanswered = told.told().unanswered();
-    told.captions(output)?;
-    told.picture_and_verdict(args, &unanswered, output)?;
-    told.footer(took, &trace, output)?;
+    let isolation = told.isolation(args, output.format, &deadline);
+    told.with_proof(output.style, |proof| {
+        let report =
+            human::Report { run: &told, proof, unanswered: &unanswered, isolation: isolation.as_ref() };
+        output.text(&report.text(args, output.style))?;
+        objects(proof, output)
+    })?;
+    if args.verbose {
+        output.line("")?;
+        output.text(&human::statistics(&told, took, &trace, output.style))?;
+    }
     told.limits(&trace, output)?;
     told.object(&unanswered, output)?;
     measures::of_run(&experiment, &trial, &measured, output)?;
     output.finish()?;
     if args.levels {
-        let (history, options) = (&trial.run.history, &experiment.options);
-        let id = &source.scenario.id;
-        let grades = &grade(id, history, options, &trial.judgement, &deadline, output.style);
-        let ladder = Graded { history, grades };
-        output.line("")?;
-        output.text(&ladder.text(output.style))?;
-        ladder.objects(id, output)?;
-        output.finish()?;
+        told.levels(isolation.as_ref(), &deadline, output)?;
     }
     if args.verify {
         recheck(&source.scenario.id, &trial.run.history, &experiment.options, &trial.judgement, &deadline)?;
@@ -100,7 +103,8 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, Failure> 
     // A file that can't be written costs nobody the rest.
     let page = files.report.take().map(|target| page::story(&told, args.budget.limits(), args.small, target));
     let written = files.write(&source.scenario, &trial, events).and(page.unwrap_or(Ok(())));
-    told.last_lines(args, &experiment.options, output)?;
+    output.line("")?;
+    output.text(&human::next_steps(&told, args, output.style))?;
     output.finish()?;
     written?;
 
@@ -146,7 +150,13 @@ fn room(args: &RunArgs, scenario: &Scenario, variant: &Variant) -> Room {
 }
 
 /// Says what is about to run, before it runs.
-fn announce(scenario: &Scenario, variant: &Variant, seed: u64, output: &mut Output) -> Result<(), Failure> {
+fn announce(
+    scenario: &Scenario,
+    variant: &Variant,
+    seed: u64,
+    args: &RunArgs,
+    output: &mut Output,
+) -> Result<(), Failure> {
     let version = env!("CARGO_PKG_VERSION");
     output.object(|| {
         jsonl::start(&jsonl::Start {
@@ -157,16 +167,7 @@ fn announce(scenario: &Scenario, variant: &Variant, seed: u64, output: &mut Outp
             seed: Some(seed),
         })
     })?;
-    let style = output.style;
-    let parts = [
-        scenario.id.clone(),
-        format!("variant {} ({})", variant.name, variant.strategy.name),
-        format!("seed {seed}"),
-        count(scenario.cluster.nodes.len() as u64, "node"),
-        count(scenario.clients.len() as u64, "client"),
-        format!("anachron {version}"),
-    ];
-    output.text(&verdict::footer(&parts, style))?;
+    output.text(&human::header(scenario, variant, seed, args, output.style))?;
     output.finish()?;
     Ok(())
 }
@@ -232,25 +233,22 @@ pub(super) fn drawn(source: &Source, variant: &Variant, style: Style) -> Result<
         story: told.caption(&source.scenario.story, style),
         notice: told.outcome(style).unwrap_or_else(|doubt| doubt),
         picture: told.with_proof(style, |proof| {
-            let picture = timeline(&proof.telling.picture(Window::Auto, style));
-            format!("{picture}\n{}", judged(&proof, &unanswered, style))
+            human::Report { run: &told, proof, unanswered: &unanswered, isolation: None }.summary(style)
         }),
     })
 }
 
-/// The verdict for people: a run that gave no answer to whom it is about says so first.
-fn judged(proof: &Proof<'_>, unanswered: &Unanswered, style: Style) -> String {
-    if unanswered.is_empty() {
-        return proof.text(style);
+/// Writes the operations, the walkthrough and the explanation as JSON Lines.
+fn objects(proof: Proof<'_>, output: &mut Output) -> Result<(), Failure> {
+    let (history, moments) = (proof.telling.history, &proof.account.moments);
+    for (id, _) in history.iter() {
+        output.object(|| jsonl::operation(history, id))?;
     }
-    let Telling { history, .. } = proof.telling;
-    let order = verdict::no_answer(history, &unanswered.clients, &proof.telling.orders(), style);
-    let causes = &proof.account.causes;
-    if causes.is_empty() { order } else { format!("{order}\n{}", verdict::story(causes, style)) }
+    for (index, moment) in moments.all.iter().enumerate() {
+        output.object(|| jsonl::moment(index + 1, moment, &moments.orders))?;
+    }
+    proof.objects(output)
 }
-
-/// A title beside a variant's name needs this much room, or goes below it.
-const TITLE_COLUMNS: usize = 30;
 
 /// Everything that there is to tell of a trial.
 #[derive(Clone, Copy)]
@@ -285,63 +283,34 @@ impl Told<'_> {
         self.told().caption(text, style)
     }
 
-    /// The headline, the lesson, what happens, and what comes of it here.
-    fn captions(&self, output: &mut Output) -> Result<(), Failure> {
-        let (scenario, style) = (&self.source.scenario, output.style);
-        output.line("")?;
-        output.text(&paragraph("", &scenario.title, style))?;
-        if let Some(lesson) = &scenario.lesson {
-            output.text(&paragraph("  ", lesson, style))?;
+    /// Classifies a history of transactions by isolation level, if the output needs that.
+    fn isolation(&self, args: &RunArgs, format: Format, deadline: &Deadline) -> Option<Isolation> {
+        let history = &self.trial.run.history;
+        let is_shown = matches!(format, Format::Human) && self.trial.decision() != Decision::Linearizable;
+        if history.observes_nothing() || !(is_shown || args.levels) {
+            return None;
         }
-        output.line("")?;
-        output.text(&paragraph("  Story: ", &self.caption(&scenario.story, style), style))?;
-        output.text(&match self.outcome(style) {
-            Ok(told) => paragraph("  Here:  ", &told, style),
-            Err(doubt) => paragraph("  Note:  ", &doubt, style),
-        })?;
-        output.line("")?;
-        Ok(())
+        let request = Request { expected: None, all_levels: args.levels, needs_verdict: false };
+        Isolation::check(history, self.options, request, deadline).map(|(_, isolation)| isolation)
     }
 
-    fn picture_and_verdict(
+    /// Prints the result of `--levels`: isolation levels for transactions, consistency levels otherwise.
+    fn levels(
         &self,
-        args: &RunArgs,
-        unanswered: &Unanswered,
+        isolation: Option<&Isolation>,
+        deadline: &Deadline,
         output: &mut Output,
     ) -> Result<(), Failure> {
-        let history = &self.trial.run.history;
-        let style = output.style;
-        self.with_proof(style, |proof| {
-            if args.steps {
-                output.text(&moments::text(proof.account, style))?;
-            } else {
-                let window = if args.whole { Window::Whole } else { Window::Auto };
-                output.text(&timeline(&proof.telling.picture(window, style)))?;
-                output.line("")?;
-            }
-            if args.steps {
-                // The last moment is the verdict.
-            } else if history.observes_nothing() {
-                let said = "? nothing was observed: no operation was answered. That is neither a pass nor a violation.";
-                output.text(&paragraph("", said, style))?;
-            } else {
-                output.text(&judged(&proof, unanswered, style))?;
-            }
-            if !unanswered.is_told {
-                let said = "The story does not say so. If that is its point, say it in `expect.available`.";
-                output.text(&paragraph("! ", said, style))?;
-            }
-            for trouble in proof.telling.troubles() {
-                output.text(&paragraph("! ", trouble, style))?;
-            }
-            for (id, _) in history.iter() {
-                output.object(|| jsonl::operation(history, id))?;
-            }
-            for (place, moment) in proof.account.moments.all.iter().enumerate() {
-                output.object(|| jsonl::moment(place + 1, moment, &proof.account.moments.orders))?;
-            }
-            proof.objects(output)
-        })
+        let (id, history, style) = (&self.source.scenario.id, &self.trial.run.history, output.style);
+        let grades = &grade(id, history, self.options, &self.trial.judgement, deadline, style);
+        let graded = Graded { history, grades };
+        output.line("")?;
+        output.text(&isolation.map_or_else(|| graded.text(style), |isolation| isolation.table(style)))?;
+        graded.objects(id, output)?;
+        if let Some(isolation) = isolation {
+            isolation.objects(id, output)?;
+        }
+        Ok(output.finish()?)
     }
 
     /// Puts together what there is to tell.
@@ -352,60 +321,16 @@ impl Told<'_> {
         tell(Proof { telling, account: &telling.account(style) })
     }
 
-    fn footer(
-        &self,
-        elapsed: std::time::Duration,
-        trace: &Trace,
-        output: &mut Output,
-    ) -> Result<(), Failure> {
-        let run = &self.trial.run;
-        let (sent, lost, until) = match trace.part {
-            Some(_) => (run.statistics.sent, run.statistics.lost(), "in all"),
-            None => self.messages(),
-        };
-        let parts = [
-            self.trial.beside[0].clone(),
-            format!("{} {until}, {} lost", count(sent, "message"), thousands(lost)),
-            format!("computed in {}", took(elapsed)),
-        ];
-        output.line("")?;
-        output.text(&verdict::footer(&parts, output.style))?;
-        if let Some(rest) = &run.rest {
-            let agree = if rest.converged { "replicas agree" } else { "replicas disagree" };
-            let completes = if rest.progressed { "an operation completes" } else { "no operation completes" };
-            output.text(&verdict::footer(&[format!("at rest {agree} and {completes}")], output.style))?;
-        }
-        Ok(())
-    }
-
     /// Says which limits were met, what is missing for it, and what to do.
     fn limits(&self, trace: &Trace, output: &mut Output) -> Result<(), Failure> {
         let run = &self.trial.run;
         let steps = run.step_limit_reached.then_some(run.statistics.steps);
         for (of, most, met) in limits_met(steps, trace) {
-            output.text(&paragraph("limit   ", &met, output.style))?;
+            output.line("")?;
+            output.text(&paragraph("Note: ", &met, output.style))?;
             output.object(|| jsonl::line("limit", json!({ "of": of, "most": most })))?;
         }
         Ok(())
-    }
-
-    /// How many messages left before the last answer, and how many of those were lost. What follows is the quiet time
-    /// in which replicas are compared, and says nothing of what the operations cost.
-    fn messages(&self) -> (u64, u64, &'static str) {
-        let answered =
-            self.trial.run.history.records.iter().filter(|record| record.outcome != Outcome::Unknown);
-        let end =
-            answered.filter_map(|record| record.end).max().map_or(0, |end| u64::try_from(end.0).unwrap_or(0));
-        let mut sent = SortedSet::new();
-        let mut lost = 0;
-        for event in self.events {
-            match &event.what {
-                Happening::Sent { message, .. } if event.time.0 <= end => drop(sent.insert(*message)),
-                Happening::Lost { message, .. } if sent.contains(message) => lost += 1,
-                _ => {}
-            }
-        }
-        (sent.len() as u64, lost, "up to the last answer")
     }
 
     fn object(&self, unanswered: &Unanswered, output: &mut Output) -> Result<(), Failure> {
@@ -448,70 +373,14 @@ impl Told<'_> {
     pub(super) fn replay(&self) -> String {
         source::replay(self.source, self.variant, self.trial.seed, self.trial.run.fingerprint)
     }
-
-    /// What else there is to see, how to see this again, and the run's name.
-    fn last_lines(&self, args: &RunArgs, options: &CheckOptions, output: &mut Output) -> Result<(), Failure> {
-        let style = output.style;
-        let variants = &self.source.scenario.variants;
-        let widest = variants.iter().map(|variant| variant.name.len()).max().unwrap_or(0);
-        let others = variants.iter().filter(|variant| variant.name != self.variant.name);
-        for (number, variant) in others.enumerate() {
-            let title = match variant.expect.missing_answers() {
-                Some(missing) => format!("{}; {missing}", variant.title),
-                None => variant.title.clone(),
-            };
-            let lead = if number == 0 { "also  " } else { "" };
-            let expected = if variant.expect.leaves_unanswered() {
-                style.no_answer()
-            } else {
-                style.verdict(variant.expect.verdict == ExpectedVerdict::Linearizable)
-            };
-            let lead = format!("{lead:<8}{expected} --variant {:<widest$}  ", variant.name);
-            if text::width(&lead) + TITLE_COLUMNS <= style.width {
-                output.text(&paragraph(&lead, &title, style))?;
-            } else {
-                output.line(lead.trim_end())?;
-                output.text(&paragraph("          ", &title, style))?;
-            }
-        }
-        if let Some(explanation) = self.explanation {
-            output.line(&format!("explain anachron explain {}", explanation.kind.name()))?;
-        }
-        for trouble in &self.trial.troubles {
-            if let Trouble::Broken(breach) = trouble
-                && invariants().any(|known| known.name == breach.invariant)
-            {
-                let name = source::quoted(breach.invariant.as_ref(), style);
-                output.line(&format!("explain anachron explain {name}"))?;
-            }
-        }
-        if let Some(path) = &args.history {
-            // A register that starts as null needs no word about it.
-            let initial = match &options.initial {
-                Value::Null => String::new(),
-                value => format!(
-                    " --initial {}",
-                    source::quoted(jsonl::json_value(value).to_string().as_ref(), style)
-                ),
-            };
-            let file = source::quoted_file(path, style);
-            output.line(&format!("history anachron check {file} --model {}{initial}", options.model))?;
-        }
-        if let Some(path) = &args.trace {
-            output.line(&format!("trace   {}", source::quoted_file(path, style)))?;
-        }
-        output.line(&format!("replay  {}", self.replay()))?;
-        output.line(&format!("run {} (engine {ENGINE})", self.trial.run.fingerprint))?;
-        Ok(())
-    }
 }
 
 /// The limits that a run met: of what, how many, and what that means. `cut_off_after` are the steps of a run that was cut off.
 fn limits_met(cut_off_after: Option<u64>, trace: &Trace) -> Vec<(&'static str, u64, String)> {
     let steps = cut_off_after.map(|steps| {
         let met = format!(
-            "The run was cut off after {}, the most that one may take. The verdict is on what clients saw until then. To see \
-             the rest, give the story a shorter `duration`, fewer operations or longer time-outs.",
+            "The run stopped at the limit of {}, so the verdict covers only the history up to that point. To simulate the \
+             rest, use a shorter `duration`, fewer operations or longer timeouts.",
             count(steps, "step")
         );
         ("steps", steps, met)
@@ -523,8 +392,8 @@ fn limits_met(cut_off_after: Option<u64>, trace: &Trace) -> Vec<(&'static str, u
             format!("from {from} to {until}")
         };
         let met = format!(
-            "The run is too long to be kept whole. What happened {part} is all there; of the rest there is who led, crashed and \
-             paused, and the faults. The verdict is on all of the run. `--trace FILE` keeps as much as the memory has room for."
+            "The trace was truncated: it is complete {part}, and otherwise records only faults, crashes, pauses and role \
+             changes. The verdict covers the entire run. `--trace <FILE>` keeps as much as fits in memory."
         );
         ("events", trace.events.len() as u64, met)
     });
@@ -540,12 +409,16 @@ fn another_run(args: &RunArgs, found: Fingerprint) -> Option<String> {
     let engine = args.engine.or(args.expect_run.map(|_| 1))?;
     if engine != ENGINE {
         return Some(format!(
-            "that run was made by engine {engine}, and this is engine {ENGINE}, where the same seed gives {found}. \
-             A version of Anachron with engine {engine} replays it (`anachron --version` shows the engine)"
+            "cannot replay a run from engine version {engine}: this build has version {ENGINE}\n\
+             hint: use a build whose `anachron --version` shows `engine {engine}`\n\
+             hint: to start a new run instead, remove `--engine` and `--expect-run`"
         ));
     }
     let expected = args.expect_run?;
-    Some(format!("this run is {found}, not {expected}: another scenario, variant or seed"))
+    Some(format!(
+        "fingerprint mismatch: expected {expected}, found {found}\n\
+         hint: check that the scenario, variant and seed are those of the original run"
+    ))
 }
 
 /// Runs again, and names the first event that differs.
@@ -560,19 +433,26 @@ fn self_check(
     // Of a run that was not kept whole, the fingerprint has to be enough.
     let events = if trace.part.is_some() { &events_again } else { &trace.events };
     if again.fingerprint == fingerprint && blind.fingerprint == fingerprint && *events == events_again {
-        note("self-check: three runs, observed and not, are the same");
+        note("self-check passed: three runs, with and without tracing, were identical");
         return Ok(());
     }
     let differs = events.iter().zip(&events_again).position(|(first, second)| first != second);
     let message = match differs {
         Some(at) => {
-            format!("two runs differ, first at event {at}:\n  {:?}\n  {:?}", events[at], events_again[at])
+            format!(
+                "self-check failed: two runs diverge at event {at}:\n  {:?}\n  {:?}",
+                events[at], events_again[at]
+            )
         }
         None if events.len() == events_again.len() => format!(
-            "a run that is observed differs from one that is not: {fingerprint}, {}",
+            "self-check failed: the fingerprint is {fingerprint} with tracing and {} without",
             blind.fingerprint
         ),
-        None => format!("one run has {} events, the other {}", events.len(), events_again.len()),
+        None => format!(
+            "self-check failed: the first run has {} events and the second has {}",
+            events.len(),
+            events_again.len()
+        ),
     };
     Err(Failure::Told(Exit::Diverged, message))
 }
@@ -590,7 +470,7 @@ mod tests {
             met.iter().map(|(of, most, _)| (*of, *most)).collect::<Vec<_>>(),
             [("steps", 200_000_000), ("events", 0)]
         );
-        assert!(met[0].2.contains("cut off after 200,000,000 steps"), "{}", met[0].2);
-        assert!(met[1].2.contains("What happened up to 5000 ms is all there"), "{}", met[1].2);
+        assert!(met[0].2.contains("the limit of 200,000,000 steps"), "{}", met[0].2);
+        assert!(met[1].2.contains("complete up to 5000 ms"), "{}", met[1].2);
     }
 }

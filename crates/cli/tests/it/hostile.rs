@@ -32,7 +32,7 @@ fn names_and_values_of_a_history_are_only_shown() {
             harmless(&ran.stderr);
         }
     }
-    folder.anachron("check evil.jsonl --model register").run().ends_with(1).says("Phantom");
+    folder.anachron("check evil.jsonl --model register").run().ends_with(1).says("NOT LINEARIZABLE: ");
 }
 
 #[test]
@@ -47,6 +47,7 @@ fn texts_of_a_scenario_are_only_shown() {
         .file("raw.json", story.replace(title, "\"title\": \u{1b}[2J\""));
     for call in [
         "run evil.json",
+        "run evil.json -v",
         "explain evil.json",
         "sweep evil.json --seeds 0..3",
         "run error.json",
@@ -83,7 +84,7 @@ fn names_of_files_are_only_shown() {
     }
     let ran = folder.anachron("run").arg("c\nd.json").run().ends_with(1);
     assert!(
-        ran.line("replay ").starts_with("replay  anachron run $'c\\012d.json' --variant"),
+        ran.line("Replay: ").starts_with("Replay: anachron run $'c\\012d.json' --variant"),
         "{}",
         ran.stdout
     );
@@ -103,11 +104,11 @@ fn names_of_files_that_are_no_text() {
     let output = call.arg(name).args(["--history", "seen.jsonl"]).output().expect("it runs");
     assert_eq!(output.status.code(), Some(1));
     let stdout = String::from_utf8(output.stdout).expect("UTF-8");
-    let replay = stdout.lines().find(|line| line.starts_with("replay ")).expect("a replay line");
-    assert!(replay.starts_with("replay  anachron run $'caf\\351.json' --variant"), "{replay}");
+    let replay = stdout.lines().find(|line| line.starts_with("Replay: ")).expect("a replay line");
+    assert!(replay.starts_with("Replay: anachron run $'caf\\351.json' --variant"), "{replay}");
     // A shell that knows such quotes finds the file again.
     let script =
-        format!("{} {}", env!("CARGO_BIN_EXE_anachron"), replay.trim_start_matches("replay  anachron "));
+        format!("{} {}", env!("CARGO_BIN_EXE_anachron"), replay.trim_start_matches("Replay: anachron "));
     let Ok(again) =
         std::process::Command::new("bash").args(["-c", &script]).current_dir(folder.path()).output()
     else {
@@ -124,7 +125,7 @@ fn a_value_of_ten_megabytes_does_not_bury_the_verdict() {
         "{{\"client\":0,\"key\":\"x\",\"f\":\"write\",\"arg\":1,\"call\":0,\"return\":1}}\n\
          {{\"client\":1,\"key\":\"x\",\"f\":\"read\",\"ret\":\"{value}\",\"call\":2,\"return\":3}}\n"
     );
-    let ran = anachron("check -").stdin(history.clone()).run().ends_with(1).says("Phantom");
+    let ran = anachron("check -").stdin(history.clone()).run().ends_with(1).says("NOT LINEARIZABLE: ");
     assert!(ran.stdout.len() < 10_000, "{} bytes", ran.stdout.len());
     anachron("check - --output jsonl").stdin(history).run().ends_with(1).objects();
     // The same in the wrong place: the error shows where, and not all of it.
@@ -142,4 +143,26 @@ fn a_history_of_many_objects_and_clients_is_told_briefly() {
     let history: String = (0..20_000).map(write).collect();
     let ran = anachron("check - --verify").stdin(history).run().ends_with(0).says("20,000 objects");
     assert!(ran.stdout.lines().count() < 60, "{}", ran.stdout);
+}
+
+#[test]
+fn a_counterexample_of_thousands_of_operations_is_abbreviated() {
+    let increment = |n: u32| {
+        format!(
+            "{{\"client\":{},\"f\":\"increment\",\"arg\":1,\"call\":{},\"return\":{}}}\n",
+            n % 7,
+            2 * n,
+            2 * n + 1
+        )
+    };
+    let mut history: String = (0..5_000).map(increment).collect();
+    history += "{\"client\":9,\"f\":\"read\",\"ret\":4999,\"call\":20000,\"return\":20001}\n";
+    let folder = Folder::new();
+    folder.file("counter.jsonl", history);
+    let ran = folder.anachron("check counter.jsonl --model counter --budget 5s").run().ends_with(1);
+    assert!(
+        ran.stdout.starts_with("✗ NOT LINEARIZABLE") && ran.stdout.lines().count() < 100,
+        "{}",
+        ran.stdout
+    );
 }

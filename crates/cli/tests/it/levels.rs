@@ -44,7 +44,7 @@ fn the_ladder_reads_well() {
 fn what_is_not_decided_does_not_take_the_rest_with_it() {
     let folder = files();
     let ran = folder.anachron("check hard.jsonl --levels --budget 300ms").run().ends_with(3);
-    ran.says("? linearizable").says("? sequential").says("not decided").says("not defined");
+    ran.says("? linearizable").says("? sequential").says("undecided").says("not defined");
     let objects = folder
         .anachron("check hard.jsonl --levels --budget 100ms --output jsonl")
         .run()

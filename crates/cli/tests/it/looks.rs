@@ -7,9 +7,8 @@ const STORY: &str = "lost-acked-write-on-failover";
 
 /// Columns of a line of ours: nothing that we draw is wider than one column.
 fn widest(text: &str) -> usize {
-    let measured = |line: &&str| {
-        !["replay", "run ", "history", "explain", "$"].iter().any(|start| line.starts_with(start))
-    };
+    let measured =
+        |line: &&str| !["Replay:", "History:", "Explain:", "$"].iter().any(|start| line.starts_with(start));
     text.lines().filter(measured).map(|line| line.chars().count()).max().unwrap_or(0)
 }
 
@@ -23,6 +22,7 @@ fn ascii_is_nothing_but_ascii() {
     let mut calls = vec![
         format!("run {STORY} --whole --verify --self-check"),
         format!("run {STORY} --variant raft"),
+        format!("run {STORY} -v"),
         format!("sweep {STORY} --seeds 0..20 --expect linearizable"),
         "list".to_owned(),
         "list --strategies".to_owned(),
@@ -59,7 +59,7 @@ fn ascii_reads_well() {
 #[test]
 fn a_locale_that_knows_unicode_gets_it() {
     for (name, value) in [("LANG", "de_DE.UTF-8"), ("LC_ALL", "C.utf8"), ("LANG", "")] {
-        anachron(&format!("run {STORY}")).env(name, value).run().says("✗ NOT linearizable");
+        anachron(&format!("run {STORY}")).env(name, value).run().says("✗ NOT LINEARIZABLE");
     }
 }
 
@@ -72,12 +72,8 @@ fn widths() {
         calls.push(ran);
     }
     golden("width", &calls);
-    let untimed = |arguments: &str| {
-        let ran = anachron(&format!("run {STORY}{arguments}")).run();
-        let lines = ran.stdout.lines().filter(|line| !line.contains(" messages ") && !line.ends_with(" ms"));
-        lines.map(str::to_owned).collect::<Vec<_>>()
-    };
-    assert_eq!(untimed(""), untimed(" --width 80"));
+    let printed = |arguments: &str| anachron(&format!("run {STORY}{arguments}")).run().stdout;
+    assert_eq!(printed(""), printed(" --width 80"));
     for outside in ["39", "1001", "x"] {
         anachron(&format!("list --width {outside}")).run().ends_with(2);
     }
@@ -104,6 +100,7 @@ fn every_command_keeps_to_its_width() {
         "explain stale-read",
         "explain lamport-1-5-1",
         &format!("run {STORY} --levels"),
+        &format!("run {STORY} -v"),
         &format!("explore {STORY}"),
         &format!("sweep {STORY} --seeds 0..30"),
         "campaign raft-lease chain --seeds 0..2",
@@ -118,7 +115,7 @@ fn every_command_keeps_to_its_width() {
             let said = folder.anachron(&format!("{call} --width {width}")).run().stdout;
             let wide: Vec<&str> = said
                 .lines()
-                .filter(|line| !line.contains("anachron ") && !line.starts_with("run "))
+                .filter(|line| !line.contains("anachron "))
                 .filter(|line| line.trim().contains(' ') && line.chars().count() > width)
                 .collect();
             assert!(wide.is_empty(), "{call} at {width}: {wide:#?}");
@@ -145,7 +142,7 @@ fn colour_is_for_terminals_unless_it_is_asked_for() {
     assert!(!coloured(&judge().env("NO_COLOR", "1").env("CLICOLOR_FORCE", "1").run()));
     let always = judge().arg("--color").arg("always").env("NO_COLOR", "1").run();
     assert!(coloured(&always));
-    let without_last = |text: &str| text.lines().take(8).map(str::to_owned).collect::<Vec<_>>();
+    let without_last = |text: &str| text.lines().take(6).map(str::to_owned).collect::<Vec<_>>();
     assert_eq!(without_last(&plain(&always.stdout)), without_last(&judge().run().stdout));
     let lines = anachron(&format!("run {STORY} --color always --output jsonl")).run();
     assert!(!coloured(&lines));

@@ -2,9 +2,14 @@
 
 use anachron_experiment::ENGINE;
 
-use crate::harness::{Folder, anachron, golden};
+use crate::harness::{Folder, Ran, anachron, golden};
 
 const STORY: &str = "lost-acked-write-on-failover";
+
+/// Returns the fingerprint in the replay command.
+fn fingerprint(ran: &Ran) -> &str {
+    ran.line("Replay: ").split_once("--expect-run ").expect("a fingerprint").1
+}
 
 /// Every story, with its variants; those of the course alone, if `course`.
 fn stories(course: bool) -> Vec<(String, Vec<String>)> {
@@ -33,11 +38,62 @@ fn every_story_of_the_course_and_its_cures() {
 }
 
 #[test]
+fn course_scenarios_fit_in_about_32_lines() {
+    let scenarios = stories(true);
+    let mut total = 0;
+    for (scenario, _) in &scenarios {
+        let text = anachron(&format!("run {scenario}")).run().ends_with(1).stdout;
+        let lines: Vec<&str> = text.lines().collect();
+        assert!(lines.len() <= 36, "{scenario} takes {} lines:\n{text}", lines.len());
+        assert!(lines[..5].iter().any(|line| line.starts_with("✗ NOT LINEARIZABLE: ")), "{text}");
+        let sections = ["\ntime (ms) ", "\nCounterexample (", "\nCause (", "\nTry ", "\nReplay: "];
+        assert!(sections.map(|section| text.find(section).expect(section)).is_sorted(), "{text}");
+        total += lines.len();
+    }
+    assert!(total <= 32 * scenarios.len(), "{total} lines for {} scenarios", scenarios.len());
+}
+
+#[test]
+fn verbose_adds_the_background_and_the_details() {
+    let [brief, verbose] = ["", " -v"].map(|flag| anachron(&format!("run {STORY}{flag}")).run().ends_with(1));
+    for detail in [
+        "Lesson:",
+        "Setup:",
+        "(term 2)",
+        "\nlog ",
+        "reads were stale",
+        " messages ",
+        "after healing",
+        "Other variants:",
+    ] {
+        assert!(verbose.stdout.contains(detail) && !brief.stdout.contains(detail), "{detail}");
+    }
+    golden("verbose", &[verbose]);
+}
+
+#[test]
+fn a_pass_is_qualified_and_other_failures_are_always_shown() {
+    anachron(&format!("run {STORY} --variant raft")).run().ends_with(0).says("for this run only");
+    anachron("run async-vs-consensus-leader-death").run().ends_with(1).says("! the replicas do not converge");
+}
+
+#[test]
+fn a_transactional_run_names_its_isolation_levels() {
+    let ran = anachron("run two-doctors-on-call").run().ends_with(1);
+    ran.says("satisfies strong snapshot isolation but violates serializability");
+    anachron("run two-doctors-on-call --levels").run().ends_with(1).says("Isolation levels:");
+    anachron("run two-doctors-on-call --variant serializable")
+        .run()
+        .ends_with(0)
+        .says("Strict serializability holds");
+}
+
+#[test]
 fn without_a_variant_it_is_the_first() {
     let (story, variants) = &stories(true)[0];
     let alone = anachron(&format!("run {story}")).run();
     let named = anachron(&format!("run {story} --variant {}", variants[0])).run();
-    assert_eq!(alone.line("run "), named.line("run "));
+    assert_eq!(fingerprint(&alone), fingerprint(&named));
 }
 
 #[test]
@@ -60,17 +116,18 @@ fn expectations() {
 #[test]
 fn a_replay_line_replays() {
     let first = anachron(&format!("run {STORY} --seed 7")).run().ends_with(1);
-    let replay = first.line("replay  anachron ").strip_prefix("replay  anachron ").expect("the start");
+    let replay = first.line("Replay: anachron ").strip_prefix("Replay: anachron ").expect("the start");
     let second = anachron(replay).run().ends_with(1);
-    assert_eq!(first.line("run "), second.line("run "));
-    assert_eq!(first.stdout.lines().last(), Some(first.line("run ")));
+    assert_eq!(fingerprint(&first), fingerprint(&second));
+    assert_eq!(first.stdout.lines().last(), Some(first.line("Replay: ")));
+    assert_eq!(first.stdout.matches(fingerprint(&first)).count(), 1);
 }
 
 #[test]
 fn another_fingerprint_is_a_divergence() {
     let wrong = "0123456789abcdef0123456789abcdef";
     let ran = anachron(&format!("run {STORY} --engine {ENGINE} --expect-run {wrong}")).run().ends_with(4);
-    ran.notes(&format!("not {wrong}: another scenario, variant or seed"));
+    ran.notes(&format!("fingerprint mismatch: expected {wrong}"));
 }
 
 #[test]
@@ -79,11 +136,11 @@ fn a_run_of_another_engine_says_so() {
     let other = ENGINE + 1;
     for fingerprint in [String::new(), format!("--expect-run {wrong}")] {
         let ran = anachron(&format!("run {STORY} --engine {other} {fingerprint}")).run().ends_with(4);
-        ran.notes(&format!("made by engine {other}, and this is engine {ENGINE}"));
+        ran.notes(&format!("engine version {other}: this build has version {ENGINE}"));
     }
     // If the fingerprint is the same, so is the run.
     let found = anachron(&format!("run {STORY}")).run();
-    let found = found.line("run ").split(' ').nth(1).expect("a fingerprint");
+    let found = fingerprint(&found);
     anachron(&format!("run {STORY} --engine {other} --expect-run {found}")).run().ends_with(1);
 }
 
@@ -92,8 +149,8 @@ fn a_run_checks_itself() {
     anachron(&format!("run {STORY} --self-check --verify"))
         .run()
         .ends_with(1)
-        .notes("certificates re-checked")
-        .notes("three runs, observed and not, are the same");
+        .notes("certificates ")
+        .notes("self-check passed");
 }
 
 #[test]
@@ -101,7 +158,7 @@ fn the_seed_is_said_before_anything_else() {
     let ran = anachron(&format!("run {STORY} --seed 18446744073709551615")).run();
     let head = ran.stdout.split("\n\n").next().expect("the head");
     assert!(head.contains("seed 18446744073709551615"), "{}", ran.stdout);
-    assert!(ran.line("replay ").contains("--seed 18446744073709551615"));
+    assert!(ran.line("Replay: ").contains("--seed 18446744073709551615"));
 }
 
 /// What `run --history` writes, `check` reads, and finds the same.
@@ -111,7 +168,7 @@ fn the_history_of_every_run_is_judged_as_the_run_was() {
         for variant in &variants {
             let folder = Folder::new();
             let run = folder.anachron(&format!("run {story} --variant {variant} --history seen.jsonl")).run();
-            let check = run.line("history anachron ").strip_prefix("history anachron ").expect("the start");
+            let check = run.line("History: anachron ").strip_prefix("History: anachron ").expect("the start");
             // No argument of these lines has a space in it, so a shell would only take the quotes away.
             let arguments = check.replace('\'', "");
             let checked = folder.anachron(&format!("{arguments} --verify")).run().ends_with(run.code);
@@ -123,11 +180,10 @@ fn the_history_of_every_run_is_judged_as_the_run_was() {
             };
             let (ran, read) = (verdict(&run.stdout), verdict(&checked.stdout));
             // For transactions, `check` starts with an isolation level and names the same anomaly.
-            let is_level =
-                match ran.split_once("NOT linearizable  ").and_then(|(_, text)| text.split(':').next()) {
-                    Some(anomaly) => read.contains(&format!("is violated: {}", anomaly.to_lowercase())),
-                    None => read == "✓ strict serializability holds" && checked.stdout.contains(&ran),
-                };
+            let is_level = match ran.split_once("NOT LINEARIZABLE: ") {
+                Some((_, anomaly)) => read.contains(&format!("is violated: {}", anomaly.to_lowercase())),
+                None => read == "✓ strict serializability holds" && ran == "✓ LINEARIZABLE",
+            };
             // That a client got no answer concerns the story; what was answered has an order.
             let is_silent = ran.starts_with('○') && read.starts_with('✓');
             assert!(ran == read || is_level || is_silent, "{story} {variant}: {ran}\n{read}");
@@ -139,7 +195,7 @@ fn the_history_of_every_run_is_judged_as_the_run_was() {
 fn a_trace_has_everything_in_order() {
     let folder = Folder::new();
     let run = folder.anachron(&format!("run {STORY} --trace events.jsonl")).run().ends_with(1);
-    run.says("trace   events.jsonl");
+    run.says("Trace: events.jsonl");
     let trace = folder.read("events.jsonl");
     let events: Vec<serde_json::Value> =
         trace.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
@@ -178,14 +234,14 @@ fn a_file_of_ones_own_runs_like_a_story() {
     folder.file("my own.json", text).file("--help.json", text);
     let own = folder.anachron("run").arg("my own.json").run().ends_with(1);
     assert!(
-        own.line("replay ").starts_with("replay  anachron run 'my own.json' --variant "),
+        own.line("Replay: ").starts_with("Replay: anachron run 'my own.json' --variant "),
         "{}",
         own.stdout
     );
     let flag = folder.anachron("run -- --help.json").run().ends_with(1);
-    assert!(flag.line("replay ").starts_with("replay  anachron run ./--help.json --variant "));
-    assert_eq!(own.line("run "), flag.line("run "));
-    assert_eq!(own.line("run "), anachron(&format!("run {STORY}")).run().line("run "));
+    assert!(flag.line("Replay: ").starts_with("Replay: anachron run ./--help.json --variant "));
+    assert_eq!(fingerprint(&own), fingerprint(&flag));
+    assert_eq!(fingerprint(&own), fingerprint(&anachron(&format!("run {STORY}")).run()));
 }
 
 #[test]
@@ -215,7 +271,7 @@ fn where_nothing_is_answered_there_is_no_verdict() {
     cure["expect"] = serde_json::json!({ "verdict": "linearizable" });
     story["variants"] = vec![cure].into();
     folder.file("quiet.json", story.to_string());
-    folder.anachron("run quiet.json").run().ends_with(5).says("? nothing was observed");
+    folder.anachron("run quiet.json").run().ends_with(5).says("? NO SUCCESSFUL OPERATIONS");
     folder
         .anachron("sweep quiet.json --seeds 0..3")
         .run()
@@ -262,9 +318,9 @@ fn of_a_long_run_the_part_is_kept_that_its_story_is_about() {
     folder.file("late.json", late_story());
     // What the servers were doing: the same as when the whole run is kept.
     let cause = |arguments: &str, code: i32, is_whole: bool| {
-        let ran = folder.anachron(&format!("run late.json {arguments}")).run().ends_with(code);
-        assert_eq!(ran.stdout.contains("too long to be kept whole"), !is_whole, "{}", ran.stdout);
-        let told = ran.stdout.split_once("What the servers were doing").expect("a cause").1;
+        let ran = folder.anachron(&format!("run late.json -v {arguments}")).run().ends_with(code);
+        assert_eq!(ran.stdout.contains("The trace was truncated"), !is_whole, "{}", ran.stdout);
+        let told = ran.stdout.split_once("(from the trace):").expect("a cause").1;
         told.split_once("\n\n").expect("a footer").0.to_owned()
     };
     for (seed, code) in [(1, 0), (2, 1)] {
@@ -294,5 +350,5 @@ fn an_hour_of_heartbeats_fits_a_small_memory() {
         .expect("a shell");
     let said = String::from_utf8_lossy(&ran.stdout);
     assert_eq!(ran.status.code(), Some(0), "{said}{}", String::from_utf8_lossy(&ran.stderr));
-    assert!(said.contains("too long to be kept whole"), "{said}");
+    assert!(said.contains("The trace was truncated"), "{said}");
 }

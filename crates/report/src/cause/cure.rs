@@ -8,8 +8,8 @@ use anachron_vocabulary::{Key, NodeId, OperationId, Outcome, Reply, VirtualTime}
 
 use super::journeys::{Fate, Journeys, Service};
 use super::log::Log;
-use super::teller::{Teller, as_role};
-use super::{CauseLine, Weight};
+use super::teller::Teller;
+use super::{CauseLine, Detail, Weight};
 use crate::knowledge::held;
 use crate::text::value;
 use crate::timeline::Picture;
@@ -18,7 +18,7 @@ use crate::timeline::Picture;
 const MOST_OPERATIONS: usize = 40;
 
 /// The chain of a linearizable run, in order of time. Empty if nothing was refused.
-pub(super) fn chain(picture: &Picture<'_>) -> Vec<CauseLine> {
+pub(super) fn chain(picture: &Picture<'_>, detail: Detail) -> Vec<CauseLine> {
     let history = picture.history;
     if history.records.len() > MOST_OPERATIONS || picture.events.is_empty() {
         return Vec::new();
@@ -26,7 +26,7 @@ pub(super) fn chain(picture: &Picture<'_>) -> Vec<CauseLine> {
     let journeys = Journeys::new(picture.events);
     let end = history.records.iter().filter_map(|record| record.end).map(|end| end.0).max().unwrap_or(0);
     let until = VirtualTime(u64::try_from(end).unwrap_or(0));
-    let mut teller = Teller { picture, since: VirtualTime::ZERO, until, lines: Vec::new() };
+    let mut teller = Teller { picture, since: VirtualTime::ZERO, until, detail, lines: Vec::new() };
     for (id, _) in history.iter() {
         teller.refusals(&journeys, id);
         teller.asked_elsewhere(&journeys, id);
@@ -53,7 +53,7 @@ impl Teller<'_> {
                 self.tell(
                     Weight::Refusal,
                     journey.sent,
-                    format!("{} answered {} with an error{why}", self.name(*node), self.operation(id)),
+                    format!("{} rejected {}{why}", self.name(*node), self.operation(id)),
                 );
             }
             return;
@@ -71,7 +71,7 @@ impl Teller<'_> {
         for (node, journey) in answers.iter().filter(|(_, journey)| journey.is_answer()) {
             if let Fate::Lost { at, .. } = journey.fate {
                 silent = true;
-                let text = format!("{}'s answer to {} was lost", self.name(*node), self.operation(id));
+                let text = format!("{}'s response to {} was lost", self.name(*node), self.operation(id));
                 self.tell(Weight::Refusal, at, text);
             }
         }
@@ -84,24 +84,28 @@ impl Teller<'_> {
             }
             silent = true;
             let why = self.why_silent(journeys, node, (asked, ended));
-            let text = format!("{} got {} and did not answer{why}", self.name(node), self.operation(id));
+            let text =
+                format!("{} received {} but did not respond{why}", self.name(node), self.operation(id));
             self.tell(Weight::Refusal, asked, text);
         }
         let Some(Service { node, answered: Some(answered), .. }) = service else { return };
         let sent_on =
             answers.iter().find(|(from, journey)| *from != node && journey.summary.kind == "refused");
         if silent {
-            let role = as_role(self.state_at(node, answered));
+            if self.detail == Detail::Brief {
+                return;
+            }
+            let role = self.role(node, answered);
             self.tell(
                 Weight::Answer,
                 answered,
-                format!("{} answered {}{role}", self.name(node), self.short(id)),
+                format!("{} responded to {}{role}", self.name(node), self.short(id)),
             );
         } else if let Some((from, journey)) = sent_on
             && record.operation.is_read()
         {
             let text = format!(
-                "{} did not answer {} from its own copy; {} did",
+                "{} declined to serve {} locally; {} served it",
                 self.name(*from),
                 self.operation(id),
                 self.name(node)
@@ -128,7 +132,7 @@ impl Teller<'_> {
             .collect();
         let cut = |fate: Fate| matches!(fate, Fate::Lost { why: Loss::Cut, .. });
         if !sent.is_empty() && sent.iter().all(|journey| cut(journey.fate)) {
-            return ": it could reach no other node".to_owned();
+            return ": it was isolated".to_owned();
         }
         let crashed = self.picture.events.iter().any(|event| {
             (asked..=ended).contains(&event.time)
@@ -163,7 +167,10 @@ impl Teller<'_> {
         }
         match (seen, came_with) {
             (Some((resource, token)), Some(own)) if own != token => {
-                format!(": its token was {own}, and {} had seen {token}", self.name(resource))
+                format!(
+                    ": it carried token {own}, but {} had already seen token {token}",
+                    self.name(resource)
+                )
             }
             _ => String::new(),
         }
@@ -205,7 +212,7 @@ impl Teller<'_> {
             let got = value(got, self.picture.style);
             let at = journey.arrived().unwrap_or(journey.sent);
             let text = format!(
-                "{} asked other nodes before it answered {}; {} had {got}",
+                "{} queried other nodes before serving {}; {} returned {got}",
                 self.name(node),
                 self.operation(id),
                 self.name(other)
@@ -229,7 +236,7 @@ impl Teller<'_> {
                     continue;
                 }
                 let text = format!(
-                    "{} dropped {} from place {place} of its log",
+                    "{} discarded {} from its log at index {place}",
                     self.name(*node),
                     self.operation(id)
                 );

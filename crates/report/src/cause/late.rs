@@ -47,7 +47,7 @@ impl Teller<'_> {
                 let replaced = last.insert((*node, key), id).filter(|&newer| call(id) < call(newer));
                 if let (Some(newer), Endpoint::Node(worker)) = (replaced, journey.from) {
                     let text = format!(
-                        "{} carried out {}, which came late from {}, and so lost {}",
+                        "{} applied {}, which arrived late from {}, and overwrote {}",
                         self.name(*node),
                         self.operation(id),
                         self.name(worker),

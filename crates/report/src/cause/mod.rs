@@ -17,6 +17,7 @@ mod log;
 mod teller;
 mod violation;
 
+use anachron_checker::Decision;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
 use crate::timeline::Picture;
@@ -24,6 +25,17 @@ pub(crate) use journeys::{Fate, Journey, Journeys};
 
 /// The chain has no more lines than this.
 pub const MOST_LINES: usize = 6;
+
+/// A brief chain has no more lines than this.
+const BRIEF_LINES: usize = 4;
+
+/// How much a chain says.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Detail {
+    /// Omits what the timeline already shows: faults, roles and what each numbered operation does.
+    Brief,
+    Full,
+}
 
 /// One fact of the trace.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -76,10 +88,14 @@ pub fn involved(picture: &Picture<'_>) -> Option<Involved> {
 /// The chain that ends in the picture's wrong operation, in order of time. Empty if the trace does not show who
 /// answered it.
 pub fn cause(picture: &Picture<'_>) -> Vec<CauseLine> {
-    violation::chain(picture)
+    violation::chain(picture, Detail::Full)
 }
 
-/// What a linearizable run refused, in order of time. Empty if it refused nothing.
-pub(crate) fn refused(picture: &Picture<'_>) -> Vec<CauseLine> {
-    cure::chain(picture)
+/// Returns the cause of a violation, or the requests that a linearizable run rejected or delayed, in order of time.
+pub(crate) fn chain(picture: &Picture<'_>, decision: Decision, detail: Detail) -> Vec<CauseLine> {
+    match decision {
+        Decision::NotLinearizable => violation::chain(picture, detail),
+        Decision::Linearizable => cure::chain(picture, detail),
+        Decision::Undecided => Vec::new(),
+    }
 }

@@ -3,11 +3,11 @@
 use anachron_trace::Happening;
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
-use super::{CauseLine, MOST_LINES, Weight};
+use super::{BRIEF_LINES, CauseLine, Detail, MOST_LINES, Weight};
 use crate::number::count;
 use crate::text::{cut, safe};
 use crate::timeline::{Picture, State, Stretch, stretches};
-use crate::words::{phrase, true_time};
+use crate::words::{phrase, rounded, true_time};
 
 pub(super) struct Teller<'a> {
     pub(super) picture: &'a Picture<'a>,
@@ -15,6 +15,7 @@ pub(super) struct Teller<'a> {
     pub(super) since: VirtualTime,
     /// Until when.
     pub(super) until: VirtualTime,
+    pub(super) detail: Detail,
     pub(super) lines: Vec<(Weight, CauseLine)>,
 }
 
@@ -24,8 +25,9 @@ impl Teller<'_> {
     }
 
     pub(super) fn told(mut self) -> Vec<CauseLine> {
+        self.lines.retain(|(weight, _)| self.detail == Detail::Full || *weight != Weight::Aside);
         anachron_sorted::by_key(&mut self.lines, |(weight, line)| (*weight, line.at));
-        self.lines.truncate(MOST_LINES);
+        self.lines.truncate(if self.detail == Detail::Brief { BRIEF_LINES } else { MOST_LINES });
         // In order of time; of facts at one moment, the answer comes last.
         anachron_sorted::by_key(&mut self.lines, |(weight, line)| (line.at, *weight == Weight::Answer));
         self.lines.into_iter().map(|(_, line)| line).collect()
@@ -39,17 +41,18 @@ impl Teller<'_> {
             .map_or_else(|| node.to_string(), |node| cut(&safe(&node.name, style), 20, style))
     }
 
-    /// `② (write x=2)`.
+    /// Returns `op2 (write x=2)`; in a brief chain, `op2`.
     pub(super) fn operation(&self, id: OperationId) -> String {
         let said = phrase(self.picture.history, id, self.picture.style);
         if let Some(place) = self.picture.marks.numbered.iter().position(|&numbered| numbered == id) {
-            return format!("{} ({said})", self.picture.style.mark(place + 1));
+            let label = self.picture.style.mark(place + 1);
+            return if self.detail == Detail::Brief { label } else { format!("{label} ({said})") };
         }
         let name = self.picture.history.client_name(self.picture.history.record(id).client);
-        format!("{}'s {said}", cut(&safe(name, self.picture.style), 20, self.picture.style))
+        format!("{}'s `{said}`", cut(&safe(name, self.picture.style), 20, self.picture.style))
     }
 
-    /// `②`, or the operation in words if it has no number.
+    /// `op2`, or the operation in words if it has no number.
     pub(super) fn short(&self, id: OperationId) -> String {
         let place = self.picture.marks.numbered.iter().position(|&numbered| numbered == id);
         place.map_or_else(|| self.operation(id), |place| self.picture.style.mark(place + 1))
@@ -92,10 +95,14 @@ impl Teller<'_> {
             let commanded = self.picture.events.iter().any(|event| {
                 event.time == at && matches!(&event.what, Happening::Operator { node: of, .. } if *of == node)
             });
-            let by = if commanded { " at an operator's command" } else { "" };
             let own_term = term;
-            let term = if term > 0 { format!(" of term {term}") } else { String::new() };
-            let text = format!("{} became {role}{term}{by}", self.name(node));
+            let shows_term = term > 0 && self.detail == Detail::Full;
+            let term = if shows_term { format!(" in term {term}") } else { String::new() };
+            let text = if commanded {
+                format!("an operator promoted {} to {role}{term}", self.name(node))
+            } else {
+                format!("{} became {role}{term}", self.name(node))
+            };
             // A leader that comes back into a time that has moved on explains less than the new one.
             let outdated = leaders.iter().any(|&(from, of)| from < stretch.from && of > own_term);
             self.tell(if outdated { Weight::Aside } else { Weight::Leadership }, at, text);
@@ -118,12 +125,12 @@ impl Teller<'_> {
                 _ => None,
             });
             let back = back
-                .map_or_else(String::new, |at| format!("; it came back at {}", true_time(at, picture.style)));
+                .map_or_else(String::new, |at| format!("; it restarted at {}", true_time(at, picture.style)));
             self.tell(Weight::Crash, event.time, format!("{} crashed{lost}{back}", self.name(*node)));
         }
     }
 
-    /// What a crash took from a node's disk: ` and lost 2 records not yet on disk`.
+    /// What a crash took from a node's disk: ` and lost 2 unsynced records`.
     fn lost(&self, crash: usize, node: NodeId, lost: u64) -> String {
         let (mut appended, mut synced, mut lost_before) = (0, 0, 0);
         for event in &self.picture.events[..crash] {
@@ -143,28 +150,28 @@ impl Teller<'_> {
             // A disk that was lost takes synced records with it, and one that lies loses them.
             _ if synced > 0 && lost > appended.max(synced) - synced => {
                 if lost + lost_before == appended {
-                    format!(" and lost its disk, with {records}")
+                    format!(" and lost its disk ({records})")
                 } else {
-                    format!(" and lost {records}, synced ones among them")
+                    format!(" and lost {records}, including synced data")
                 }
             }
-            _ => format!(" and lost {records} not yet on disk"),
+            _ => format!(" and lost {}", count(lost, "unsynced record")),
         }
     }
 
     /// Faults that touch a node involved and were in force at some time in between.
     pub(super) fn faults(&mut self, involved: &[NodeId]) {
         let (events, until) = (self.picture.events, self.until);
-        for event in events.iter().filter(|event| event.time <= until) {
+        for (index, event) in events.iter().enumerate().filter(|(_, event)| event.time <= until) {
             let Happening::FaultBegins { fault, label, nodes, separates, .. } = &event.what else { continue };
             let touches =
                 nodes.is_empty() || !separates.is_empty() || nodes.iter().any(|node| involved.contains(node));
             // A crash is told as what it is.
-            let is_crash = events.iter().any(|other| {
-                other.time == event.time
-                    && matches!(&other.what, Happening::Crashed { node, .. } if nodes.contains(node))
-            });
-            let end = events.iter().find_map(|other| match other.what {
+            let is_crash = events[events.partition_point(|other| other.time < event.time)..]
+                .iter()
+                .take_while(|other| other.time == event.time)
+                .any(|other| matches!(&other.what, Happening::Crashed { node, .. } if nodes.contains(node)));
+            let end = events[index..].iter().find_map(|other| match other.what {
                 Happening::FaultEnds { fault: of } if of == *fault && other.time >= event.time => {
                     Some(other.time)
                 }
@@ -175,21 +182,23 @@ impl Teller<'_> {
             }
             let lasts = match end {
                 Some(end) if end == event.time => String::new(),
-                Some(end) => format!(", until {}", true_time(end, self.picture.style)),
-                None => ", to the end".to_owned(),
+                Some(end) => {
+                    format!(" (until {})", true_time(VirtualTime(rounded(end.0)), self.picture.style))
+                }
+                None => " (until the end of the run)".to_owned(),
             };
             let text =
                 format!("fault: {}{lasts}", cut(&safe(label, self.picture.style), 60, self.picture.style));
             self.tell(Weight::Fault, event.time, text);
         }
     }
-}
 
-/// ` as leader of term 2`. That a replica answers as a replica needs no word.
-pub(super) fn as_role(state: State) -> String {
-    match state {
-        State::Role(role, 0, true) => format!(" as {role}"),
-        State::Role(role, term, _) if term > 0 => format!(" as {role} of term {term}"),
-        _ => String::new(),
+    /// Returns ` as leader in term 2`. A brief chain omits roles, and so does a node without terms unless it leads.
+    pub(super) fn role(&self, node: NodeId, at: VirtualTime) -> String {
+        match (self.detail, self.state_at(node, at)) {
+            (Detail::Full, State::Role(role, 0, true)) => format!(" as {role}"),
+            (Detail::Full, State::Role(role, term @ 1.., _)) => format!(" as {role} in term {term}"),
+            _ => String::new(),
+        }
     }
 }

@@ -11,13 +11,13 @@ use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Reply, V
 
 use super::journeys::{Fate, Journeys, Service};
 use super::log::Log;
-use super::teller::{Teller, as_role};
-use super::{CauseLine, Involved, Weight};
+use super::teller::Teller;
+use super::{CauseLine, Detail, Involved, Weight};
 use crate::knowledge::{clock_of, ever_held, held, is_greater};
 use crate::number::count;
-use crate::text::value;
+use crate::text::{cut, sentence, value};
 use crate::timeline::{Picture, State};
-use crate::words::{Named, true_time};
+use crate::words::{self, Named, rounded, true_time};
 
 /// Which operations and nodes explain the wrong answer, with the times.
 pub(super) struct Found {
@@ -59,12 +59,12 @@ impl Found {
 
 /// The chain that ends in the picture's wrong operation, in order of time. Empty if the trace does not show who
 /// answered it.
-pub(super) fn chain(picture: &Picture<'_>) -> Vec<CauseLine> {
+pub(super) fn chain(picture: &Picture<'_>, detail: Detail) -> Vec<CauseLine> {
     let journeys = Journeys::new(picture.events);
     let Some(found) = Found::new(picture, &journeys) else { return Vec::new() };
     let Found { wrong, service, answered, missed, reader, origin } = found;
     let since = [missed, origin].iter().flatten().map(|(_, s)| s.asked).min().unwrap_or(service.asked);
-    let mut teller = Teller { picture, since, until: answered, lines: Vec::new() };
+    let mut teller = Teller { picture, since, until: answered, detail, lines: Vec::new() };
     // Whoever was asked may have passed on what another node held.
     let source = source(picture, &journeys, wrong, service);
     let mut involved = vec![service.node, source];
@@ -95,7 +95,9 @@ pub(super) fn chain(picture: &Picture<'_>) -> Vec<CauseLine> {
     teller.repetitions(&journeys);
     teller.leadership(&involved);
     teller.crashes(&involved);
-    teller.faults(&involved);
+    if detail == Detail::Full {
+        teller.faults(&involved);
+    }
     teller.told()
 }
 
@@ -175,7 +177,13 @@ impl Teller<'_> {
     fn answer(&mut self, wrong: OperationId, service: Service, source: NodeId, missed: Option<OperationId>) {
         let (node, at) = (service.node, self.until);
         let mine = self.state_at(node, at);
-        let mut text = format!("{} answered {}{}", self.name(node), self.operation(wrong), as_role(mine));
+        let mut text = format!(
+            "{} {} {}{}",
+            self.name(node),
+            self.verb(wrong),
+            self.operation(wrong),
+            self.role(node, at)
+        );
         let rival = self
             .nodes()
             .filter(|&other| other != node)
@@ -193,20 +201,43 @@ impl Teller<'_> {
             held(events, source, key, at).is_some() && !ever_held(events, source, key, due, at)
         });
         if let Some((term, other)) = rival {
-            text = format!("{text}, while {other} was leader of term {term}");
+            text = format!("{text} after {other} had become leader in term {term}");
         } else if source != node {
-            text = format!("{text} with what {} held", self.name(source));
+            text = format!("{text} with the value from {}", self.name(source));
         }
         if let Some(due) = never {
             let who = if source == node { "it".to_owned() } else { self.name(source) };
-            let shown = value(due, self.picture.style);
+            let shown = self.value(due);
             text = if self.has_in_log(source, key, due) {
-                format!("{text}; {who} had {shown} in its log, but had not applied it")
+                format!("{text}; {who} had {shown} in its log but had not applied it")
             } else {
-                format!("{text}; {who} had never held {shown}")
+                format!("{text}; {who} had never stored {shown}")
             };
         }
         self.tell(Weight::Answer, at, text);
+    }
+
+    /// Returns what a node does when it responds to this operation.
+    fn verb(&self, id: OperationId) -> &'static str {
+        let record = self.picture.history.record(id);
+        match (&record.operation, &record.outcome) {
+            (operation, _) if operation.is_read() => "served",
+            (_, Outcome::Ok(Reply::Answer(false)) | Outcome::Failed) => "rejected",
+            (Operation::Acquire, _) => "granted",
+            (Operation::Transaction(_), _) => "committed",
+            _ => "acknowledged",
+        }
+    }
+
+    fn value(&self, shown: &Value) -> String {
+        cut(&value(shown, self.picture.style), 40, self.picture.style)
+    }
+
+    /// Appends a clause to the acknowledgement of a brief chain. Returns false if there is no such line.
+    fn extend_acknowledgement(&mut self, clause: &str) -> bool {
+        let line = self.lines.iter_mut().find(|(weight, _)| *weight == Weight::Acknowledgement);
+        let line = line.filter(|_| self.detail == Detail::Brief);
+        line.map(|(_, line)| line.text.push_str(clause)).is_some()
     }
 
     /// True if a write of this value stands in the node's log when the answer is given.
@@ -227,9 +258,7 @@ impl Teller<'_> {
 
     fn acknowledgement(&mut self, id: OperationId, source: Service) {
         let at = source.answered.expect("only answered operations are missed");
-        let record = self.picture.history.record(id);
-        let verb = if record.operation.is_read() { "answered" } else { "acknowledged" };
-        let role = as_role(self.state_at(source.node, at));
+        let (verb, role) = (self.verb(id), self.role(source.node, at));
         let kept = self.kept_instead(id, source.node, at);
         let text = format!("{} {verb} {}{role}{kept}", self.name(source.node), self.operation(id));
         self.tell(Weight::Acknowledgement, at, text);
@@ -247,8 +276,8 @@ impl Teller<'_> {
             return String::new();
         }
         format!(
-            ", but kept {}: its stamp {} is greater than {}",
-            value(other, self.picture.style),
+            " but kept {}, whose timestamp {} is greater than {}",
+            self.value(other),
             self.clock(great),
             self.clock(small)
         )
@@ -278,7 +307,7 @@ impl Teller<'_> {
             })
             .collect();
         let (mark, from, to) = (self.short(id), self.name(from), self.name(node));
-        let route = format!("with {mark} from {from} to {to}");
+        let route = format!("carrying {mark} from {from} to {to}");
         if let Some(&(at, _)) = losses.first() {
             let mut reasons: Vec<String> = losses.iter().map(|(_, why)| why.to_string()).collect();
             reasons.sort();
@@ -295,19 +324,25 @@ impl Teller<'_> {
                     format!("{lost} of {} {route} were lost ({reasons})", count(all as u64, "message"))
                 }
             };
-            self.tell(Weight::Messages, at, text);
+            let is_all_lost = losses.len() == sent.len();
+            if !(is_all_lost && self.extend_acknowledgement(&format!("; it did not reach {to} ({reasons})")))
+            {
+                self.tell(Weight::Messages, at, text);
+            }
         } else if let Some(first) = sent.first()
             && sent.iter().all(|journey| journey.arrived().is_none_or(late))
         {
             let arrives = sent.iter().filter_map(|journey| journey.arrived()).min();
-            let text = match arrives {
+            let delay = match arrives {
                 Some(at) => {
-                    let at = true_time(at, self.picture.style);
-                    format!("{from} sent {mark} to {to}, where it arrived only at {at}")
+                    let at = true_time(VirtualTime(rounded(at.0)), self.picture.style);
+                    format!("did not reach {to} until {at}")
                 }
-                None => format!("{from} sent {mark} to {to}, where it had not arrived by then"),
+                None => format!("did not reach {to} in time"),
             };
-            self.tell(Weight::Messages, first.sent, text);
+            if !self.extend_acknowledgement(&format!("; it {delay}")) {
+                self.tell(Weight::Messages, first.sent, format!("{from} sent {mark}, but it {delay}"));
+            }
         }
     }
 
@@ -325,15 +360,15 @@ impl Teller<'_> {
             let holds = holds.values();
             if held_due && holds.contains(&got) && !holds.contains(&due) {
                 let clocks = (clock_of(events, key, got), clock_of(events, key, due));
-                let show = |held: &Value| value(held, self.picture.style);
+                let show = |held: &Value| self.value(held);
                 let why = match clocks {
                     (Some(great), Some(small)) if is_greater(great, small) => {
                         let (great, small) = (self.clock(great), self.clock(small));
-                        format!(", whose stamp {great} is greater than {small}")
+                        format!(", whose timestamp {great} is greater than {small}")
                     }
-                    _ => ", which came later".to_owned(),
+                    _ => ", which arrived later".to_owned(),
                 };
-                let text = format!("{} replaced {} by {}{why}", self.name(node), show(due), show(got));
+                let text = format!("{} overwrote {} with {}{why}", self.name(node), show(due), show(got));
                 self.tell(Weight::Messages, event.time, text);
                 return;
             }
@@ -343,7 +378,7 @@ impl Teller<'_> {
 
     fn clock(&self, clock: &Clock) -> String {
         let name = |node: NodeId| self.picture.nodes.get(node.index()).map(|node| &*node.name);
-        clock.shown(&Named::new(self.picture.history, name))
+        sentence(&words::clock(clock, &Named::new(self.picture.history, name)), self.picture.style)
     }
 
     /// Where the returned value came from, if that needs saying.
@@ -355,7 +390,7 @@ impl Teller<'_> {
         // The node that answered may have had it from another one, which the client asked.
         let client = self.picture.history.record(id).client;
         let Some((node, at)) = journeys.requests(client, id).min_by_key(|&(_, at)| at) else { return };
-        let unheard = if unanswered { ", and its client never heard of it" } else { "" };
+        let unheard = if unanswered { " but was never acknowledged" } else { "" };
         let text = format!("{} reached {}{unheard}", self.operation(id), self.name(node));
         let weight = if unanswered { Weight::Unheard } else { Weight::Aside };
         self.tell(weight, at, text);
@@ -391,12 +426,12 @@ impl Teller<'_> {
                 self.tell(
                     Weight::Repetition,
                     at,
-                    format!("{}'s answer to {} was lost", self.name(from), self.short(id)),
+                    format!("{}'s response to {} was lost", self.name(from), self.short(id)),
                 );
             }
             let places: Vec<String> = places.iter().map(u64::to_string).collect();
             let text = format!(
-                "{}, asked for again, stands in the log of {} twice: at places {}",
+                "{} was retried, and {} logged it at indices {}",
                 self.operation(id),
                 self.name(node),
                 places.join(" and ")

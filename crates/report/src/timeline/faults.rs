@@ -1,9 +1,13 @@
 //! The rows of faults and of operators' commands: labelled bands over the time they last.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use anachron_trace::{Event, Happening};
+use anachron_vocabulary::{NodeId, OperatorCommand};
 
 use super::canvas::Row;
 use super::scale::Scale;
+use super::time_of;
 use crate::style::{Ink, Style};
 use crate::text::{cut, safe, width};
 
@@ -28,32 +32,50 @@ pub(crate) struct Band {
     pub(crate) label: String,
 }
 
-/// The faults of a run in the order in which they began.
-pub(crate) fn faults(events: &[Event]) -> Vec<Band> {
-    let mut bands: Vec<(usize, Band)> = Vec::new();
+/// Returns the faults that cut links, and all other faults, each in order of time.
+///
+/// Crashes and pauses of the first `node_rows` nodes are omitted.
+pub(crate) fn faults(events: &[Event], node_rows: usize) -> [Vec<Band>; 2] {
+    let stops = events.iter().filter_map(|event| match event.what {
+        Happening::Crashed { node, .. } | Happening::Paused { node } if node.index() < node_rows => {
+            Some((event.time, node))
+        }
+        _ => None,
+    });
+    let stops: BTreeSet<_> = stops.collect();
+    let mut bands = [Vec::new(), Vec::new()];
+    let mut open: BTreeMap<usize, Vec<(usize, usize)>> = BTreeMap::new();
     for event in events {
-        let time = i64::try_from(event.time.0).unwrap_or(i64::MAX);
         match &event.what {
-            Happening::FaultBegins { fault, label, .. } => {
-                bands.push((*fault, Band { from: time, to: i64::MAX, label: label.clone() }));
+            Happening::FaultBegins { fault, label, nodes, separates, cuts } => {
+                let is_network = !separates.is_empty() || !cuts.is_empty();
+                let is_stop =
+                    !nodes.is_empty() && nodes.iter().all(|&node| stops.contains(&(event.time, node)));
+                if is_network || !is_stop {
+                    let row = usize::from(!is_network);
+                    open.entry(*fault).or_default().push((row, bands[row].len()));
+                    bands[row].push(Band { from: time_of(event), to: i64::MAX, label: format!(" {label} ") });
+                }
             }
             Happening::FaultEnds { fault } => {
-                let open = bands.iter_mut().rev().find(|(of, band)| of == fault && band.to == i64::MAX);
-                if let Some((_, band)) = open {
-                    band.to = time;
+                if let Some((row, index)) = open.get_mut(fault).and_then(Vec::pop) {
+                    bands[row][index].to = time_of(event);
                 }
             }
             _ => {}
         }
     }
-    bands.into_iter().map(|(_, band)| band).collect()
+    bands
 }
 
-/// The commands that operators gave: `promote n2`.
-pub(crate) fn commands(events: &[Event], name: impl Fn(anachron_vocabulary::NodeId) -> String) -> Vec<Band> {
+/// Returns the operator's commands, such as `promote n2`. Promotions of the first `node_rows` nodes are omitted.
+pub(crate) fn commands(events: &[Event], node_rows: usize, name: impl Fn(NodeId) -> String) -> Vec<Band> {
     let command = |event: &Event| match &event.what {
+        Happening::Operator { node, command: OperatorCommand::Promote, .. } if node.index() < node_rows => {
+            None
+        }
         Happening::Operator { node, label, command } => {
-            let time = i64::try_from(event.time.0).unwrap_or(i64::MAX);
+            let time = time_of(event);
             let name = name(*node);
             let label = label.to_lowercase();
             let label = if command.nodes().contains(node) { label } else { format!("{label} {name}") };

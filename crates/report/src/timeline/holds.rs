@@ -1,61 +1,60 @@
-//! What each server holds, written on its bar where it changes: `F1 x=1─────x=5────`.
+//! Writes each node's values on its bar where they change: `follower─x=1─────x=5────`.
 //!
-//! The values are those of the nodes' state in the trace, of the objects that the picture is about. A server that keeps a
-//! Lamport clock shows its counter before the value: `c1 x=1────c2 x=5`. A node of a lock service shows for whom it has a grant
-//! on record. A value in brackets is kept for another server: `(x=1)`.
+//! A node of a lock service shows the client to which it has granted the lock. A value that is stored for another node, as in
+//! hinted handoff, is shown as `hint x=1`.
+
+use std::collections::BTreeSet;
 
 use anachron_node::{Datum, Property, Summary};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, Happening};
-use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Step};
+use anachron_vocabulary::{Key, NodeId, Operation};
 
 use super::canvas::Row;
 use super::faults::Band;
 use super::scale::Scale;
-use super::{Picture, time_of};
+use super::{Marked, Picture, time_of};
 use crate::style::{Ink, Style};
 use crate::text::{cut, safe, value, width};
 
 /// A value is cut to this many columns.
 const VALUE_PART: usize = 12;
 /// A value may stand this many columns behind the moment of its change, where something else is in the way.
-const MOST_LATE: usize = 8;
+const MOST_LATE: usize = 10;
 /// So few objects are all shown: what one client sees of two of them is often the point.
 const FEW_OBJECTS: usize = 3;
 /// What a leaderless node calls the number of values that it keeps for others.
 const KEPT_FOR_OTHERS: Property = Property::Own("hints pending");
 
 /// The objects whose values are shown: all if they are few, else those of the numbered operations.
-pub(super) fn objects(picture: &Picture<'_>) -> SortedSet<Key> {
+pub(super) fn objects(picture: &Picture<'_>, marked: &Marked) -> SortedSet<Key> {
     let keys = picture.history.keys.len();
     if keys <= FEW_OBJECTS {
         return (0..keys).map(Key::from_index).collect();
     }
-    let touched = |&id: &OperationId| {
-        let record = picture.history.record(id);
-        let registers = match &record.operation {
-            Operation::Transaction(steps) => &**steps,
-            _ => &[],
-        };
-        let key = |step: &Step| picture.history.keys.iter().position(|name| name == &**step.register());
-        let registers = registers.iter().filter_map(key).map(Key::from_index);
-        registers.chain([record.key]).collect::<Vec<_>>()
-    };
-    picture.marks.numbered.iter().flat_map(touched).collect()
+    let mut names = BTreeSet::new();
+    for record in marked.keys().map(|&id| picture.history.record(id)) {
+        names.insert(picture.history.key_name(record.key));
+        if let Operation::Transaction(steps) = &record.operation {
+            names.extend(steps.iter().map(|step| &**step.register()));
+        }
+    }
+    (0..keys).map(Key::from_index).filter(|&key| names.contains(picture.history.key_name(key))).collect()
 }
 
 /// What a node shows from some moment on.
 pub(super) struct Label {
     at: i64,
-    pub(super) text: String,
-    /// The node's Lamport counter, if it has moved.
-    pub(super) counter: Option<u64>,
-    /// A value that the node keeps for another one.
-    pub(super) kept: Option<String>,
+    text: String,
 }
 
 /// What a node holds of some objects, in order of time. What stays the same is not said again.
-pub(super) fn held(picture: &Picture<'_>, node: NodeId, objects: &SortedSet<Key>) -> Vec<Label> {
+pub(super) fn held(
+    picture: &Picture<'_>,
+    node: NodeId,
+    objects: &SortedSet<Key>,
+    with_clock: bool,
+) -> Vec<Label> {
     let mut shown: SortedMap<Property, String> = SortedMap::new();
     let mut labels = Vec::new();
     for (at, event) in picture.events.iter().enumerate() {
@@ -68,11 +67,10 @@ pub(super) fn held(picture: &Picture<'_>, node: NodeId, objects: &SortedSet<Key>
             _ => continue,
         };
         let counter = changed.iter().find_map(|(property, datum)| match (property, datum) {
-            (Property::Clock, Some(Datum::Number(count))) if *count > 0 => Some(*count),
+            (Property::Clock, Some(Datum::Number(count))) if with_clock && *count > 0 => Some(*count),
             _ => None,
         });
-        let mut kept = None;
-        let mut parts: Vec<String> = counter.iter().map(|count| format!("c{count}")).collect();
+        let mut parts: Vec<String> = counter.iter().map(|count| format!("clock={count}")).collect();
         for (property, datum) in changed {
             let text = match (property, datum) {
                 (Property::Value(key), Some(datum)) if objects.contains(key) => {
@@ -80,10 +78,7 @@ pub(super) fn held(picture: &Picture<'_>, node: NodeId, objects: &SortedSet<Key>
                 }
                 (Property::Grant(key), Some(_)) if objects.contains(key) => granted_to(picture, at, *key),
                 (Property::Grant(key), None) if objects.contains(key) => Some("free".to_owned()),
-                (property, Some(_)) if *property == KEPT_FOR_OTHERS => {
-                    kept = kept_for_another(picture, at, objects);
-                    kept.clone()
-                }
+                (property, Some(_)) if *property == KEPT_FOR_OTHERS => kept_for_another(picture, at, objects),
                 _ => None,
             };
             match text {
@@ -96,7 +91,7 @@ pub(super) fn held(picture: &Picture<'_>, node: NodeId, objects: &SortedSet<Key>
             }
         }
         if !parts.is_empty() {
-            labels.push(Label { at: time_of(event), text: parts.join(" "), counter, kept });
+            labels.push(Label { at: time_of(event), text: parts.join(" ") });
         }
     }
     labels
@@ -126,13 +121,15 @@ fn brought_by<'a>(picture: &Picture<'a>, at: usize) -> Option<&'a Happening> {
     sent.filter(|(message, _)| *message == arrived).map(|(_, sent)| sent)
 }
 
-/// `(x=1)`: a value that another node should have, and that this one was just given to keep for it.
+/// `hint x=1`: a value that another node should have, and that this one was just given to keep for it.
 fn kept_for_another(picture: &Picture<'_>, at: usize, objects: &SortedSet<Key>) -> Option<String> {
     let Happening::Sent { summary: Summary { carries, .. }, .. } = brought_by(picture, at)? else {
         return None;
     };
     carries.iter().find_map(|(property, datum)| match property {
-        Property::Value(key) if objects.contains(key) => Some(format!("({})", holding(picture, *key, datum))),
+        Property::Value(key) if objects.contains(key) => {
+            Some(format!("hint {}", holding(picture, *key, datum)))
+        }
         _ => None,
     })
 }
@@ -150,16 +147,16 @@ fn granted_to(picture: &Picture<'_>, at: usize, key: Key) -> Option<String> {
         _ => None,
     });
     let name = picture.history.client_name(client?);
-    Some(cut(&safe(name, picture.style), VALUE_PART, picture.style))
+    Some(format!("holder={}", cut(&safe(name, picture.style), VALUE_PART, picture.style)))
 }
 
-/// `5`; `[1,5]` with siblings, in the order in which a read returns them; a dash if the object is deleted.
+/// `5`; `[1,5]` with siblings, in the order in which a read returns them; `deleted` for a tombstone.
 fn in_short(datum: &Datum, style: Style) -> String {
     let mut values = datum.values();
     values.sort_unstable();
     let values: Vec<String> = values.into_iter().map(|held| value(held, style)).collect();
     let text = match values.as_slice() {
-        [] => style.glyphs().dash.to_owned(),
+        [] => "deleted".to_owned(),
         [only] => only.clone(),
         several => format!("[{}]", several.join(",")),
     };
@@ -174,11 +171,15 @@ pub(super) fn write(row: &mut Row, held: &[Label], scale: Scale, style: Style) -
     let before = held.partition_point(|label| label.at < scale.start);
     let shown: Vec<&Label> =
         held[before.saturating_sub(1)..].iter().filter(|label| label.at <= scale.end).collect();
+    // Near the right edge a label starts early enough to fit; it still covers the column of the change.
+    let earliest = |label: &Label| {
+        scale.column(label.at.max(scale.start)).min(scale.columns.saturating_sub(width(&label.text) + 1))
+    };
     // From the end back: the last column in which each label may begin if all later ones are to fit behind it.
     let mut next = scale.columns;
     let mut latest: Vec<Option<usize>> = Vec::with_capacity(shown.len());
     for label in shown.iter().rev() {
-        let from = scale.column(label.at.max(scale.start));
+        let from = earliest(label);
         let last = next.checked_sub(width(&label.text) + 1).map(|last| last.min(from + MOST_LATE));
         let last = last.filter(|last| *last >= from);
         next = last.unwrap_or(next);
@@ -189,7 +190,7 @@ pub(super) fn write(row: &mut Row, held: &[Label], scale: Scale, style: Style) -
     for (label, latest) in shown.into_iter().zip(latest.into_iter().rev()) {
         let (at, wide) = (label.at.max(scale.start), width(&label.text));
         let place = latest.and_then(|latest| {
-            let mut columns = scale.column(at).max(free)..=latest;
+            let mut columns = earliest(label).max(free)..=latest;
             columns.find(|&first| row.all(first.saturating_sub(1)..=first + wide, is_bar))
         });
         match place {

@@ -1,32 +1,41 @@
-//! The mechanism of the story: who gets the lock with which token, which clocks writes carry, or what the log says.
+//! The rows that show protocol state: lock holders, the logical clocks of writes, or the replication log.
 //!
-//! Entries and clocks are shown where a server first knows of them: ` log  │1:x=1  │2:x=5`. A lock's holder is shown for as
-//! long as a server believes in it: ` lock  ├C1 #1──┤ ├C2 #2───`. Two at one time stand in two rows.
+//! A log entry or a clock appears where a node first records it. A lock holder is drawn for as long as some node considers it the
+//! holder, so two simultaneous holders take two rows.
 
 use std::collections::BTreeSet;
 
 use anachron_node::{Clock, Command, Datum, Holder, Naming, Property, Request, RequestId, Version};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, Happening};
-use anachron_vocabulary::{Interactive, Key, NodeId, Operation, OperationId};
+use anachron_vocabulary::{Interactive, Key, NodeId, Operation, OperationId, Value};
 
 use super::faults::Band;
-use super::{Picture, time_of};
+use super::{Marked, Picture, time_of};
+use crate::clash;
 use crate::text::value;
-use crate::words::Named;
+use crate::words::{self, Named};
 
 /// The name of its rows and what stands in them; empty if the servers have nothing of the kind.
-pub(super) fn mechanism(picture: &Picture<'_>, objects: &SortedSet<Key>) -> (&'static str, Vec<Band>) {
+pub(super) fn mechanism(
+    picture: &Picture<'_>,
+    objects: &SortedSet<Key>,
+    marked: &Marked,
+    is_detailed: bool,
+) -> (&'static str, Vec<Band>) {
     let name = |node: NodeId| picture.nodes.get(node.index()).map(|node| &*node.name);
     let names = Named::new(picture.history, name);
     let (operations, refused) = (operations(picture), refused(picture));
-    let teller = Teller { picture, objects, names: &names, operations, refused };
+    let in_counterexample = marked.keys().filter(|_| picture.marks.wrong.is_some());
+    let values = in_counterexample.filter_map(|&id| clash::shown(picture.history, id));
+    let versioned = (!is_detailed).then(|| values.collect());
+    let teller = Teller { picture, objects, names: &names, operations, refused, versioned };
     let holders = teller.holders();
     if !holders.is_empty() {
         return ("lock", holders);
     }
-    let kinds: [(_, Shown<'_>); 2] = [("clocks", Teller::clocks), ("log", Teller::entry)];
-    for (name, shown) in kinds {
+    let kinds: [(_, Shown<'_>); 2] = [("version", Teller::clocks), ("log", Teller::entry)];
+    for (name, shown) in kinds.into_iter().take(if is_detailed { 2 } else { 1 }) {
         let bands = teller.first_seen(shown);
         if !bands.is_empty() {
             return (name, bands);
@@ -77,6 +86,8 @@ struct Teller<'a> {
     names: &'a dyn Naming,
     operations: SortedMap<RequestId, OperationId>,
     refused: SortedSet<RequestId>,
+    /// The values whose clocks are shown; `None` for all.
+    versioned: Option<Vec<&'a Value>>,
 }
 
 /// What to say of a fact about one of the objects.
@@ -100,7 +111,7 @@ impl<'a> Teller<'a> {
         bands
     }
 
-    /// Who holds the lock by what some server believes: `A #33`.
+    /// Who holds the lock by what some server believes: `A, token 33`.
     fn holders(&self) -> Vec<Band> {
         let mut open: SortedMap<(NodeId, Key), (Band, i64)> = SortedMap::new();
         let mut over: Vec<Band> = Vec::new();
@@ -149,14 +160,16 @@ impl<'a> Teller<'a> {
     /// What to call a holder, and when its time is up. A server whose clock is wrong can't say that in true time.
     fn holder(&self, node: NodeId, key: Key, holder: &Holder) -> (String, i64) {
         let client = self.names.client(holder.client);
-        let label = holder.token.map_or_else(|| client.to_string(), |token| format!("{client} #{token}"));
+        let label = holder
+            .token
+            .map_or_else(|| format!("held by {client}"), |token| format!("{client}, token {token}"));
         let label = if self.objects.len() > 1 { format!("{}: {label}", self.names.key(key)) } else { label };
         let is_right = self.picture.nodes.get(node.index()).is_none_or(|node| node.note.is_none());
         let until = holder.until.filter(|_| is_right).and_then(|until| i64::try_from(until.0).ok());
         (label, until.unwrap_or(i64::MAX))
     }
 
-    /// `5 [2,1]`; `x=5 [2,1]` where there are several objects.
+    /// `x=5 has vector {A:2, B:1}`.
     fn clocks(&self, property: Property, datum: &Datum) -> Vec<String> {
         let (Property::Value(key), Datum::Versions(versions)) = (property, datum) else { return Vec::new() };
         if !self.objects.contains(&key) {
@@ -164,17 +177,26 @@ impl<'a> Teller<'a> {
         }
         let written =
             versions.iter().filter(|version| !matches!(version.clock, Clock::Stamp { counter: 0, .. }));
+        let written = written.filter(|version| {
+            self.versioned
+                .as_ref()
+                .is_none_or(|values| version.value.as_ref().is_some_and(|one| values.contains(&one)))
+        });
         let one = |Version { value: held, clock }: &Version| {
             let held =
                 held.as_ref().map_or_else(|| "deleted".to_owned(), |held| value(held, self.picture.style));
-            let name =
-                if self.objects.len() > 1 { format!("{}=", self.names.key(key)) } else { String::new() };
-            format!("{name}{held} {}", clock.shown(self.names))
+            let kind = match clock {
+                Clock::Stamp { .. } | Clock::Wall { .. } => "timestamp",
+                Clock::Ballot { .. } => "ballot",
+                Clock::Vector(_) => "vector",
+                Clock::Dotted { .. } => "dot",
+            };
+            format!("{}={held} has {kind} {}", self.names.key(key), words::clock(clock, self.names))
         };
         written.map(one).collect()
     }
 
-    /// `2:x=5`. Reads that go through the log are left out. A transaction's commit may be refused at its place.
+    /// `#2 x=5`. Reads that go through the log are left out. A transaction's commit may be refused at its place.
     fn entry(&self, property: Property, datum: &Datum) -> Vec<String> {
         let (Property::Entry(index), Datum::Entry(entry)) = (property, datum) else { return Vec::new() };
         let (key, operation) = match &entry.command {
@@ -209,10 +231,10 @@ impl<'a> Teller<'a> {
             Command::Request(Request { id, operation: Operation::Interactive(_), .. })
                 if self.refused.contains(id) =>
             {
-                " refused"
+                " (aborted)"
             }
             _ => "",
         };
-        vec![format!("{index}:{what}{refused}")]
+        vec![format!("#{index} {what}{refused}")]
     }
 }

@@ -1,16 +1,18 @@
-//! The text timeline: clients, nodes and faults on one axis of time.
+//! Draws clients, nodes and faults on a shared time axis, as text.
 //!
-//! Why it exists: most people meet a violation in the terminal, and a picture of three lines beats thirty lines of
-//! log. The layout follows Jepsen's and ShiViz's space-time diagrams turned sideways: time to the right, one row a
-//! client and one a node.
+//! ```text
+//! time (ms) 0         20        40        60
+//! client A     ├─┤op1 write 5
+//! client B                               ├─┤op2 read 0 ✗
+//! node n1   leader━X=5━━━━━━━ crashed
+//! node n2   follower─────────────leader━━━━━━━━━━━━━━━━━
+//! network      ░ n1 partitioned from n2 ░░░░░░░░░░░░░░░░
+//! ```
 //!
-//! What it promises:
-//! - everything shown fits the style's width; what does not fit is counted below the picture, never cut in silence;
-//! - a column shows at most one thing of a row; exact times are the text's business, the picture is right to a column;
-//! - an operation's shape tells its outcome without colour: `├w1──┤` happened, `╎w1╌╌╎` certainly did not,
-//!   `├w1──?···` timed out and may take effect at any later time, or never.
+//! The timeline fits the width of the style, and positions are accurate to one column. Whatever does not fit is counted in a
+//! note below it. The number of rows is bounded, and the cost is linear in the size of the history and the trace, apart from sorting.
 //!
-//! Left out on purpose: messages. A line of text has no room for arrows; the cause chain names the ones that matter.
+//! Messages are not drawn; the cause chain names the ones that matter.
 
 mod canvas;
 mod faults;
@@ -21,18 +23,19 @@ mod operations;
 mod scale;
 mod window;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use anachron_history::{History, Timestamp};
-use anachron_sorted::{SortedMap, SortedSet};
+use anachron_sorted::SortedSet;
 use anachron_trace::Event;
-use anachron_vocabulary::{ClientId, Key, NodeId, OperationId};
+use anachron_vocabulary::{ClientId, Key, NodeId, OperationId, Outcome};
 
 use crate::number::{count, thousands};
-use crate::style::{Glyphs, Ink, Style};
+use crate::style::{Ink, Style};
 use crate::text::{cut, pad, safe, width, wrap};
 use crate::words::origin;
 use canvas::Row;
 use faults::Look;
-use holds::Label;
 pub(crate) use nodes::{State, Stretch, stretches};
 use scale::Scale;
 pub use window::Window;
@@ -49,8 +52,10 @@ const MOST_MECHANISM: usize = 4;
 const TALL: usize = 14;
 /// Names left of the axis are cut to this many columns.
 const NAME_PART: usize = 14;
-/// With more operations than this in the window, only the marked operations' objects are drawn.
-const CROWDED_HISTORY: usize = 60;
+/// The number of counterexample operations that are drawn, counting back from the last.
+const MAX_MARKED: usize = 24;
+/// The number of other updates that are drawn beside the counterexample of a large history.
+const MAX_CONCURRENT: usize = 5;
 
 /// A node's name, and what to say beside it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -71,7 +76,7 @@ impl NodeName {
 /// The operations that carry a number: the core of a violation, or an order that works.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Marks<'a> {
-    /// The operations; the first is ①.
+    /// The operations; the first is `op1`.
     pub numbered: &'a [OperationId],
     /// The one that can't be placed.
     pub wrong: Option<OperationId>,
@@ -99,268 +104,246 @@ fn time_of(event: &Event) -> i64 {
     i64::try_from(event.time.0).unwrap_or(i64::MAX)
 }
 
-/// The rows so far, with the names that stand left of them.
-struct Sheet {
-    rows: Vec<(String, Ink, Row)>,
-    /// Lines under the picture.
-    below: Vec<String>,
-}
-
-impl Sheet {
-    fn add(&mut self, name: impl Into<String>, ink: Ink, row: Row) {
-        self.rows.push((name.into(), ink, row));
-    }
-}
-
-/// Draws a run. Every line ends with a line feed; an empty history gives one line that says so.
+/// Draws a run. Every line ends with a line feed.
+///
+/// Of a large history, [`Window::Auto`] draws only the counterexample and the updates that are concurrent with it.
 pub fn timeline(picture: &Picture<'_>) -> String {
-    let style = picture.style;
+    draw(picture, false)
+}
+
+/// Draws a run like [`timeline`], and adds terms, the replication log, logical clocks and every operation in the window.
+pub fn detailed_timeline(picture: &Picture<'_>) -> String {
+    draw(picture, true)
+}
+
+fn draw(picture: &Picture<'_>, is_detailed: bool) -> String {
+    let (history, style) = (picture.history, picture.style);
     let Some(whole) = window::whole(picture) else {
         return "no operations\n".to_owned();
     };
-    let shown = window::choose(picture, whole);
-    let names = Names::new(picture);
-    let columns = style.columns() - names.columns - 1;
-    let scale = Scale { start: shown.0, end: shown.1, columns };
-    let mut sheet = Sheet { rows: Vec::new(), below: Vec::new() };
+    let marked = marked(picture);
+    let shown = window::choose(picture, &marked, whole);
+    let mut notes = Vec::new();
     if shown != whole {
-        window::strip(picture, whole, shown, columns, &mut sheet);
+        notes.push(window::note(picture, whole, shown));
     }
-    let unit = scale.unit(picture.history.time_unit);
-    let Timestamp(begin) = origin(picture.history, picture.nodes);
-    let (start, end) = (shown.0.saturating_sub(begin), shown.1.saturating_sub(begin));
-    sheet.add(format!(" {}", unit.name), Ink::Dim, Scale { start, end, columns }.axis(unit, style));
-    add_faults(picture, scale, &mut sheet);
-    add_clients(picture, scale, &names, &mut sheet);
-    add_nodes(picture, scale, &names, &mut sheet);
-    render(&sheet, names.columns, style)
+    let is_focused = !is_detailed && picture.window == Window::Auto && window::is_large_violation(picture);
+    let clients = select(picture, &marked, shown, is_focused, &mut notes);
+
+    let mut scale = Scale { start: shown.0, end: shown.1, columns: 1 };
+    let unit = scale.unit(history.time_unit);
+    let client_names: Vec<String> =
+        clients.keys().map(|&client| row_name("client", history.client_name(client), None, style)).collect();
+    let nodes = picture.nodes.iter().take(if picture.events.is_empty() { 0 } else { MOST_NODES });
+    let node_names: Vec<String> =
+        nodes.map(|node| row_name("node", &node.name, node.note.as_deref(), style)).collect();
+    let widest = client_names.iter().chain(&node_names).map(|name| width(name)).max().unwrap_or(0);
+    let name_columns = widest.max("time (ms)".len()) + 1;
+    scale.columns = style.columns() - name_columns;
+
+    let mut sheet = Sheet { picture, marked, scale, is_detailed, rows: Vec::new(), notes };
+    let Timestamp(begin) = origin(history, picture.nodes);
+    let axis = Scale { start: shown.0.saturating_sub(begin), end: shown.1.saturating_sub(begin), ..scale };
+    sheet.add(&unit.title(), Ink::Dim, [axis.axis(unit)]);
+    sheet.add_clients(&clients, &client_names);
+    sheet.add_nodes(&node_names);
+    sheet.add_faults(node_names.len());
+    sheet.render(name_columns)
 }
 
-/// The names left of the axis.
-struct Names {
-    clients: Vec<String>,
-    nodes: Vec<String>,
-    columns: usize,
+/// The marked operations that are drawn, each with its number.
+type Marked = BTreeMap<OperationId, usize>;
+
+fn marked(picture: &Picture<'_>) -> Marked {
+    let numbered = picture.marks.numbered.iter().enumerate();
+    numbered.rev().take(MAX_MARKED).map(|(index, &id)| (id, index + 1)).collect()
 }
 
-impl Names {
-    fn new(picture: &Picture<'_>) -> Self {
-        let style = picture.style;
-        let short = |name: &str| cut(&safe(name, style), NAME_PART, style);
-        let clients: Vec<String> = picture.history.clients.iter().map(short).collect();
-        let with_note = |node: &NodeName| match &node.note {
-            Some(note) => cut(&format!("{} {}", short(&node.name), safe(note, style)), NAME_PART, style),
-            None => short(&node.name),
-        };
-        let nodes: Vec<String> = picture.nodes.iter().map(with_note).collect();
-        let mut is_used = vec![false; clients.len()];
-        for record in &picture.history.records {
-            if let Some(is_used) = is_used.get_mut(record.client.index()) {
-                *is_used = true;
-            }
-        }
-        let used = clients.iter().zip(is_used).filter(|(_, is_used)| *is_used).map(|(name, _)| name);
-        let widest = used.chain(&nodes).map(|name| width(name)).max().unwrap_or(0);
-        Self { clients, nodes, columns: (widest + 2).max(8) }
-    }
-
-    fn client(&self, client: ClientId) -> String {
-        self.clients.get(client.index()).cloned().unwrap_or_else(|| client.to_string())
-    }
-}
-
-fn add_faults(picture: &Picture<'_>, scale: Scale, sheet: &mut Sheet) {
-    let glyphs = picture.style.glyphs();
-    let name = |node: NodeId| {
-        picture.nodes.get(node.index()).map_or_else(|| node.to_string(), |node| node.name.clone())
+/// Returns `client A` or `node n1 -25 ms`.
+fn row_name(kind: &str, name: &str, note: Option<&str>, style: Style) -> String {
+    let name = safe(name, style);
+    let has_kind = name.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind));
+    let name = match note {
+        Some(note) => format!("{name} {}", safe(note, style)),
+        None => name,
     };
-    for (title, bands, glyph) in [
-        ("faults", faults::faults(picture.events), glyphs.fault),
-        ("operator", faults::commands(picture.events, name), glyphs.operator),
-    ] {
-        let look = Look { body: glyph, ends: None, ink: Ink::Fault, most_rows: MOST_FAULTS };
-        let (rows, left_out) = faults::band_rows(&bands, scale, look, picture.style);
-        for (index, row) in rows.into_iter().enumerate() {
-            sheet.add(if index == 0 { format!(" {title}") } else { String::new() }, Ink::Fault, row);
-        }
-        if left_out > 0 {
-            sheet
-                .below
-                .push(format!("{} more in the {title} row at these times", count(left_out as u64, "band")));
-        }
-    }
+    let name = cut(&name, NAME_PART, style);
+    if has_kind { name } else { format!("{kind} {name}") }
 }
 
-fn add_clients(picture: &Picture<'_>, scale: Scale, names: &Names, sheet: &mut Sheet) {
+/// Chooses the operations to draw, and groups them by client in order of call.
+fn select(
+    picture: &Picture<'_>,
+    marked: &Marked,
+    (from, to): (i64, i64),
+    is_focused: bool,
+    notes: &mut Vec<String>,
+) -> BTreeMap<ClientId, Vec<OperationId>> {
     let history = picture.history;
-    let glyphs = picture.style.glyphs();
-    let visible = |id: &OperationId| {
-        let record = history.record(*id);
-        scale.shows(record.call.0, record.end.map_or(i64::MAX, |end| end.0))
-    };
-    let marked: SortedSet<OperationId> = picture.marks.numbered.iter().copied().collect();
-    let mut ids: Vec<OperationId> = history.iter().map(|(id, _)| id).filter(visible).collect();
-    let objects: SortedSet<Key> = marked.iter().map(|&id| history.record(id).key).collect();
-    if ids.len() > CROWDED_HISTORY && !objects.is_empty() && history.keys.len() > objects.len() {
-        let before = ids.len();
-        ids.retain(|&id| objects.contains(&history.record(id).key));
-        sheet
-            .below
-            .push(format!("{} on other keys not drawn", count((before - ids.len()) as u64, "operation")));
+    let visible = history
+        .iter()
+        .filter(|(_, record)| record.call.0 <= to && record.end.is_none_or(|end| end.0 >= from));
+    let (mut ids, mut others): (Vec<_>, Vec<_>) =
+        visible.map(|(id, _)| id).partition(|id| marked.contains_key(id));
+    let total = ids.len() + others.len();
+    if is_focused {
+        // Only an update of the same key can offer another explanation. Those closest to the anomaly matter most.
+        let keys: BTreeSet<Key> = marked.keys().map(|&id| history.record(id).key).collect();
+        others.retain(|&id| {
+            let record = history.record(id);
+            keys.contains(&record.key) && !record.operation.is_read() && record.outcome != Outcome::Failed
+        });
+        let anomaly = picture.marks.wrong.map_or(to, |id| history.record(id).call.0);
+        anachron_sorted::by_key(&mut others, |&id| history.record(id).call.0.abs_diff(anomaly));
+        others.truncate(MAX_CONCURRENT);
     }
-    let mut clients = by_client(history, &ids);
-    if clients.len() > MOST_CLIENTS {
-        let of_marked: SortedSet<ClientId> = marked.iter().map(|&id| history.record(id).client).collect();
-        anachron_sorted::by_key(&mut clients, |ids| !of_marked.contains(&history.record(ids[0]).client));
-        let left_out = clients.split_off(MOST_CLIENTS);
-        anachron_sorted::by_key(&mut clients, |ids| history.record(ids[0]).client);
-        let operations: usize = left_out.iter().map(Vec::len).sum();
-        sheet.below.push(format!(
-            "{} with {} not drawn",
-            count(left_out.len() as u64, "more client"),
-            count(operations as u64, "operation")
-        ));
-    }
-    let (mut unlabelled, mut crowded) = (0, 0);
-    for ids in &clients {
-        let drawn = operations::client_rows(picture, scale, ids);
-        let name = format!(" {}", names.client(history.record(ids[0]).client));
-        for (row, named) in drawn.rows {
-            sheet.add(if named { name.clone() } else { String::new() }, Ink::Strong, row);
+    ids.extend(others);
+    let mut clients: BTreeMap<ClientId, Vec<OperationId>> = BTreeMap::new();
+    for id in ids {
+        let client = history.record(id).client;
+        if clients.len() < MOST_CLIENTS || clients.contains_key(&client) {
+            clients.entry(client).or_default().push(id);
         }
-        unlabelled += drawn.unlabelled;
-        crowded += drawn.crowded;
-    }
-    explain_shapes(picture, &ids, sheet);
-    if crowded > 0 {
-        let crowd = count(crowded as u64, "operation");
-        sheet.below.push(format!("{} {crowd} too close together to draw apart", glyphs.crowd));
-    }
-    if unlabelled > crowded {
-        sheet.below.push(format!(
-            "{} without room for a label; a wider terminal or a shorter window shows more",
-            count((unlabelled - crowded) as u64, "operation")
-        ));
-    }
-}
-
-/// The operations of each client that has any, in the order of their calls.
-fn by_client(history: &History, ids: &[OperationId]) -> Vec<Vec<OperationId>> {
-    let mut clients: SortedMap<ClientId, Vec<OperationId>> = SortedMap::new();
-    for &id in ids {
-        clients.entry(history.record(id).client).or_default().push(id);
     }
     for ids in clients.values_mut() {
         anachron_sorted::by_key(ids, |&id| (history.record(id).call, id));
     }
-    clients.into_values().collect()
+    let omitted = total - clients.values().map(Vec::len).sum::<usize>();
+    if omitted > 0 {
+        notes.push(format!("Omitted: {} in this interval.", count(omitted as u64, "other operation")));
+    }
+    if picture.marks.numbered.len() > marked.len() {
+        let all = thousands(picture.marks.numbered.len() as u64);
+        notes.push(format!("Only the last {} of {all} numbered operations are labelled.", marked.len()));
+    }
+    clients
 }
 
-/// Says what the shapes mean, once one of them occurs.
-fn explain_shapes(picture: &Picture<'_>, drawn: &[OperationId], sheet: &mut Sheet) {
-    use anachron_vocabulary::Outcome;
-    let glyphs = picture.style.glyphs();
-    let has = |outcome: &Outcome| drawn.iter().any(|&id| picture.history.record(id).outcome == *outcome);
-    if has(&Outcome::Unknown) {
-        sheet.below.push("? timed out: may take effect at any later time, or never".to_owned());
-    }
-    if has(&Outcome::Failed) {
-        let Glyphs { failed_end, dashed, .. } = glyphs;
-        sheet.below.push(format!("{failed_end}{dashed}{failed_end} failed: did not happen"));
-    }
+/// A timeline under construction.
+struct Sheet<'a> {
+    picture: &'a Picture<'a>,
+    marked: Marked,
+    scale: Scale,
+    is_detailed: bool,
+    /// Each row with the name to its left.
+    rows: Vec<(String, Ink, Row)>,
+    /// Sentences below the timeline.
+    notes: Vec<String>,
 }
 
-fn add_nodes(picture: &Picture<'_>, scale: Scale, names: &Names, sheet: &mut Sheet) {
-    if picture.events.is_empty() {
-        return;
-    }
-    let glyphs = picture.style.glyphs();
-    let mut roles = SortedSet::new();
-    let objects = holds::objects(picture);
-    let (mut counter, mut kept, mut missing) = (None, None, 0);
-    for index in 0..picture.nodes.len().min(MOST_NODES) {
-        let stretches = nodes::stretches(picture.events, NodeId::from_index(index));
-        let mut row = nodes::node_row(&stretches, scale, picture.style, &mut roles);
-        let held = holds::held(picture, NodeId::from_index(index), &objects);
-        let crowded = holds::write(&mut row, &held, scale, picture.style);
-        sheet.add(format!(" {}", names.nodes[index]), Ink::Strong, row);
-        // What finds no room on the bar stands below it, if one line holds all of it.
-        let look = Look { body: glyphs.tick, ends: None, ink: Ink::Write, most_rows: 1 };
-        let (rows, left_out) = faults::band_rows(&crowded, scale, look, picture.style);
-        let not_drawn: SortedSet<&str> =
-            if left_out == 0 { SortedSet::new() } else { crowded.iter().map(|band| &*band.label).collect() };
-        let is_drawn = |label: &&Label| !not_drawn.contains(&*label.text);
-        for label in held.iter().filter(is_drawn) {
-            counter = counter.or(label.counter);
-            kept = kept.or(label.kept.clone());
+impl Sheet<'_> {
+    /// Adds rows and names the first.
+    fn add(&mut self, name: &str, ink: Ink, rows: impl IntoIterator<Item = Row>) {
+        for (index, row) in rows.into_iter().enumerate() {
+            self.rows.push((if index == 0 { name.to_owned() } else { String::new() }, ink, row));
         }
-        if left_out == 0 {
-            for row in rows {
-                sheet.add("", Ink::Plain, row);
+    }
+
+    fn note_no_room(&mut self, number: usize, noun: &str) {
+        if number > 0 {
+            self.notes.push(format!("No room for {}.", count(number as u64, noun)));
+        }
+    }
+
+    fn add_clients(&mut self, clients: &BTreeMap<ClientId, Vec<OperationId>>, names: &[String]) {
+        let mut unlabelled = 0;
+        for (ids, name) in clients.values().zip(names) {
+            let drawn = operations::client_rows(self.picture, &self.marked, self.scale, ids);
+            for (row, is_named) in drawn.rows {
+                self.add(if is_named { name } else { "" }, Ink::Strong, [row]);
             }
-        } else {
-            missing += crowded.len();
+            unlabelled += drawn.unlabelled;
         }
+        self.note_no_room(unlabelled, "operation label");
     }
-    let (name, bands) = mechanism::mechanism(picture, &objects);
-    let (body, ends) = match name {
-        "lock" => (glyphs.solid, Some((glyphs.begin, glyphs.end))),
-        _ => (glyphs.tick, None),
-    };
-    let most_rows = if sheet.rows.len() > TALL { 2 } else { MOST_MECHANISM };
-    let look = Look { body, ends, ink: Ink::Write, most_rows };
-    let (rows, left_out) = faults::band_rows(&bands, scale, look, picture.style);
-    for (index, row) in rows.into_iter().enumerate() {
-        sheet.add(if index == 0 { format!(" {name}") } else { String::new() }, Ink::Strong, row);
-    }
-    if left_out > 0 {
-        sheet.below.push(format!("{} more in the {name} at these times", thousands(left_out as u64)));
-    }
-    if let Some(more) = picture.nodes.len().checked_sub(MOST_NODES + 1) {
-        sheet.below.push(format!("{} not drawn", count(more as u64 + 1, "more node")));
-    }
-    if missing > 0 {
-        let missing = count(missing as u64, "value");
-        sheet.below.push(format!("{missing} of nodes without room; a wider terminal shows more"));
-    }
-    if objects.len() < picture.history.keys.len() {
-        let others = count((picture.history.keys.len() - objects.len()) as u64, "other key");
-        sheet.below.push(format!("what nodes hold of {others} is not drawn"));
-    }
-    if let Some(counter) = counter {
-        sheet.below.push(format!("c{counter} the node's Lamport counter"));
-    }
-    if let Some(kept) = kept {
-        sheet.below.push(format!("{kept} kept for another node"));
-    }
-    sheet.below.extend(nodes::role_legend(&roles));
-}
 
-fn render(sheet: &Sheet, name_columns: usize, style: Style) -> String {
-    let mut out = String::new();
-    for (name, ink, row) in &sheet.rows {
-        let line = format!("{}{}", style.paint(*ink, &pad(name, name_columns)), row.render(style));
-        out.push_str(line.trim_end());
-        out.push('\n');
-    }
-    for line in legend_lines(&sheet.below, style) {
-        out.push_str(&style.paint(Ink::Dim, &format!(" {line}")));
-        out.push('\n');
-    }
-    out
-}
-
-/// The notes below the picture, as many on a line as fit.
-fn legend_lines(notes: &[String], style: Style) -> Vec<String> {
-    let room = style.columns() - 1;
-    let mut lines: Vec<String> = Vec::new();
-    for note in notes {
-        match lines.last_mut() {
-            Some(line) if width(line) + 3 + width(note) <= room => {
-                *line = format!("{line} {} {note}", style.glyphs().dot);
+    fn add_nodes(&mut self, names: &[String]) {
+        if names.is_empty() {
+            return;
+        }
+        let (picture, scale, style) = (self.picture, self.scale, self.picture.style);
+        let ids = || (0..names.len()).map(NodeId::from_index);
+        let states: Vec<Vec<Stretch>> = ids().map(|node| stretches(picture.events, node)).collect();
+        let terms = nodes::Terms::choose(&states, scale, self.is_detailed);
+        let objects = holds::objects(picture, &self.marked);
+        let mut missing = 0;
+        for ((node, name), states) in ids().zip(names).zip(&states) {
+            let mut row = nodes::node_row(states, scale, style, terms);
+            let held = holds::held(picture, node, &objects, self.is_detailed);
+            let crowded = holds::write(&mut row, &held, scale, style);
+            self.add(name, Ink::Strong, [row]);
+            // Values that do not fit on the bar go below it, provided that one line holds them all.
+            let look = Look { body: style.glyphs().tick, ends: None, ink: Ink::Write, most_rows: 1 };
+            match faults::band_rows(&crowded, scale, look, style) {
+                (rows, 0) => self.add("", Ink::Plain, rows),
+                _ => missing += crowded.len(),
             }
-            _ => lines.push(note.clone()),
+        }
+        self.note_no_room(missing, "node value");
+        self.add_mechanism(&objects);
+        if picture.nodes.len() > names.len() {
+            let omitted = count((picture.nodes.len() - names.len()) as u64, "other node");
+            self.notes.push(format!("Omitted: {omitted}."));
+        }
+        if self.is_detailed && objects.len() < picture.history.keys.len() {
+            let others = count((picture.history.keys.len() - objects.len()) as u64, "other key");
+            self.notes.push(format!("The node rows omit {others}."));
         }
     }
-    lines.iter().flat_map(|line| wrap(line, room)).collect()
+
+    fn add_mechanism(&mut self, objects: &SortedSet<Key>) {
+        let style = self.picture.style;
+        let glyphs = style.glyphs();
+        let (name, bands) = mechanism::mechanism(self.picture, objects, &self.marked, self.is_detailed);
+        let (body, ends) = match name {
+            "lock" => (glyphs.solid, Some((glyphs.begin, glyphs.end))),
+            _ => (glyphs.tick, None),
+        };
+        let most_rows = if !self.is_detailed && self.rows.len() > TALL { 2 } else { MOST_MECHANISM };
+        let (rows, omitted) =
+            faults::band_rows(&bands, self.scale, Look { body, ends, ink: Ink::Write, most_rows }, style);
+        self.add(name, Ink::Strong, rows);
+        self.note_no_room(omitted, &format!("{name} label"));
+    }
+
+    fn add_faults(&mut self, node_rows: usize) {
+        let picture = self.picture;
+        let glyphs = picture.style.glyphs();
+        let name = |node: NodeId| {
+            picture.nodes.get(node.index()).map_or_else(|| node.to_string(), |node| node.name.clone())
+        };
+        // Crashes, pauses and promotions are already visible in the rows of the nodes.
+        let node_rows = if self.is_detailed { 0 } else { node_rows };
+        let [network, other] = faults::faults(picture.events, node_rows);
+        for (title, noun, bands, body) in [
+            ("network", "network fault", network, glyphs.fault),
+            ("fault", "fault", other, glyphs.fault),
+            (
+                "operator",
+                "operator command",
+                faults::commands(picture.events, node_rows, name),
+                glyphs.operator,
+            ),
+        ] {
+            let look = Look { body, ends: None, ink: Ink::Fault, most_rows: MOST_FAULTS };
+            let (rows, omitted) = faults::band_rows(&bands, self.scale, look, picture.style);
+            self.add(title, Ink::Fault, rows);
+            self.note_no_room(omitted, noun);
+        }
+    }
+
+    fn render(&self, name_columns: usize) -> String {
+        let style = self.picture.style;
+        let mut out = String::new();
+        for (name, ink, row) in &self.rows {
+            let line = format!("{}{}", style.paint(*ink, &pad(name, name_columns)), row.render(style));
+            out.push_str(line.trim_end());
+            out.push('\n');
+        }
+        for line in wrap(&self.notes.join(" "), style.columns()).iter().filter(|line| !line.is_empty()) {
+            out.push_str(&style.paint(Ink::Dim, line));
+            out.push('\n');
+        }
+        out
+    }
 }

@@ -1,6 +1,5 @@
 //! The nodes' rows: role and term over time, crashes as gaps, pauses.
 
-use anachron_sorted::SortedSet;
 use anachron_trace::{Event, Happening};
 use anachron_vocabulary::NodeId;
 
@@ -73,18 +72,51 @@ pub(crate) fn stretches(events: &[Event], node: NodeId) -> Vec<Stretch> {
     found
 }
 
-/// Draws one node's row. Adds the roles that it shows to `roles`.
-pub(crate) fn node_row(
-    stretches: &[Stretch],
-    scale: Scale,
-    style: Style,
-    roles: &mut SortedSet<(bool, &'static str)>,
-) -> Row {
-    let glyphs = style.glyphs();
+/// Two leaders that overlap by no more than this many columns are an ordinary handover.
+const MAX_HANDOVER: usize = 4;
+
+/// The roles that are labelled with their term.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Terms {
+    Hidden,
+    Leaders,
+    All,
+}
+
+impl Terms {
+    /// Terms matter when two nodes act as leader at the same time: only the term shows which of them is stale.
+    pub(crate) fn choose(nodes: &[Vec<Stretch>], scale: Scale, is_detailed: bool) -> Self {
+        if is_detailed {
+            return Self::All;
+        }
+        let leading =
+            nodes.iter().flatten().filter(|one| one.state.is_leader() && scale.shows(one.from, one.to));
+        let mut leading: Vec<(usize, usize)> =
+            leading.map(|one| (scale.column(one.from), scale.column(one.to))).collect();
+        leading.sort_unstable();
+        if leading.windows(2).any(|pair| pair[1].0 + MAX_HANDOVER < pair[0].1) {
+            Self::Leaders
+        } else {
+            Self::Hidden
+        }
+    }
+
+    /// Returns the state without its term, unless that is shown.
+    fn apply(self, state: State) -> State {
+        match (self, state) {
+            (Self::All, _) | (Self::Leaders, State::Role(_, _, true)) => state,
+            (_, State::Role(role, _, leads)) => State::Role(role, 0, leads),
+            _ => state,
+        }
+    }
+}
+
+/// Draws one node's row.
+pub(crate) fn node_row(stretches: &[Stretch], scale: Scale, style: Style, terms: Terms) -> Row {
     // Which stretch owns which column: the latest, but a leader is shown however short its time was.
-    let mut owners: Vec<Option<usize>> = vec![None; scale.columns];
+    let mut owners: Vec<Option<State>> = vec![None; scale.columns];
     for leaders in [false, true] {
-        for (index, stretch) in stretches.iter().enumerate() {
+        for stretch in stretches {
             if stretch.state.is_leader() != leaders || !scale.shows(stretch.from, stretch.to) {
                 continue;
             }
@@ -94,68 +126,43 @@ pub(crate) fn node_row(
             } else {
                 scale.column(stretch.to).max(first + 1) - 1
             };
-            owners[first..=last].fill(Some(index));
+            owners[first..=last].fill(Some(terms.apply(stretch.state)));
         }
     }
     let mut row = Row::new(scale.columns);
     let mut first = 0;
-    while first < scale.columns {
-        let run = owners[first..].iter().take_while(|owner| **owner == owners[first]).count();
-        if let Some(index) = owners[first] {
-            draw_run(&mut row, first, run, stretches[index].state, style, roles);
+    let mut labelled = None;
+    for run in owners.chunk_by(PartialEq::eq) {
+        if let Some(state) = run[0] {
+            // A role is not repeated after an interruption that was too short to label.
+            let is_repeated = labelled == Some(state) && matches!(state, State::Role(_, _, false));
+            let (body, labels, ink) = appearance(state, style);
+            row.fill(first..=first + run.len() - 1, body, ink);
+            let label = labels.iter().find(|label| width(label) <= run.len());
+            if let Some(label) = label.filter(|_| !is_repeated) {
+                row.write(first, label, ink);
+                labelled = Some(state);
+            }
         }
-        first += run;
-    }
-    for stretch in stretches.iter().filter(|stretch| stretch.state == State::Down) {
-        if stretch.from >= scale.start && stretch.from <= scale.end {
-            row.put(scale.column(stretch.from), glyphs.crash, Ink::Violation);
-        }
+        first += run.len();
     }
     row
 }
 
-fn draw_run(
-    row: &mut Row,
-    first: usize,
-    run: usize,
-    state: State,
-    style: Style,
-    roles: &mut SortedSet<(bool, &'static str)>,
-) {
+/// Returns the bar of a state, its possible labels from longest to shortest, and its colour.
+fn appearance(state: State, style: Style) -> (char, Vec<String>, Ink) {
     let glyphs = style.glyphs();
-    let (body, label, ink) = match state {
-        State::Up => (glyphs.role, String::new(), Ink::Plain),
+    match state {
+        // Where every node is a replica, the role says nothing.
+        State::Up | State::Role("replica", 0, false) => (glyphs.role, Vec::new(), Ink::Plain),
         State::Role(role, term, leads) => {
-            if term > 0 {
-                roles.insert((!leads, role));
-            }
-            let body = if state.is_leader() { glyphs.leader } else { glyphs.role };
-            let ink = if state.is_leader() { Ink::Leader } else { Ink::Plain };
-            (body, role_label(role, term, leads), ink)
+            let with_term = (term > 0).then(|| format!("{role} (term {term})"));
+            let labels = with_term.into_iter().chain([role.to_owned()]).collect();
+            if leads { (glyphs.leader, labels, Ink::Leader) } else { (glyphs.role, labels, Ink::Plain) }
         }
-        State::Down => (' ', "  down".to_owned(), Ink::Dim),
-        State::Paused => (glyphs.paused, "paused".to_owned(), Ink::Unknown),
-    };
-    row.fill(first..=first + run - 1, body, ink);
-    if width(&label) <= run {
-        row.write(first, &label, ink);
+        State::Down => {
+            (' ', [" crashed", "crashed", "down", glyphs.wrong].map(str::to_owned).into(), Ink::Violation)
+        }
+        State::Paused => (glyphs.paused, vec!["paused".to_owned()], Ink::Unknown),
     }
-}
-
-/// `L2` for the leader of term 2, `f1`, `c3`; the role's name where there are no terms.
-fn role_label(role: &str, term: u64, leads: bool) -> String {
-    if term == 0 { role.to_owned() } else { format!("{}{term}", role_letter(role, leads)) }
-}
-
-/// A role's letter: a capital for a node that leads.
-fn role_letter(role: &str, leads: bool) -> char {
-    let first = role.chars().next().unwrap_or('?');
-    if leads { first.to_ascii_uppercase() } else { first }
-}
-
-/// What the letters mean: `L leader, f follower`. Those that lead come first.
-pub(crate) fn role_legend(roles: &SortedSet<(bool, &'static str)>) -> Option<String> {
-    let said: Vec<String> =
-        roles.iter().map(|&(follows, role)| format!("{} {role}", role_letter(role, !follows))).collect();
-    (!said.is_empty()).then(|| format!("{}; the number is the term", said.join(", ")))
 }

@@ -1,8 +1,8 @@
 //! The clients' rows: every operation a bar from its call to its return.
 //!
-//! What it promises: a label is written whole or not at all, and touches no other label. Where a bar is too narrow for
-//! its label, the label stands to the right of it, else on a line above it, beginning at the bar's first column;
-//! where none of that fits, it is left out and counted. Operations that share their columns become one *crowd*.
+//! If every label of a lane fits inside or beside its bar, the lane takes one line. Otherwise the descriptions go above the bars, and
+//! only the numbers stay beside them. Labels never touch; one that fits nowhere is omitted and counted. Operations that share
+//! their columns are merged into a *crowd*.
 //!
 //! A client whose operation timed out goes on while that operation is still open, so it gets a second lane, and a
 //! third; beyond that, an older open operation makes room.
@@ -10,11 +10,12 @@
 use anachron_history::Record;
 use anachron_vocabulary::{OperationId, Outcome};
 
-use super::Picture;
 use super::canvas::Row;
 use super::scale::Scale;
+use super::{Marked, Picture};
+use crate::number::thousands;
 use crate::style::{Ink, Style};
-use crate::text::width;
+use crate::text::{cut, width};
 use crate::words;
 
 /// Most lanes that one client gets.
@@ -22,9 +23,9 @@ const MOST_LANES: usize = 3;
 /// Most lines of labels above a lane.
 const LABEL_LINES: usize = 2;
 /// In a lane with more operations than this, only marked ones get a label above: a wall of labels explains nothing.
-const QUIET_LANE: usize = 16;
+const QUIET_LANE: usize = 10;
 /// A crowd of this many names them; a larger one says how many.
-const NAMED_CROWD: usize = 3;
+const NAMED_CROWD: usize = 2;
 
 /// The rows of one client, and what did not fit.
 pub(crate) struct ClientRows {
@@ -32,8 +33,6 @@ pub(crate) struct ClientRows {
     pub(crate) rows: Vec<(Row, bool)>,
     /// How many operations have no label.
     pub(crate) unlabelled: usize,
-    /// How many operations are part of a crowd.
-    pub(crate) crowded: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -58,22 +57,29 @@ struct Item {
     clipped_right: bool,
     /// Its first column is also the last one of the operation before it.
     joined: bool,
-    label: String,
-    /// What to write if the label does not fit: the sign of a marked operation.
-    short_label: String,
+    /// What the operation does: `write 5`.
+    description: String,
+    /// The labels of the marked operations: `op1`. Empty if there are none.
+    number: String,
+    /// Whether it contains the anomalous operation.
+    is_wrong: bool,
     ink: Ink,
     members: usize,
 }
 
 /// Draws one client's operations, which are sorted by call.
-pub(crate) fn client_rows(picture: &Picture<'_>, scale: Scale, operations: &[OperationId]) -> ClientRows {
-    let mut drawn = ClientRows { rows: Vec::new(), unlabelled: 0, crowded: 0 };
+pub(crate) fn client_rows(
+    picture: &Picture<'_>,
+    marked: &Marked,
+    scale: Scale,
+    operations: &[OperationId],
+) -> ClientRows {
+    let mut drawn = ClientRows { rows: Vec::new(), unlabelled: 0 };
     for (number, lane) in lanes(picture, operations).iter().enumerate() {
-        let items = items(picture, scale, lane);
+        let items = items(picture, marked, scale, lane);
         if items.is_empty() && number > 0 {
             continue;
         }
-        drawn.crowded += items.iter().filter(|i| i.shape == Shape::Crowd).map(|i| i.members).sum::<usize>();
         let (rows, unlabelled) = lane_rows(&items, scale.columns, picture.style);
         drawn.unlabelled += unlabelled;
         let last = rows.len() - 1;
@@ -113,7 +119,7 @@ fn lanes(picture: &Picture<'_>, operations: &[OperationId]) -> Vec<Vec<Operation
 }
 
 /// What one lane shows in the window.
-fn items(picture: &Picture<'_>, scale: Scale, lane: &[OperationId]) -> Vec<Item> {
+fn items(picture: &Picture<'_>, marked: &Marked, scale: Scale, lane: &[OperationId]) -> Vec<Item> {
     let mut items: Vec<(Item, Vec<OperationId>)> = Vec::new();
     for &id in lane {
         let record = picture.history.record(id);
@@ -131,7 +137,7 @@ fn items(picture: &Picture<'_>, scale: Scale, lane: &[OperationId]) -> Vec<Item>
         }
         items.push((item, vec![id]));
     }
-    items.into_iter().map(|(item, members)| labelled(picture, item, &members)).collect()
+    items.into_iter().map(|(item, members)| labelled(picture, marked, item, &members)).collect()
 }
 
 /// One operation by itself, still without its label: most are part of a crowd.
@@ -146,38 +152,12 @@ fn item(picture: &Picture<'_>, scale: Scale, id: OperationId) -> Item {
         clipped_left: record.call.0 < scale.start,
         clipped_right: end > scale.end,
         joined: false,
-        label: String::new(),
-        short_label: String::new(),
+        description: String::new(),
+        number: String::new(),
+        is_wrong: false,
         ink: Ink::Plain,
         members: 1,
     }
-}
-
-/// An operation's number and the cross of the one that can't be placed; and its colour.
-fn sign(picture: &Picture<'_>, id: OperationId) -> (String, Ink) {
-    let (style, marks) = (picture.style, picture.marks);
-    let record = picture.history.record(id);
-    let number = marks.numbered.iter().position(|&numbered| numbered == id).map(|place| place + 1);
-    let wrong = marks.wrong == Some(id);
-    let mut sign = number.map_or_else(String::new, |number| style.mark(number));
-    if wrong {
-        sign.push_str(style.glyphs().wrong);
-    }
-    let ink = match (wrong, number) {
-        (true, _) => Ink::Violation,
-        // Beside a violation, what is no part of its proof steps back.
-        (false, None) if marks.wrong.is_some() => Ink::Dim,
-        _ => words::ink(record),
-    };
-    (sign, ink)
-}
-
-fn label(picture: &Picture<'_>, id: OperationId, sign: &str) -> String {
-    let style = picture.style;
-    let label = words::label(picture.history, picture.history.record(id), style);
-    // A space keeps an ASCII sign apart from a label that begins with a letter.
-    let gap = if picture.marks.wrong == Some(id) && style.ascii { " " } else { "" };
-    format!("{sign}{gap}{label}")
 }
 
 /// Keeps two operations of a lane on columns of their own, if need be by moving an edge by one column. An end and
@@ -207,55 +187,78 @@ fn keep_apart(before: &mut Item, next: &mut Item) -> bool {
     false
 }
 
-/// Gives an operation or a crowd its label.
-fn labelled(picture: &Picture<'_>, mut item: Item, members: &[OperationId]) -> Item {
-    let marked: Vec<(String, Ink)> = members.iter().map(|&id| sign(picture, id)).collect();
-    let signs: String = marked.iter().map(|(sign, _)| sign.as_str()).collect();
+/// Labels and colours an operation or a crowd.
+fn labelled(picture: &Picture<'_>, marked: &Marked, mut item: Item, members: &[OperationId]) -> Item {
+    let (history, style) = (picture.history, picture.style);
+    let numbers: Vec<String> = members.iter().filter_map(|id| Some(style.mark(*marked.get(id)?))).collect();
     item.members = members.len();
-    item.label = if members.len() <= NAMED_CROWD {
-        let labels = members.iter().zip(&marked).map(|(&id, (sign, _))| label(picture, id, sign));
-        labels.collect::<Vec<_>>().join(" ")
-    } else if signs.is_empty() {
-        format!("{} ops", members.len())
-    } else {
-        format!("{signs} in {} ops", members.len())
+    item.is_wrong = picture.marks.wrong.is_some_and(|wrong| members.contains(&wrong));
+    item.number = match numbers.as_slice() {
+        [first, _, .., last] => format!("{first}{}{last}", style.glyphs().cut),
+        few => few.join(","),
     };
-    let is_crowd = members.len() > 1;
-    item.short_label = if is_crowd && signs.is_empty() { members.len().to_string() } else { signs };
-    item.ink = if marked.iter().any(|(_, ink)| *ink == Ink::Violation) {
-        Ink::Violation
-    } else if marked.iter().all(|(_, ink)| *ink == marked[0].1) {
-        marked[0].1
+    item.description = if members.len() <= NAMED_CROWD {
+        let labels = members.iter().map(|&id| words::label(history, history.record(id), style));
+        labels.collect::<Vec<_>>().join("; ")
     } else {
-        Ink::Plain
+        format!("({} ops)", thousands(members.len() as u64))
+    };
+    item.ink = match members {
+        _ if item.is_wrong => Ink::Violation,
+        // Operations outside the counterexample are dimmed.
+        _ if numbers.is_empty() && picture.marks.wrong.is_some() => Ink::Dim,
+        [only] => words::ink(history.record(*only)),
+        _ => Ink::Plain,
     };
     item
 }
 
-/// Draws a lane: lines of labels, if any, then the lane itself. Also says how many operations have no label.
+impl Item {
+    /// Returns `op3 read 5 ✗`, with `description` in the middle.
+    fn label(&self, description: &str, style: Style) -> String {
+        let cross = if self.is_wrong { style.glyphs().wrong } else { "" };
+        let parts = [self.number.as_str(), description, cross];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+}
+
+/// Draws a lane below its lines of labels, if it needs any. Also returns the number of operations without a label.
 fn lane_rows(items: &[Item], columns: usize, style: Style) -> (Vec<Row>, usize) {
+    let room_until = |index: usize| items.get(index + 1).map_or(columns, |next| next.first);
+    let on_lane = |lane: &mut Row, index: usize, label: &str| {
+        inside(lane, &items[index], label) || beside(lane, &items[index], label, room_until(index), columns)
+    };
     let mut lane = Row::new(columns);
     for (index, item) in items.iter().enumerate() {
-        let room_until = items.get(index + 1).map_or(columns, |next| next.first);
-        draw(&mut lane, item, room_until, style);
+        draw(&mut lane, item, room_until(index), style);
+    }
+    let mut one_line = lane.clone();
+    if (0..items.len())
+        .all(|index| on_lane(&mut one_line, index, &items[index].label(&items[index].description, style)))
+    {
+        return (vec![one_line], 0);
     }
     let mut above: Vec<Row> = Vec::new();
     let mut unlabelled = 0;
-    // Marked operations choose their places first.
+    // Marked operations are placed first.
     let (marked, others): (Vec<usize>, Vec<usize>) =
-        (0..items.len()).partition(|&index| !items[index].short_label.is_empty());
+        (0..items.len()).partition(|&index| !items[index].number.is_empty());
     for index in marked.into_iter().chain(others) {
         let item = &items[index];
-        let room_until = items.get(index + 1).map_or(columns, |next| next.first);
-        let quiet = items.len() > QUIET_LANE && item.short_label.is_empty();
-        let mut place = |label: &str| {
-            !label.is_empty()
-                && (inside(&mut lane, item, label)
-                    || beside(&mut lane, item, label, room_until, columns)
-                    || (!quiet && over(&mut above, item, label, columns)))
+        let full = item.label(&item.description, style);
+        if inside(&mut lane, item, &full) {
+            continue;
+        }
+        let number = item.label("", style);
+        let is_labelled = if number.is_empty() {
+            items.len() <= QUIET_LANE && over(&mut above, item, &cut(&full, columns, style), columns)
+                || on_lane(&mut lane, index, &full)
+        } else if on_lane(&mut lane, index, &number) {
+            over(&mut above, item, &cut(&item.description, columns, style), columns)
+        } else {
+            [cut(&full, columns, style), number].iter().any(|label| over(&mut above, item, label, columns))
         };
-        let told = place(&item.label) || (place(&item.short_label) && item.shape != Shape::Crowd);
-        if !told {
+        if !is_labelled {
             unlabelled += item.members;
         }
     }

@@ -3,7 +3,7 @@
 use anachron_history::TimeUnit;
 
 use super::canvas::Row;
-use crate::style::{Ink, Style};
+use crate::style::Ink;
 
 /// A window of time laid over a number of columns.
 #[derive(Clone, Copy, Debug)]
@@ -23,6 +23,16 @@ pub(crate) struct AxisUnit {
     pub(crate) name: &'static str,
     /// How many units of the history one of these is.
     scale: i64,
+}
+
+impl AxisUnit {
+    /// Returns the name of the axis: `time (ms)`.
+    pub(crate) fn title(self) -> String {
+        match self.name {
+            "event" | "time" => self.name.to_owned(),
+            unit => format!("time ({unit})"),
+        }
+    }
 }
 
 impl Scale {
@@ -55,8 +65,8 @@ impl Scale {
         }
     }
 
-    /// The axis: a tick at every round moment, its number to the right of it.
-    pub(crate) fn axis(self, unit: AxisUnit, style: Style) -> Row {
+    /// Draws the axis. Each number starts in the column of its time.
+    pub(crate) fn axis(self, unit: AxisUnit) -> Row {
         let mut row = Row::new(self.columns);
         let (step, decimals) = self.step(unit);
         let mut tick = self.start.div_euclid(step).saturating_mul(step);
@@ -64,10 +74,8 @@ impl Scale {
             if tick >= self.start {
                 let column = self.column(tick);
                 let label = label(tick, unit, decimals);
-                // A number that would be cut by the edge is left out with its tick.
-                if column + 1 + label.len() <= self.columns {
-                    row.put(column, style.glyphs().tick, Ink::Dim);
-                    row.write(column + 1, &label, Ink::Dim);
+                if column + label.len() <= self.columns {
+                    row.write(column, &label, Ink::Dim);
                 }
             }
             let Some(next) = tick.checked_add(step) else { break };
@@ -123,15 +131,12 @@ fn label(time: i64, unit: AxisUnit, decimals: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Style;
 
     fn axis(start: i64, end: i64, columns: usize, unit: TimeUnit) -> String {
         let scale = Scale { start, end, columns };
         let unit = scale.unit(unit);
-        format!(
-            "{} {}",
-            unit.name,
-            scale.axis(unit, Style { ascii: true, ..Style::default() }).render(Style::default())
-        )
+        format!("{} {}", unit.name, scale.axis(unit).render(Style::default()))
     }
 
     #[test]
@@ -146,15 +151,15 @@ mod tests {
     fn ticks_are_round_and_keep_apart() {
         const MS: i64 = 1_000_000;
         let nanos = TimeUnit::Nanoseconds;
-        assert_eq!(axis(0, 100 * MS, 50, nanos), "ms |0        |20       |40       |60       |80");
-        assert_eq!(axis(70 * MS, 72 * MS, 40, nanos), "ms |70.0     |70.5     |71.0     |71.5");
-        assert_eq!(axis(0, 90_000 * MS, 40, nanos), "s |0      |20      |40      |60      |80");
-        assert_eq!(axis(0, 900, 40, nanos), "us |0.0    |0.2     |0.4     |0.6     |0.8");
-        assert_eq!(axis(0, 400, 40, nanos), "ns |0        |100      |200      |300");
+        assert_eq!(axis(0, 100 * MS, 50, nanos), "ms 0         20        40        60        80");
+        assert_eq!(axis(70 * MS, 72 * MS, 40, nanos), "ms 70.0      70.5      71.0      71.5");
+        assert_eq!(axis(0, 90_000 * MS, 40, nanos), "s 0       20       40       60       80");
+        assert_eq!(axis(0, 900, 40, nanos), "us 0.0     0.2      0.4      0.6      0.8");
+        assert_eq!(axis(0, 400, 40, nanos), "ns 0         100       200       300");
         assert_eq!(
             axis(1, 12, 60, TimeUnit::EventIndex),
-            "event |1   |2   |3    |4   |5    |6   |7    |8   |9    |10  |11"
+            "event 1    2    3     4    5     6    7     8    9     10   11"
         );
-        assert_eq!(axis(-20, 20, 41, TimeUnit::Unstated), "time |-20      |-10      |0        |10");
+        assert_eq!(axis(-20, 20, 41, TimeUnit::Unstated), "time -20       -10       0         10");
     }
 }

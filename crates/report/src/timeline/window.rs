@@ -1,21 +1,16 @@
-//! Which part of a run the timeline shows.
+//! Chooses the part of a run that the timeline shows.
 //!
-//! Why it exists: a violation that takes five milliseconds of a ten-second run is one column wide when all of it is
-//! drawn. So the picture opens zoomed to the marked operations when they are a small part, says so, and shows
-//! above where that part lies in the whole.
+//! A violation that spans five milliseconds of a ten-second run would be one column wide, so the timeline of a large history
+//! zooms in on the counterexample.
 
-use super::canvas::Row;
-use super::scale::Scale;
-use super::{Picture, Sheet};
-use crate::style::Ink;
-use crate::words::{counted, origin};
-use anachron_history::Timestamp;
+use super::{Marked, Picture};
+use crate::words::{interval, origin};
 use anachron_trace::Happening;
 
 /// What to show.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Window {
-    /// The whole run, or, if the marked operations of a violation are a small part of a long one, those.
+    /// All of a small history. Of a large one, the counterexample, or the first operations if there is none.
     #[default]
     Auto,
     /// The whole run.
@@ -24,10 +19,10 @@ pub enum Window {
     Between(i64, i64),
 }
 
-/// The window is zoomed only if that makes it at least this many times shorter.
-const WORTH_A_ZOOM: i128 = 3;
-/// A run of so few operations is drawn whole: what lies around the violation is a part of its story.
-const SHORT_STORY: usize = 16;
+/// A violation in a history of up to this many operations is drawn with all of its context.
+const SMALL_HISTORY: usize = 16;
+/// A history without a violation is drawn in full if it has up to this many operations.
+const MAX_UNZOOMED: usize = 40;
 
 /// First and last moment worth showing, or nothing if there are no operations.
 ///
@@ -57,63 +52,44 @@ pub(crate) fn whole(picture: &Picture<'_>) -> Option<(i64, i64)> {
     Some((start, end.max(start)))
 }
 
-/// The window that is shown.
-pub(crate) fn choose(picture: &Picture<'_>, whole: (i64, i64)) -> (i64, i64) {
-    match picture.window {
-        Window::Whole => whole,
-        Window::Between(a, b) => (a.min(b), a.max(b)),
-        Window::Auto => {
-            let is_long = picture.history.records.len() > SHORT_STORY;
-            let zoomed = marked(picture).filter(|_| is_long && picture.marks.wrong.is_some());
-            let span = |(from, to): (i64, i64)| i128::from(to) - i128::from(from) + 1;
-            match zoomed {
-                Some(window) if span(window) * WORTH_A_ZOOM <= span(whole) => {
-                    (window.0.max(whole.0), window.1.min(whole.1))
-                }
-                _ => whole,
-            }
-        }
-    }
+/// Returns whether the picture shows a violation in a history that is too large to draw in full.
+pub(crate) fn is_large_violation(picture: &Picture<'_>) -> bool {
+    picture.history.records.len() > SMALL_HISTORY && picture.marks.wrong.is_some()
 }
 
-/// The marked operations and 15 % on either side.
-fn marked(picture: &Picture<'_>) -> Option<(i64, i64)> {
-    let records = || picture.marks.numbered.iter().map(|&id| picture.history.record(id));
+/// Returns the window to draw.
+pub(crate) fn choose(picture: &Picture<'_>, marked: &Marked, whole: (i64, i64)) -> (i64, i64) {
+    let records = &picture.history.records;
+    let zoomed = match picture.window {
+        Window::Between(a, b) => return (a.min(b), a.max(b)),
+        Window::Auto if is_large_violation(picture) => around(picture, marked),
+        Window::Auto if records.len() > MAX_UNZOOMED => {
+            let mut calls: Vec<i64> = records.iter().map(|record| record.call.0).collect();
+            calls.sort_unstable();
+            Some((whole.0, calls[SMALL_HISTORY]))
+        }
+        Window::Auto | Window::Whole => None,
+    };
+    zoomed.map_or(whole, |(from, to)| (from.max(whole.0), to.min(whole.1)))
+}
+
+/// Returns the span of the marked operations, with a margin on either side for their labels.
+fn around(picture: &Picture<'_>, marked: &Marked) -> Option<(i64, i64)> {
+    let records = || marked.keys().map(|&id| picture.history.record(id));
     let from = records().map(|record| record.call.0).min()?;
     let to = records().map(|record| record.returned().unwrap_or(record.call).0).max()?;
-    let margin = (to.saturating_sub(from) / 20).saturating_mul(3).max(1);
-    Some((from.saturating_sub(margin), to.saturating_add(margin)))
+    let margin = (to.saturating_sub(from) / 8).max(1);
+    Some((from.saturating_sub(margin), to.saturating_add(margin.saturating_mul(2))))
 }
 
-/// The whole run in one row, and the window under it.
-pub(crate) fn strip(
-    picture: &Picture<'_>,
-    whole: (i64, i64),
-    shown: (i64, i64),
-    columns: usize,
-    sheet: &mut Sheet,
-) {
-    let style = picture.style;
-    let glyphs = style.glyphs();
-    let scale = Scale { start: whole.0, end: whole.1, columns };
-    let mut row = Row::new(columns);
-    row.fill(0..=columns - 1, glyphs.empty, Ink::Dim);
-    for record in &picture.history.records {
-        let end = record.end.unwrap_or(record.call).0;
-        row.fill(scale.column(record.call.0)..=scale.column(end), glyphs.some, Ink::Plain);
-    }
-    sheet.add(" run", Ink::Dim, row);
-    let mut marker = Row::new(columns);
-    let (first, last) = (scale.column(shown.0), scale.column(shown.1));
-    marker.fill(first..=last, glyphs.window, Ink::Strong);
-    sheet.add("", Ink::Plain, marker);
-    let begin = origin(picture.history, picture.nodes);
-    let at = |time| counted(picture.history, begin, Timestamp(time), style);
-    sheet.below.push(format!(
-        "shown: {} to {} of a run from {} to {}",
-        at(shown.0),
-        at(shown.1),
-        at(whole.0),
-        at(whole.1)
-    ));
+/// Returns a sentence that says which part of the run is shown.
+pub(crate) fn note(picture: &Picture<'_>, whole: (i64, i64), shown: (i64, i64)) -> String {
+    let history = picture.history;
+    let begin = origin(history, picture.nodes).0;
+    let end =
+        history.records.iter().map(|record| record.end.unwrap_or(record.call).0).max().unwrap_or(whole.1);
+    let span = |from: i64, to: i64| {
+        interval(history.time_unit, from.saturating_sub(begin), to.saturating_sub(begin), picture.style)
+    };
+    format!("Showing {} (the history spans {}).", span(shown.0, shown.1), span(whole.0, end.max(shown.1)))
 }

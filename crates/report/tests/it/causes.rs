@@ -166,16 +166,16 @@ fn a_deposed_leader_reads_from_memory() {
     let core = [w1, w2, r1];
     golden::check("cause-deposed-leader", &told(&run, &core));
     let sentences = [
-        "① c1 wrote x=1.".to_owned(),
-        "② c1 wrote x=2. It finished at 145.2 ms. ③ began at 152 ms, 6.8 ms later, so it has to come after ②."
+        "c1 wrote x=1 (op1), the only write of 1.".to_owned(),
+        "c1 wrote x=2 (op2). It started at 138.3 ms, after op1 returned at 80 ms, so it overwrote op1."
             .to_owned(),
-        "The only write of 1 is ①, and it finished at 80 ms, before ② began (138.3 ms).".to_owned(),
-        "So at ③ x must be 2, but c3 got 1. No order of these operations explains that.".to_owned(),
+        "op3 started at 152 ms, after op2 returned at 145.2 ms.".to_owned(),
+        "So op3 must read 2, but it read 1.".to_owned(),
     ];
     for (name, style) in [("verdict-violation", UNICODE), ("verdict-violation-ascii", ASCII)] {
         let cause = chain(&run, &core, style);
         let found = Violation {
-            headline: "Stale read: c3 read x → 1 after x=2 had been written",
+            headline: "Stale read: c3 read x=1 after x=2 had been written",
             sentences: &sentences,
             core: 3,
             operations: 5,

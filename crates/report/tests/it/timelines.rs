@@ -1,9 +1,9 @@
 //! Timelines of hand-made runs.
 
 use anachron_history::{History, TimeUnit, Timestamp};
-use anachron_report::{Marks, NodeName, Picture, Style, Window, timeline};
+use anachron_report::{Marks, NodeName, Picture, Style, Window, detailed_timeline, timeline};
 use anachron_trace::Happening;
-use anachron_vocabulary::{NodeId, Operation, OperationId, OperatorCommand, Outcome, Reply, Value};
+use anachron_vocabulary::{NodeId, Operation, OperationId, OperatorCommand, Outcome, Reply, Step, Value};
 
 use crate::build::{MS, Run};
 use crate::golden;
@@ -124,7 +124,8 @@ fn busy(clients: i64, operations: i64) -> Run {
 #[test]
 fn two_hundred_operations_become_crowds_that_say_how_many_they_are() {
     let run = busy(5, 40);
-    golden::check("timeline-busy", &draw(&run, &[], &three_nodes(), Window::Auto, UNICODE));
+    golden::check("timeline-busy", &draw(&run, &[], &three_nodes(), Window::Whole, UNICODE));
+    golden::check("timeline-busy-start", &draw(&run, &[], &three_nodes(), Window::Auto, UNICODE));
 }
 
 #[test]
@@ -243,4 +244,54 @@ fn colour_changes_nothing_but_colour() {
     assert_ne!(coloured, plain);
     let trim = |text: &str| text.lines().map(|line| line.trim_end().to_owned()).collect::<Vec<_>>();
     assert_eq!(trim(&stripped), trim(&plain));
+}
+
+#[test]
+fn the_detailed_timeline_adds_terms_and_every_fault() {
+    let mut run = Run::new();
+    let core = [run.write("c1", 5, 2.0, 6.0), run.read("c2", 0, 60.0, 65.0)];
+    run.role(0.0, 0, "leader", 1).role(0.0, 1, "follower", 1).role(30.0, 1, "leader", 2);
+    run.at(25.0, Happening::Crashed { node: NodeId(0), lost_records: 0 });
+    run.fault(0, "power failure", &[0], 25.0, 80.0);
+    run.sorted();
+    let nodes = NodeName::numbered(2);
+    let marks = Marks { numbered: &core, wrong: Some(core[1]) };
+    let picture = Picture {
+        history: &run.history,
+        events: &run.events,
+        nodes: &nodes,
+        marks,
+        window: Window::Auto,
+        style: UNICODE,
+    };
+    let (brief, detailed) = (timeline(&picture), detailed_timeline(&picture));
+    assert!(brief.contains("crashed") && brief.contains("follower") && brief.contains("leader"), "{brief}");
+    for detail in ["leader (term 2)", "follower (term 1)", "power failure"] {
+        assert!(detailed.contains(detail) && !brief.contains(detail), "{detail}\n{brief}\n{detailed}");
+    }
+}
+
+#[test]
+fn a_huge_counterexample_has_a_small_timeline() {
+    let mut run = Run::new();
+    let write = |n: i32| run.write(&format!("c{}", n % 50), i64::from(n), f64::from(n), f64::from(n) + 0.5);
+    let core: Vec<OperationId> = (0..100_000).map(write).collect();
+    let text = draw(&run, &core, &[], Window::Auto, UNICODE);
+    assert!(text.lines().count() < 80 && text.contains("op100000") && text.contains("100,000"), "{text}");
+    assert!(draw(&run, &core, &[], Window::Whole, UNICODE).lines().count() < 80);
+}
+
+#[test]
+fn a_long_transaction_is_abbreviated() {
+    let mut run = Run::new();
+    let steps: Vec<Step> = (0..1500).map(|n| Step::Append("x".into(), Value::Integer(n))).collect();
+    let id = run.operation(
+        "c1",
+        "x",
+        Operation::Transaction(steps.into()),
+        (0.0, Some(1.0)),
+        Outcome::Ok(Reply::Done),
+    );
+    let text = draw(&run, &[id], &[], Window::Auto, Style { width: 120, ..UNICODE });
+    assert!(text.contains("append 3 to x and 1,496 more") && text.lines().count() <= 3, "{text}");
 }

@@ -1,4 +1,4 @@
-//! What `check` says of a history that was judged: a line among many, a page alone, or JSON Lines.
+//! Prints the result of `check`: one line per file, a full report for a single file, or JSON Lines.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_checker::{Decision, Model, PartVerdict};
 use anachron_history::Parsed;
 use anachron_report::number::{count, thousands, took};
-use anachron_report::{Picture, Window, jsonl, text, timeline, verdict};
+use anachron_report::{Picture, Style, Window, jsonl, text, timeline, verdict};
 use anachron_vocabulary::Outcome;
 use serde_json::json;
 
@@ -30,16 +30,30 @@ pub(super) fn level_only(
     elapsed: Duration,
     output: &mut Output,
 ) -> Result<(), Failure> {
-    output.text(&isolation.summary(output.style))?;
+    output.text(&bounded(&isolation.summary(output.style), output.style))?;
     output.line("")?;
     let footer = [
         name.to_owned(),
         count(parsed.history.records.len() as u64, "transaction"),
         count(parsed.history.clients.len() as u64, "client"),
-        format!("read as {}", parsed.format_name()),
+        format!("format {}", parsed.format_name()),
         format!("checking took {}", took(elapsed)),
     ];
     Ok(output.text(&verdict::footer(&footer, output.style))?)
+}
+
+/// Replaces the middle of a long text with a count of the omitted lines. A conclusion is at the end, so the end is kept.
+fn bounded(text: &str, style: Style) -> String {
+    const HEAD: usize = 40;
+    const TAIL: usize = 10;
+    let lines = text.lines().map(|line| text::cut(line, 4 * style.width, style) + "\n");
+    let mut lines: Vec<String> = lines.collect();
+    if lines.len() > HEAD + TAIL + 1 {
+        let omitted = HEAD..lines.len() - TAIL;
+        let note = format!("… and {} (see `--output jsonl`)", count(omitted.len() as u64, "more line"));
+        lines.splice(omitted, [paragraph("  ", &note, style)]);
+    }
+    lines.concat()
 }
 
 impl Judged<'_> {
@@ -70,18 +84,25 @@ impl Judged<'_> {
         output.line(&text::sentence(&line, style))?;
         match decision {
             Decision::Linearizable => {}
-            Decision::NotLinearizable if self.args.explain => self.told(output)?,
+            Decision::NotLinearizable if self.args.explain => {
+                output.line("")?;
+                self.report(true, output)?;
+            }
             Decision::NotLinearizable => {
                 output.text(&paragraph("    ", self.telling.headline(), style))?;
                 for hint in &self.hints {
-                    output.text(&paragraph("    hint  ", &format!("{hint}."), style))?;
+                    output.text(&paragraph("    hint: ", hint, style))?;
                 }
             }
             Decision::Undecided => {
                 let (_, progress) = self.proof().undecided().expect("an open question has an object");
                 let (limit, _) = limit(progress.limit);
                 let (placed, required) = (progress.placed as u64, progress.required as u64);
-                let far = format!("{limit}; longest order {} of {}", thousands(placed), thousands(required));
+                let far = format!(
+                    "stopped by {limit}; linearized {} of {}",
+                    thousands(placed),
+                    count(required, "operation")
+                );
                 output.text(&paragraph("    ", &far, style))?;
             }
         }
@@ -101,32 +122,31 @@ impl Judged<'_> {
         let history = &self.parsed.history;
         let isolation = self.isolation.as_ref();
         if let Some(isolation) = isolation {
-            output.text(&isolation.summary(output.style))?;
-            output.line("")?;
+            output.text(&bounded(&isolation.summary(output.style), output.style))?;
         }
+        self.report(isolation.is_none(), output)?;
         let unknown = history.records.iter().filter(|record| record.outcome == Outcome::Unknown).count();
         let head = [
             name.to_owned(),
             format!(
                 "model {}{}",
                 self.options.model,
-                if self.args.model.is_none() { " (guessed)" } else { "" }
+                if self.args.model.is_none() { " (inferred)" } else { "" }
             ),
             count(history.records.len() as u64, "operation"),
             count(history.clients.len() as u64, "client"),
             count(self.telling.judgement.parts.len() as u64, "object"),
             if unknown > 0 { format!("{} timed out", thousands(unknown as u64)) } else { String::new() },
-            format!("read as {}", self.parsed.format_name()),
+            format!("format {}", self.parsed.format_name()),
         ];
-        output.text(&verdict::footer(&head, output.style))?;
-        self.told(output)?;
         if self.options.any_initial
             && self.options.model != Model::Transactions
-            && let Some(starts) = self.starts()
+            && let Some(starts) = self.starts(output.style)
         {
-            output.text(&paragraph("  ", &starts, output.style))?;
+            output.text(&paragraph("", &starts, output.style))?;
             output.line("")?;
         }
+        output.text(&verdict::footer(&head, output.style))?;
         let foot = [self.methods(), format!("checking took {}", took(self.took))];
         output.text(&verdict::footer(&foot, output.style))?;
         if let Some(isolation) = isolation.filter(|_| self.args.levels) {
@@ -142,33 +162,39 @@ impl Judged<'_> {
         if let Some(path) = &self.args.certificate {
             let (certificate, style) = (quoted_file(path, output.style), output.style);
             output.line("")?;
-            output
-                .line(&text::sentence(&format!("certificate anachron verify {certificate} {name}"), style))?;
+            output.line(&text::sentence(&format!("Verify: anachron verify {certificate} {name}"), style))?;
         }
         Ok(())
     }
 
     /// What objects held at first, where that was left open.
-    fn starts(&self) -> Option<String> {
+    fn starts(&self, style: Style) -> Option<String> {
         let history = &self.parsed.history;
         let held = |part: &PartVerdict| {
             let name = history.key_name(part.key);
             let name = if name.is_empty() { "the object" } else { name };
-            Some(format!("{name} held {}", part.initial.as_ref()?.value))
+            Some(format!(
+                "{name} was {}",
+                text::cut(&text::value(&part.initial.as_ref()?.value, style), 40, style)
+            ))
         };
         let decision = self.telling.judgement.decision();
         let parts = self.telling.judgement.parts.iter().filter(|part| part.verdict.decision() == decision);
         let mut held: Vec<String> = parts.filter_map(held).collect();
         let all = held.len();
         held.truncate(MOST_STARTS);
-        let more = if all > held.len() { ", and so on" } else { "" };
+        let more = if all > held.len() {
+            format!(", and {} more", thousands((all - held.len()) as u64))
+        } else {
+            String::new()
+        };
         match decision {
             _ if held.is_empty() => None,
             Decision::NotLinearizable => Some(format!(
-                "This supposes that {} at first. No other value explains the operations either.",
+                "The explanation assumes that initially {}. No other initial value makes the history linearizable.",
                 held[0]
             )),
-            _ => Some(format!("This supposes that at first {}{more}.", held.join(", "))),
+            _ => Some(format!("The result assumes that initially {}{more}.", held.join(", "))),
         }
     }
 
@@ -184,22 +210,32 @@ impl Judged<'_> {
             .flatten()
     }
 
-    /// The verdict with all that proves it, and a picture of a violation.
-    pub(super) fn told(&self, output: &mut Output) -> Result<(), Failure> {
+    /// Prints the verdict, the timeline of a violation and the evidence.
+    ///
+    /// `needs_verdict` is false if the isolation levels have already been printed in its place.
+    fn report(&self, needs_verdict: bool, output: &mut Output) -> Result<(), Failure> {
         let style = output.style;
-        output.line("")?;
-        if self.telling.explanation.is_some() {
-            // The servers have no rows: of what they did, hardly anything is known.
-            let picture = Picture { nodes: &[], ..self.telling.picture(Window::Auto, style) };
-            output.text(&timeline(&picture))?;
-            output.line("")?;
-        }
+        let text = self.proof().text(style);
+        let (verdict, evidence) = verdict::split(&text);
         let is_named = self.telling.explanation.is_some_and(|one| one.kind != AnomalyKind::NoOrder);
         let proofs =
             self.isolation.as_ref().filter(|_| is_named).and_then(|isolation| isolation.proofs(style));
-        output.text(&proofs.unwrap_or_else(|| self.proof().text(style)))?;
+        if needs_verdict || proofs.is_none() && self.telling.judgement.decision() != Decision::Linearizable {
+            output.text(verdict)?;
+        }
+        if self.telling.explanation.is_some() {
+            // A history says too little about the nodes to give them rows.
+            let picture = Picture { nodes: &[], ..self.telling.picture(Window::Auto, style) };
+            output.line("")?;
+            output.text(&timeline(&picture))?;
+        }
+        let evidence = proofs.map_or_else(|| evidence.to_owned(), |proofs| bounded(&proofs, style));
+        if !evidence.is_empty() {
+            output.line("")?;
+            output.text(&evidence)?;
+        }
         for hint in &self.hints {
-            output.text(&paragraph("  hint  ", &format!("{hint}."), style))?;
+            output.text(&paragraph("hint: ", hint, style))?;
         }
         output.line("")?;
         Ok(())
@@ -214,9 +250,7 @@ impl Judged<'_> {
             0 => String::new(),
             number => format!(", {}", count(number, "configuration")),
         };
-        let did =
-            if self.telling.judgement.decision() == Decision::Undecided { "tried" } else { "decided by" };
-        format!("{did} {}{configurations}", names.join(" and "))
+        format!("algorithm: {}{configurations}", names.join(" and "))
     }
 
     pub(super) fn objects(&self, output: &mut Output) -> Result<(), Failure> {

@@ -1,0 +1,92 @@
+//! Formats the most common counterexample, a stale read, as a table with one line per operation.
+//!
+//! ```text
+//! Counterexample (3 of 5 operations):
+//!   op1  A writes X=5    8.0–10.1 ms  the only write of 5
+//!   op2  A writes X=10  20.0–22.1 ms  starts after op1 returns, so overwrites it
+//!   op3  B reads X=5    60.0–62.0 ms  starts after op2 returns, so cannot read 5
+//! ```
+
+use anachron_checker::Decision;
+use anachron_checker::explain::AnomalyKind;
+use anachron_history::Record;
+use anachron_vocabulary::{Operation, Outcome, Reply};
+
+use crate::text::{cut, pad, safe, value, width, wrap};
+use crate::verdict::counterexample_heading;
+use crate::words::interval;
+use crate::{Style, Telling};
+
+/// Names and values are truncated to this many columns.
+const MAX_COLUMNS: usize = 20;
+
+impl Telling<'_> {
+    /// Returns the counterexample as a table if the only failure is a read of an overwritten value.
+    ///
+    /// Any other counterexample needs the full explanation; see [`verdict::violation`](crate::verdict::violation).
+    pub fn counterexample_table(&self, style: Style) -> Option<String> {
+        let explanation = self.explanation.filter(|one| one.kind == AnomalyKind::StaleRead)?;
+        let failures =
+            self.judgement.parts.iter().filter(|part| part.verdict.decision() != Decision::Linearizable);
+        let (part, core) = self.violation().filter(|_| failures.count() == 1)?;
+        let ids: [_; 3] = explanation.numbered.as_slice().try_into().ok()?;
+        let [first, second, read] = ids.map(|id| self.history.record(id));
+        let (Operation::Write(old), Operation::Write(new), Operation::Read, Outcome::Ok(Reply::Value(found))) =
+            (&first.operation, &second.operation, &read.operation, &read.outcome)
+        else {
+            return None;
+        };
+        let may_write_old = |record: &&Record| {
+            record.key == read.key
+                && !record.operation.is_read()
+                && record.operation.arguments().contains(old)
+        };
+        let is_only_write = self.history.records.iter().filter(may_write_old).count() == 1;
+        if found != old || !is_only_write || !first.precedes(second) || !second.precedes(read) {
+            return None;
+        }
+
+        let name = |text: &str| cut(&safe(text, style), MAX_COLUMNS, style);
+        let [old, new] = [old, new].map(|written| cut(&value(written, style), MAX_COLUMNS, style));
+        let key = name(self.history.key_name(read.key));
+        let key = if key.is_empty() { key } else { key + "=" };
+        let origin = self.origin().0;
+        let row = |record: &Record, verb: &str, shown: &str| {
+            let [from, to] = [record.call, record.returned()?].map(|time| time.0.saturating_sub(origin));
+            let action = format!("{} {verb} {key}{shown}", name(self.history.client_name(record.client)));
+            Some([action, interval(self.history.time_unit, from, to, style)])
+        };
+        let rows = [row(first, "writes", &old)?, row(second, "writes", &new)?, row(read, "reads", &old)?];
+        let reasons = [
+            [format!("the only write of {old}"), "only write of this value".to_owned()],
+            ["starts after op1 returns, so overwrites it", "follows op1, so overwrites it"]
+                .map(str::to_owned),
+            [
+                format!("starts after op2 returns, so cannot read {old}"),
+                "follows op2, so is stale".to_owned(),
+            ],
+        ];
+        let mut lines = counterexample_heading(core.operations.len(), part.operations, core.minimal, style);
+        lines.extend(layout(&rows, &reasons, style));
+        Some(lines.join("\n") + "\n")
+    }
+}
+
+/// Aligns actions and times, followed by the long or else the short form of each reason. If neither fits, reasons get their own lines.
+fn layout(rows: &[[String; 2]], reasons: &[[String; 2]], style: Style) -> Vec<String> {
+    let widest =
+        |table: &[[String; 2]], column: usize| table.iter().map(|row| width(&row[column])).max().unwrap_or(0);
+    let (actions, times) = (widest(rows, 0), widest(rows, 1));
+    let mut lines = Vec::new();
+    for (([action, time], reason), number) in rows.iter().zip(reasons).zip(1..) {
+        let start = format!("  {}  {}  {time:>times$}", style.mark(number), pad(action, actions));
+        if let Some(form) = (0..2).find(|&form| width(&start) + 2 + widest(reasons, form) <= style.columns())
+        {
+            lines.push(format!("{start}  {}", reason[form]));
+        } else {
+            lines.push(start);
+            lines.extend(wrap(&reason[0], style.columns() - 7).iter().map(|line| format!("       {line}")));
+        }
+    }
+    lines
+}
