@@ -88,14 +88,14 @@ fn headline(telling: &Telling<'_>, style: Style) -> Vec<Part> {
             let show = |of| cut(&value(of, style), LONGEST_VALUE, style);
             let values = [(clash.got, Tone::Got), (clash.due, clash.due_tone())];
             let values = values.map(|(value, tone)| (value.map(show).unwrap_or_default(), tone));
-            violation(explanation.kind.title(), &explanation.headline, &values)
+            violation(&explanation.headline, &values)
         }
     }
 }
 
 /// A violation without the name of its kind: `C read X=5 after X=10 had been written`.
-fn violation(title: &str, whole: &str, values: &[(String, Tone); 2]) -> Vec<Part> {
-    let said = whole.strip_prefix(title).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(whole);
+fn violation(whole: &str, values: &[(String, Tone); 2]) -> Vec<Part> {
+    let said = whole.split_once(": ").map_or(whole, |(_title, summary)| summary);
     let said = said
         .strip_prefix("client ")
         .filter(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))

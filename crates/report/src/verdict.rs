@@ -70,6 +70,14 @@ pub fn violation(found: &Violation<'_>, style: Style) -> String {
     out.push(String::new());
     out.extend(counterexample_heading(found.core, found.operations, found.minimal, style));
     let steps = found.sentences.len();
+    if steps == 0 {
+        paragraph(
+            &mut out,
+            "No explanation is available. `--output jsonl` lists the operations.",
+            Ink::Plain,
+            style,
+        );
+    }
     let omitted = if steps > WHOLE_PROOF { PROOF_HEAD..steps - PROOF_TAIL } else { 0..0 };
     for (index, step) in found.sentences.iter().enumerate() {
         if !omitted.contains(&index) {

@@ -94,11 +94,14 @@ impl Terms {
         let mut leading: Vec<(usize, usize)> =
             leading.map(|one| (scale.column(one.from), scale.column(one.to))).collect();
         leading.sort_unstable();
-        if leading.windows(2).any(|pair| pair[1].0 + MAX_HANDOVER < pair[0].1) {
-            Self::Leaders
-        } else {
-            Self::Hidden
+        let mut latest_end = 0;
+        for (from, to) in leading {
+            if from + MAX_HANDOVER < to.min(latest_end) {
+                return Self::Leaders;
+            }
+            latest_end = latest_end.max(to);
         }
+        Self::Hidden
     }
 
     /// Returns the state without its term, unless that is shown.

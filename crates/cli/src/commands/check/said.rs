@@ -223,7 +223,7 @@ impl Judged<'_> {
         if needs_verdict || proofs.is_none() && self.telling.judgement.decision() != Decision::Linearizable {
             output.text(verdict)?;
         }
-        if self.telling.explanation.is_some() {
+        if self.telling.wrong().is_some() {
             // A history says too little about the nodes to give them rows.
             let picture = Picture { nodes: &[], ..self.telling.picture(Window::Auto, style) };
             output.line("")?;

@@ -45,7 +45,18 @@ pub(super) fn header(
         format!("seed {seed}"),
     ];
     parts.extend(args.weaken.iter().map(|bug| format!("injected bug {bug}")));
-    paragraph("", title, style) + &paragraph("Variant: ", &parts.join(", "), style) + "\n"
+    // Lines break only between parts, so that a search finds `seed 1`.
+    let mut lines: Vec<String> = Vec::new();
+    for part in parts.iter().map(|part| text::sentence(part, style)) {
+        match lines.last_mut() {
+            Some(line) if text::width(line) + text::width(&part) + 3 <= style.width => {
+                *line += &(", ".to_owned() + &part)
+            }
+            Some(_) => lines.push(format!("         {part}")),
+            None => lines.push(format!("Variant: {part}")),
+        }
+    }
+    paragraph("", title, style) + &lines.join(",\n") + "\n\n"
 }
 
 /// A finished run and the evidence for its verdict.
@@ -183,7 +194,7 @@ impl Report<'_> {
     fn timeline(&self, is_whole: bool, is_verbose: bool, style: Style) -> String {
         let telling = self.proof.telling;
         let operations = telling.history.records.len();
-        if operations > MAX_OPERATIONS_DRAWN && telling.explanation.is_none() && !is_whole && !is_verbose {
+        if operations > MAX_OPERATIONS_DRAWN && telling.wrong().is_none() && !is_whole && !is_verbose {
             let operations = count(operations as u64, "operation");
             return paragraph(
                 "",
