@@ -79,23 +79,23 @@ fn headline(telling: &Telling<'_>, style: Style) -> Vec<Part> {
     let observed = telling.history.records.iter().any(|record| matches!(record.outcome, Outcome::Ok(_)));
     let plain = |text: &str| vec![Part::plain(text)];
     match (telling.judgement.decision(), telling.explanation) {
-        _ if !observed => plain("Nothing was observed"),
-        (Decision::Linearizable, _) => plain("An order explains every answer"),
-        (Decision::Undecided, _) => plain("Not decided: neither pass nor fail"),
-        (Decision::NotLinearizable, None) => plain("No order explains these answers"),
+        _ if !observed => plain("No operation succeeded"),
+        (Decision::Linearizable, _) => plain("The history is linearizable"),
+        (Decision::Undecided, _) => plain("Undecided: the history may or may not be linearizable"),
+        (Decision::NotLinearizable, None) => plain("The history is not linearizable"),
         (Decision::NotLinearizable, Some(explanation)) => {
             let clash = telling.clash();
             let show = |of| cut(&value(of, style), LONGEST_VALUE, style);
             let values = [(clash.got, Tone::Got), (clash.due, clash.due_tone())];
             let values = values.map(|(value, tone)| (value.map(show).unwrap_or_default(), tone));
-            violation(explanation.kind.title(), &explanation.headline, &values)
+            violation(&explanation.headline, &values)
         }
     }
 }
 
 /// A violation without the name of its kind: `C read X=5 after X=10 had been written`.
-fn violation(title: &str, whole: &str, values: &[(String, Tone); 2]) -> Vec<Part> {
-    let said = whole.strip_prefix(title).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(whole);
+fn violation(whole: &str, values: &[(String, Tone); 2]) -> Vec<Part> {
+    let said = whole.split_once(": ").map_or(whole, |(_title, summary)| summary);
     let said = said
         .strip_prefix("client ")
         .filter(|rest| !rest.starts_with(|c: char| c.is_ascii_digit()))
