@@ -49,7 +49,7 @@ pub(crate) fn report(scenario: &Scenario, limits: Limits) -> Result<Json, String
     let nodes = node_names(&scenario.cluster);
     let command = |told: &Told<'_>| {
         format!(
-            "anachron run {}.json --variant {}  # the file of “Save story”",
+            "anachron run {}.json --variant {}  # download the file with “Save scenario”",
             scenario.id, told.variant.name
         )
     };

@@ -26,7 +26,7 @@ pub(crate) fn cycle(telling: &Telling<'_>) -> Vec<Json> {
             Fact::FinishedBefore { earlier: first, later: second }
                 if (*first, *second) == (earlier, later) =>
             {
-                Some((said, "done before".to_owned()))
+                Some((said, "returned before".to_owned()))
             }
             _ => None,
         })?;
@@ -42,15 +42,17 @@ fn label(history: &History, dependency: &Dependency) -> String {
         Shown::Read { register, value } => format!("{}: {}", name(register), show(value)),
         Shown::Missed { register, value } => {
             let found = read(history, dependency.earlier, register).map(|found| show(&found));
-            let found = found.unwrap_or_else(|| "not yet".to_owned());
-            format!("{}: {found}, not {}", name(register), show(value))
+            match found {
+                Some(found) => format!("{}: {found}, not {}", name(register), show(value)),
+                None => format!("{}: missed {}", name(register), show(value)),
+            }
         }
         Shown::Appended { register, first, second, .. } => {
             format!("{}: {}, then {}", name(register), show(first), show(second))
         }
         Shown::WasReplaced { register, value, .. } => format!("{}: then {}", name(register), show(value)),
         Shown::WasThere { register, value, .. } => format!("{}: still {}", name(register), show(value)),
-        Shown::Session | Shown::Time => "done before".to_owned(),
+        Shown::Session | Shown::Time => "returned before".to_owned(),
     }
 }
 

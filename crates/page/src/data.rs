@@ -9,6 +9,7 @@ use anachron_history::{History, TimeUnit, get_no_answer, write_json_lines};
 use anachron_report::moments::Moments;
 use anachron_report::number::count;
 use anachron_report::{Account, Clash, Part, Style, Telling, text};
+use anachron_scenario::Scenario;
 use anachron_vocabulary::{OperationId, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -22,7 +23,7 @@ const MARGIN: i64 = 12;
 pub(crate) fn report(page: &Page<'_>) -> Json {
     json!({
         "v": 1,
-        "title": text::sentence(&page.title, Style::default()),
+        "title": text::sentence(page.shown_title(), Style::default()),
         "open": page.open,
         "engine": ENGINE,
         "source": page.source.as_ref().map(source),
@@ -33,7 +34,10 @@ pub(crate) fn report(page: &Page<'_>) -> Json {
 /// What the page's reader can change, and the engine runs or judges again.
 fn source(source: &Source<'_>) -> Json {
     match source {
-        Source::Story { text, name } => json!({ "kind": "story", "text": text, "name": name }),
+        Source::Story { text, name } => match normalized(text) {
+            Some(text) => json!({ "kind": "story", "text": text, "name": name, "normalized": true }),
+            None => json!({ "kind": "story", "text": text, "name": name }),
+        },
         Source::History { history, options } => {
             let mut text = Vec::new();
             write_json_lines(history, &mut text).expect("a vector takes everything");
@@ -46,6 +50,17 @@ fn source(source: &Source<'_>) -> Json {
             })
         }
     }
+}
+
+/// Returns a scenario in canonical form if the editor cannot use its text, which must be strict JSON with a list of named variants.
+///
+/// Any other text is embedded unchanged, so that links and `--set` options refer to the fields of the user's file.
+fn normalized(text: &str) -> Option<String> {
+    let is_editable = serde_json::from_str::<Json>(text).is_ok_and(|json| {
+        let is_complete = |variant: &Json| variant["name"].is_string() && variant["strategy"].is_object();
+        json["variants"].as_array().is_some_and(|variants| variants.iter().all(is_complete))
+    });
+    if is_editable { None } else { Scenario::parse(text).ok()?.to_json().ok() }
 }
 
 /// The times of a view count from its first moment, so that they stay exact as JavaScript's numbers.
@@ -80,7 +95,7 @@ fn deck(summary: &str, telling: &Telling<'_>) -> String {
         return summary.to_owned();
     }
     let troubles = telling.troubles().iter().map(|said| format!(" {said}."));
-    std::iter::once(summary.to_owned()).chain(troubles).collect()
+    std::iter::once(summary.to_owned()).chain(troubles).collect::<String>().trim_start().to_owned()
 }
 
 /// A view; `origin` is the moment from which its times count, if that is not to be its own first one.
@@ -114,12 +129,12 @@ pub(crate) fn view(view: &View<'_>, origin: Option<i64>) -> Json {
             },
         },
         "judged": view.ruling.as_ref().map(|ruling| match ruling.is_right {
-            Some(false) => "What is wrong",
-            _ => "The rule",
+            Some(false) => "Violations",
+            _ => "Checked property",
         }),
         "headline": match &*unanswered {
             [] => parts(&account.headline),
-            names => json!([{ "text": format!("{}, so nothing wrong was said", get_no_answer(names)), "tone": "" }]),
+            names => json!([{ "text": format!("Linearizable, but {}", get_no_answer(names)), "tone": "" }]),
         },
         "unanswered": unanswered,
         "deck": deck(if seen.summary.is_empty() { &view.summary } else { &seen.summary }, telling),
@@ -286,16 +301,16 @@ fn footnote(telling: &Telling<'_>, account: &Account) -> String {
             let (few, all) = (core.operations.len(), count(part.operations as u64, "operation"));
             // Those that the sentences don't name have no number in the picture.
             let proven = if telling.clash().numbered.len() == few {
-                format!("{few} of {all} prove it (checked).")
+                format!("The counterexample uses {few} of {all} and has been verified.")
             } else {
-                "The proof was checked.".to_owned()
+                "The counterexample has been verified.".to_owned()
             };
             proven + &account.extent.as_ref().map(|said| format!(" {said}")).unwrap_or_default()
         }
         None if telling.judgement.decision() == Decision::Linearizable => {
             let unanswered = telling.history.records.iter().any(|record| record.outcome == Outcome::Unknown);
-            let later = if unanswered { ", or later if no answer came" } else { "" };
-            format!("Each takes effect at one moment between its start and its end{later}.")
+            let later = if unanswered { ", or at any later time if its outcome is unknown" } else { "" };
+            format!("Each operation takes effect at a single instant between its call and its return{later}.")
         }
         None => String::new(),
     };
@@ -306,6 +321,13 @@ fn footnote(telling: &Telling<'_>, account: &Account) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+
+    #[test]
+    fn a_scenario_in_strict_json_is_embedded_unchanged() {
+        let text = include_str!("../../../scenarios/lost-acked-write-on-failover.json");
+        let embedded = super::source(&crate::Source::Story { text, name: "failover" });
+        assert_eq!(embedded, json!({ "kind": "story", "text": text, "name": "failover" }));
+    }
 
     /// A right-to-left override in a name would show the rest of its sentence from the right.
     #[test]

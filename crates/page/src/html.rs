@@ -29,7 +29,7 @@ const ENGINE: &[u8] = include_bytes!("../engine/engine.bin");
 const STILL: Style = Style { width: 110, ascii: false, colour: false };
 
 pub(crate) fn write(page: &Page<'_>, out: &mut impl Write) -> io::Result<()> {
-    let title = escaped(&page.title);
+    let title = escaped(page.shown_title());
     // The engine is compiled in a worker, which starts from a text within the script.
     let [compiles, works] =
         if page.source.is_some() { [" 'wasm-unsafe-eval'", " worker-src blob:;"] } else { [""; 2] };

@@ -109,6 +109,15 @@ pub struct Page<'a> {
 }
 
 impl Page<'_> {
+    /// Returns the title, or the scenario's name if it has no title.
+    fn shown_title(&self) -> &str {
+        match self.source {
+            _ if !self.title.is_empty() => &self.title,
+            Some(Source::Story { name, .. }) if !name.is_empty() => name,
+            _ => "Report",
+        }
+    }
+
     /// Writes the whole file.
     ///
     /// # Errors

@@ -6,7 +6,7 @@
 //! {"do":"judge","history":"…","model":"register","initial":0}   ─▶ {"view":{…}}
 //! {"do":"order","story":"{…}",…,"order":[3,1,2]}                ─▶ {"placed":1,"state":"10"}
 //! {"do":"shrink","story":"{…}","variant":"raft","seed":"7"}     ─▶ {"report":{…},"after":"2 operations, …",…}
-//! {"do":"explore","story":"{…}",…,"states":20000}               ─▶ {"over":true,"said":"No. Every order …",…}
+//! {"do":"explore","story":"{…}",…,"states":20000}               ─▶ {"over":true,"said":"No violation: …",…}
 //! ```
 //!
 //! The engine in the page is this module, compiled to WebAssembly. It has no clock and one thread, so what it may take is
@@ -158,16 +158,16 @@ impl Staged {
         ];
         if let Some((what, found, most)) = sizes.into_iter().find(|(_, found, most)| found > most) {
             return Err(format!(
-                "Too large for a page: {found} {what}, and {most} is the most. A terminal takes it."
+                "Too large for the browser: {found} {what}, but the limit is {most}. Use the command line instead."
             ));
         }
         let variant =
-            scenario.variant(&run.variant).ok_or_else(|| format!("there is no variant {}", run.variant))?;
+            scenario.variant(&run.variant).ok_or_else(|| format!("variant `{}` not found", run.variant))?;
         let variant = variant.clone();
         let mut experiment = Experiment::new(&scenario, &variant).map_err(|error| error.message())?;
         experiment.world.step_limit = MOST_STEPS;
         let seed =
-            run.seed.parse().map_err(|_| format!("a seed is a whole number from 0 to {}", u64::MAX))?;
+            run.seed.parse().map_err(|_| format!("the seed must be an integer from 0 to {}", u64::MAX))?;
         Ok(Self { scenario, variant, experiment, seed })
     }
 }
@@ -176,7 +176,7 @@ fn too_long(cut_off: bool) -> Result<(), String> {
     if cut_off {
         let steps = anachron_report::number::thousands(MOST_STEPS);
         return Err(format!(
-            "Too large for a page: this run takes more than {steps} steps. A terminal takes it."
+            "Too large for the browser: this run takes more than {steps} steps. Use the command line instead."
         ));
     }
     Ok(())
@@ -241,11 +241,11 @@ impl Judged {
         let history = parsed.history;
         if history.records.len() > MOST_OPERATIONS {
             return Err(format!(
-                "Too large for a page: more than {MOST_OPERATIONS} operations. A terminal takes it."
+                "Too large for the browser: more than {MOST_OPERATIONS} operations. Use the command line instead."
             ));
         }
-        let model = Model::from_name(&recorded.model)
-            .ok_or_else(|| format!("there is no model {}", recorded.model))?;
+        let model =
+            Model::from_name(&recorded.model).ok_or_else(|| format!("unknown model `{}`", recorded.model))?;
         let mut options = CheckOptions::new(model).initial(value(&recorded.initial));
         options.any_initial = recorded.any_initial;
         let judgement = judge(&history, &options, limits(), &AtomicBool::new(false))
@@ -364,9 +364,9 @@ mod tests {
         };
         let sound = asked("abd", 1_000_000);
         assert_eq!((&sound["over"], &sound["report"]), (&json!(true), &Json::Null));
-        assert!(
-            sound["said"].as_str().is_some_and(|said| said.starts_with("No. Every order of 3 operations"))
-        );
+        assert!(sound["said"].as_str().is_some_and(|said| {
+            said.starts_with("No violation: explored every interleaving of 3 operations")
+        }));
         let first = asked("abd", 100);
         assert_eq!(first["over"], false);
         assert!(first["depth"].as_u64() < sound["depth"].as_u64());
@@ -385,12 +385,12 @@ mod tests {
         let silent = view("raft");
         assert_eq!((&silent["verdict"], &silent["unanswered"]), (&json!("linearizable"), &json!(["M", "N"])));
         let said = silent["headline"][0]["text"].as_str().expect("a headline");
-        assert!(said.ends_with("so nothing wrong was said"), "{said}");
+        assert!(said.starts_with("Linearizable, but ") && said.contains("M and N"), "{said}");
         assert_eq!(view("ask-the-majority")["unanswered"], json!([]));
     }
 
     #[test]
     fn a_run_that_does_not_fail_has_no_smallest() {
-        assert!(asked("shrink", "raft").expect_err("it is sound").contains("does not fail"));
+        assert_eq!(asked("shrink", "raft"), Err(anachron_experiment::shrink::ShrinkError::Sound.to_string()));
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! {"do":"explore","story":"{…}","variant":"abd","seed":"7","states":20000}   ─▶ {"states":20000,"depth":9,"over":false,"said":"…"}
-//! {…,"states":80000}   ─▶ {"states":24500,"depth":17,"over":true,"said":"No: …"}   or   {…,"said":"Yes, …","report":{…}}
+//! {…,"states":80000}   ─▶ {"states":24500,"depth":17,"over":true,"said":"No violation: …"}   or   {…,"said":"Found a violation …","report":{…}}
 //! ```
 //!
 //! The engine answers once it is done, so the page asks for few states first, and then for more: that is how it knows how far the
@@ -60,7 +60,7 @@ fn said(found: &Exploration) -> String {
         Outcome::Sound => {
             let operations = count(*operations as u64, "operation");
             format!(
-                "No. Every order of {operations} and their messages was tried, {states} in all. {}",
+                "No violation: explored every interleaving of {operations} and their messages ({states}). {}",
                 bounds(*timeouts)
             )
         }
@@ -70,7 +70,7 @@ fn said(found: &Exploration) -> String {
         Outcome::Wrong(moments, _) => {
             let way = count(moments.len() as u64, "step");
             let told = if story.is_some() { String::new() } else { format!(" {}.", steps.join(". ")) };
-            format!("Yes: this order fails after {way}, and no shorter one does.{told}")
+            format!("Found a violation after {way}. No shorter interleaving fails.{told}")
         }
     }
 }

@@ -97,7 +97,7 @@ mod tests {
         assert_eq!(
             committed,
             stamp(),
-            "the engine of the page is stale: `cargo xtask engine` builds it anew"
+            "the WebAssembly module is out of date: run `cargo xtask engine` to rebuild it"
         );
     }
 }

@@ -45,10 +45,14 @@ impl<'a> Told<'a> {
     /// The sentence that stands in its place.
     pub fn outcome(&self, style: Style) -> Result<String, String> {
         let scenario = self.scenario;
+        let notice = self.variant.notice.as_ref().unwrap_or(&scenario.notice);
+        if notice.is_empty() {
+            return Ok(String::new());
+        }
         if self.original.is_some_and(|original| tells_of(scenario, self.variant, original)) {
             return Err(format!(
-                "The file is a changed copy of {}, with the texts of the original. What they say of the outcome is left out, \
-                 and the rest may be untrue of this run, too.",
+                "This scenario is an edited copy of {} that keeps the original text. Its description of the result is omitted, \
+                 and the rest may not apply to this run.",
                 scenario.id
             ));
         }
@@ -58,12 +62,12 @@ impl<'a> Told<'a> {
         };
         if self.trial.decision() != expected {
             return Err(format!(
-                "The file expects a run that is {}, and this one is {}. So what the file says of the outcome is left out.",
+                "The scenario's description of the result is omitted: the expected verdict is {}, but this run is {}.",
                 expected.name().replace('-', " "),
                 self.trial.decision().name().replace('-', " ")
             ));
         }
-        Ok(self.caption(self.variant.notice.as_ref().unwrap_or(&scenario.notice), style))
+        Ok(self.caption(notice, style))
     }
 
     /// The clients that the story is about and that got no answer. Of a run in which nothing wrong was said.
@@ -165,7 +169,7 @@ fn clock_note(clock: &ClockSettings) -> Option<String> {
     // Half speed says more than half a million parts.
     let drift = (clock.drift_ppm != 0).then(|| match clock.drift_ppm {
         small @ -999..=999 => format!("{small:+} ppm"),
-        large => format!("speed {}", (1_000_000.0 + f64::from(large)) / 1_000_000.0),
+        large => format!("rate {}", (1_000_000.0 + f64::from(large)) / 1_000_000.0),
     });
     let parts: Vec<String> = offset.into_iter().chain(drift).collect();
     (!parts.is_empty()).then(|| parts.join(" "))

@@ -55,7 +55,7 @@ impl Seen {
         let left = telling.events.len() - events.len();
         if left > 0 {
             seen.omitted = format!(
-                "{} events far from the proof are left out; `--trace FILE` writes all of them.",
+                "{} events are omitted to keep the report small. Use `--trace FILE` to save the complete trace.",
                 anachron_report::number::thousands(left as u64)
             );
         }
@@ -189,13 +189,13 @@ impl<'a> Reader<'a> {
             }
             Happening::Return { client, outcome, .. } => {
                 let text = match outcome {
-                    Outcome::Ok(Reply::Done) => "is told that it is done".to_owned(),
-                    Outcome::Ok(Reply::Value(value)) => format!("gets {}", show(value)),
+                    Outcome::Ok(Reply::Done) => "receives ok".to_owned(),
+                    Outcome::Ok(Reply::Value(value)) => format!("receives {}", show(value)),
                     Outcome::Ok(Reply::Answer(answer)) => {
-                        format!("is told {}", if *answer { "yes" } else { "no" })
+                        format!("receives {}", if *answer { "yes" } else { "no" })
                     }
-                    Outcome::Failed => "is refused: it did not happen".to_owned(),
-                    Outcome::Unknown => "gives up: it may have happened".to_owned(),
+                    Outcome::Failed => "receives a failure: the operation had no effect".to_owned(),
+                    Outcome::Unknown => "gives up: the operation may have taken effect".to_owned(),
                 };
                 self.tell(time, Some(Endpoint::Client(*client)), text);
             }
@@ -223,11 +223,11 @@ impl<'a> Reader<'a> {
                 self.bar(time, *node, |bar| (bar.role, bar.leads) = ((*role).to_owned(), *leads));
                 self.fact(time, *node, "role", Some((*role).to_owned()));
                 self.fact(time, *node, "term", Some(term.to_string()));
-                self.fact(time, *node, "committed", Some(commit.to_string()));
+                self.fact(time, *node, "commit index", Some(commit.to_string()));
                 self.tell(
                     time,
                     Some(Endpoint::Node(*node)),
-                    format!("is {role}, term {term}, {commit} committed"),
+                    format!("is {role}, term {term}, commit index {commit}"),
                 );
             }
             Happening::Facts { node, changed } => self.facts(time, *node, changed),
@@ -240,7 +240,7 @@ impl<'a> Reader<'a> {
                 self.tell(
                     time,
                     Some(Endpoint::Node(*node)),
-                    format!("crashes; {lost_records} records are lost"),
+                    format!("crashes (unsynced records lost: {lost_records})"),
                 );
             }
             Happening::Booted { node, boot } => {
@@ -250,23 +250,23 @@ impl<'a> Reader<'a> {
                     Some(Endpoint::Node(*node)),
                     match boot {
                         1 => "starts".to_owned(),
-                        _ => format!("starts again, for the {boot}. time"),
+                        _ => format!("restarts (incarnation {boot})"),
                     },
                 );
             }
             Happening::Paused { node } => {
                 self.bar(time, *node, |bar| bar.paused = true);
-                self.tell(time, Some(Endpoint::Node(*node)), "stands still".to_owned());
+                self.tell(time, Some(Endpoint::Node(*node)), "pauses".to_owned());
             }
             Happening::Resumed { node } => {
                 self.bar(time, *node, |bar| bar.paused = false);
-                self.tell(time, Some(Endpoint::Node(*node)), "goes on".to_owned());
+                self.tell(time, Some(Endpoint::Node(*node)), "resumes".to_owned());
             }
             Happening::Timer { node, label } => {
                 self.tell(
                     time,
                     Some(Endpoint::Node(*node)),
-                    format!("timer: {}", with_node_names(label, &self.names)),
+                    format!("timer fires: {}", with_node_names(label, &self.names)),
                 );
             }
             Happening::Appended { node, label } => {
@@ -277,13 +277,17 @@ impl<'a> Reader<'a> {
                 );
             }
             Happening::Synced { node, .. } => {
-                self.tell(time, Some(Endpoint::Node(*node)), "has all of that on disk".to_owned());
+                self.tell(time, Some(Endpoint::Node(*node)), "finishes syncing to disk".to_owned());
             }
             Happening::Note { node, text } => {
                 self.tell(time, Some(Endpoint::Node(*node)), with_node_names(text, &self.names));
             }
             Happening::Broken { node, invariant, text } => {
-                self.tell(time, Some(Endpoint::Node(*node)), format!("{invariant} is broken: {text}"));
+                self.tell(
+                    time,
+                    Some(Endpoint::Node(*node)),
+                    format!("invariant violated ({invariant}): {text}"),
+                );
             }
             Happening::FaultBegins { fault, label, nodes, separates, cuts } => {
                 let at = self.at(time);
@@ -297,14 +301,14 @@ impl<'a> Reader<'a> {
                     "side": separates.iter().map(|node| node.0).collect::<Vec<_>>(),
                     "cuts": cuts.iter().map(|(from, to)| [from.0, to.0]).collect::<Vec<_>>(),
                 }));
-                self.tell(time, None, format!("begins: {label}"));
+                self.tell(time, None, format!("fault begins: {label}"));
             }
             Happening::FaultEnds { fault } => {
                 let at = self.at(time);
                 if let Some(place) = self.open_faults.remove(fault) {
                     self.seen.faults[place]["to"] = at.into();
                     let label = self.seen.faults[place]["label"].as_str().unwrap_or_default().to_owned();
-                    self.tell(time, None, format!("ends: {label}"));
+                    self.tell(time, None, format!("fault ends: {label}"));
                 }
             }
             Happening::Operator { node, label, .. } => {
@@ -318,7 +322,11 @@ impl<'a> Reader<'a> {
                 self.seen
                     .faults
                     .push(json!({ "from": at, "to": at, "label": label, "nodes": [node.0], "side": [] }));
-                self.tell(time, Some(Endpoint::Node(*node)), format!("is told by an operator: {label}"));
+                self.tell(
+                    time,
+                    Some(Endpoint::Node(*node)),
+                    format!("receives an operator command: {label}"),
+                );
             }
             Happening::Applied { .. } => {}
         }
@@ -350,7 +358,7 @@ impl<'a> Reader<'a> {
         }
         if has_log {
             let text = log.last().map(|(index, entry)| format!("{index}: {}", entry.shown(&self.names)));
-            self.fact(time, node, "last of the log", text);
+            self.fact(time, node, "last log entry", text);
         }
         // A stamp says more of a value than that its holder is one replica among others.
         let clock = match &held {
@@ -406,7 +414,12 @@ impl<'a> Reader<'a> {
 
     fn named(&self, value: &str) -> String {
         let name = self.names.key(self.key);
-        if name.is_empty() { value.to_owned() } else { format!("{name}={value}") }
+        match &*name {
+            "" => value.to_owned(),
+            // A bare number would look like a value.
+            name if name.chars().all(|c| c.is_ascii_digit()) => format!("key {name}={value}"),
+            name => format!("{name}={value}"),
+        }
     }
 
     /// The value of the object that a message carries, as the bars show it.
@@ -503,11 +516,7 @@ impl Naming for Named<'_> {
 
     fn client(&self, client: ClientId) -> Cow<'_, str> {
         let clients = &self.telling.history.clients;
-        if client.index() < clients.len() {
-            clients.name(client.0).into()
-        } else {
-            "the last question".into()
-        }
+        if client.index() < clients.len() { clients.name(client.0).into() } else { "liveness probe".into() }
     }
 
     fn node(&self, node: NodeId) -> Cow<'_, str> {

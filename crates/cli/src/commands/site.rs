@@ -105,10 +105,14 @@ const RESERVED: [&str; 2] = ["index", "schema"];
 
 /// The stories of a folder, by the names of their files.
 fn own_stories(folder: &Path) -> Result<Vec<Source>, Failure> {
-    let wrong = |what| Err(Failure::usage(format!("{}: {what}", shown(folder))));
     match fs::metadata(folder) {
-        Ok(found) if !found.is_dir() => return wrong("this is a file; name the folder in which it lies"),
-        Err(error) if error.kind() == ErrorKind::NotFound => return wrong("there is no such folder"),
+        Ok(found) if !found.is_dir() => {
+            return Err(Failure::usage(format!("`{}` is not a directory", shown(folder)))
+                .with_hint("pass the directory that contains your scenario files"));
+        }
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            return Err(Failure::usage(format!("directory `{}` not found", shown(folder))));
+        }
         _ => {}
     }
     let unreadable = |error| Failure::unreadable(folder, &error);
@@ -123,10 +127,8 @@ fn own_stories(folder: &Path) -> Result<Vec<Source>, Failure> {
     }
     paths.sort();
     if paths.is_empty() {
-        return Err(Failure::usage(format!(
-            "there is no story in {}: stories are files that end with .json",
-            shown(folder)
-        )));
+        return Err(Failure::usage(format!("no scenarios found in `{}`", shown(folder)))
+            .with_hint("scenario file names must end in `.json`"));
     }
     let mut stories: Vec<Source> = Vec::new();
     for path in paths {
@@ -136,15 +138,14 @@ fn own_stories(folder: &Path) -> Result<Vec<Source>, Failure> {
             stories.iter().any(|other| other.scenario.id == id) || crate::library::find(&id).is_some();
         if RESERVED.contains(&id.as_str()) {
             return Err(Failure::usage(format!(
-                "{}: the site has a file of its own that is called `{id}`; give this story another `id`",
+                "{}: the scenario ID `{id}` is reserved by the site",
                 source.name
-            )));
+            ))
+            .with_hint("set `id` to another value"));
         }
         if taken {
-            return Err(Failure::usage(format!(
-                "{}: another story is called `{id}`; give this one an `id` of its own",
-                source.name
-            )));
+            return Err(Failure::usage(format!("{}: duplicate scenario ID `{id}`", source.name))
+                .with_hint("set `id` to a value that no other scenario uses, including the built-in ones"));
         }
         // Readers of the site download the file, and have no such folder.
         source.name = format!("{id}.json");
@@ -158,12 +159,12 @@ fn own_stories(folder: &Path) -> Result<Vec<Source>, Failure> {
 pub(crate) fn site(args: &SiteArgs, output: &mut Output) -> Result<Exit, Failure> {
     FOLDERS.iter().try_for_each(|folder| takes_files(&args.folder.join(folder)))?;
     let shelf = Shelf::of(args)?;
-    let progress = Progress::start("writing the site", output.style);
+    let progress = Progress::start("building the site", output.style);
     let files = written(&shelf)?;
     drop(progress);
     write(&args.folder, &files)?;
     let folder = source::quoted_file(&args.folder, output.style);
-    output.text(&format!("Wrote {} files into {folder}: put them on any web host, or try\n\n  python3 -m http.server --directory {folder}\n", files.len()))?;
+    output.text(&format!("Wrote {} files to {folder}. Upload them to any static web host, or preview them with:\n\n  python3 -m http.server --directory {folder}\n", files.len()))?;
     output.object(|| {
         jsonl::line("site", json!({ "folder": args.folder.display().to_string(), "files": files.len() }))
     })?;
@@ -201,7 +202,7 @@ fn written(shelf: &Shelf) -> Result<Files, Failure> {
             Ok((language == "text").then(|| run.clone()))
         })?;
         add(&format!("stories/{id}.html"), "story", &rendered, "");
-        let title = source.scenario.title.clone();
+        let title = scenario_title(source).to_owned();
         add(&format!("frames/{id}.html"), "frame", &Rendered::new(title, run), "");
         go_on()?;
     }
@@ -213,6 +214,12 @@ fn written(shelf: &Shelf) -> Result<Files, Failure> {
         files.insert(format!("scenarios/{}.json", source.scenario.id), source.text().into());
     }
     Ok(files)
+}
+
+/// Returns a scenario's title, or its ID if it has none.
+fn scenario_title(source: &Source) -> &str {
+    let scenario = &source.scenario;
+    if scenario.title.is_empty() { &scenario.id } else { &scenario.title }
 }
 
 /// Where a page of `docs/` stands on the site.
@@ -229,7 +236,7 @@ fn address(name: &str) -> String {
 /// An interrupt ends the work: a run that it cut short is none to show.
 fn go_on() -> Result<(), Failure> {
     if interrupted() {
-        return Err(Failure::Told(Exit::Interrupted, "interrupted: no file was written".to_owned()));
+        return Err(Failure::Told(Exit::Interrupted, "interrupted: no files were written".to_owned()));
     }
     Ok(())
 }
@@ -239,8 +246,9 @@ fn write(folder: &Path, files: &Files) -> Result<(), Failure> {
     let open = |(name, bytes)| {
         let path = folder.join(name);
         let within = path.parent().unwrap_or(folder);
-        fs::create_dir_all(within)
-            .map_err(|error| Failure::usage(format!("can't write into {}: {error}", shown(within))))?;
+        fs::create_dir_all(within).map_err(|error| {
+            Failure::usage(format!("cannot create directory `{}`: {error}", shown(within)))
+        })?;
         Ok((outputs.open(&path)?, bytes))
     };
     // All or none can be written.

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! n1  X=5 leader | X=10 leader                           the value that was due
-//! n2  X=5 follower      | X=5 leader · never got X=10    the server that gave the wrong answer
+//! n2  X=5 follower      | X=5 leader · never received X=10    the server that gave the wrong answer
 //! ```
 
 use anachron_checker::{ObjectState, Specification as _};
@@ -36,11 +36,11 @@ impl Bar {
     }
 }
 
-/// `C1 holds it`; of a lease also until when.
+/// `held by C1`; of a lease also until when.
 pub(super) fn holds(holder: &str) -> String {
     match holder.split_once(", until ") {
-        Some((who, end)) => format!("{who} holds it until {end}"),
-        None => format!("{holder} holds it"),
+        Some((who, end)) => format!("held by {who} until {end}"),
+        None => format!("held by {holder}"),
     }
 }
 
@@ -62,17 +62,17 @@ struct Lacked {
 }
 
 impl Lacked {
-    /// `never got X=10`, `had not got it yet`.
+    /// `never received X=10`, `had not yet received it`.
     fn told(&self, what: &str) -> String {
         match (self.is_lock, self.why) {
-            (true, Lack::NotYet) => format!("did not know of {what} yet"),
-            (true, _) => format!("never heard of {what}"),
-            (false, Lack::NotYet) => format!("had not got {what} yet"),
-            (false, Lack::Never) => format!("never got {what}"),
-            (false, Lack::NotApplied) => format!("had not applied {what} yet"),
+            (true, Lack::NotYet) => format!("had not yet learned of {what}"),
+            (true, _) => format!("never learned of {what}"),
+            (false, Lack::NotYet) => format!("had not yet received {what}"),
+            (false, Lack::Never) => format!("never received {what}"),
+            (false, Lack::NotApplied) => format!("had not yet applied {what}"),
             (false, Lack::Lost) => format!("had lost {what}"),
-            (false, Lack::Replaced(_)) => format!("had replaced {what}"),
-            (false, Lack::NotKept) => format!("did not keep {what}"),
+            (false, Lack::Replaced(_)) => format!("had overwritten {what}"),
+            (false, Lack::NotKept) => format!("discarded {what}"),
             (false, Lack::TooLate) => format!("did not have {what}"),
         }
     }
@@ -107,7 +107,7 @@ impl Reader<'_> {
         })
     }
 
-    /// What the bars show of an object that an operation left or found: `X=10`, `C1 holds it`. `None` where it changed only
+    /// What the bars show of an object that an operation left or found: `X=10`, `held by C1`. `None` where it changed only
     /// a part.
     fn shown(&self, id: OperationId) -> Option<String> {
         let record = self.telling.history.record(id);
@@ -213,8 +213,8 @@ impl Reader<'_> {
                 let Some(gave) = gave else {
                     let is_due = due.as_ref().is_some_and(|due| bar.shows(due));
                     let early = early.as_ref().filter(|(of, at, _)| of.index() == node && within(*at));
-                    let note = early
-                        .map_or_else(String::new, |(.., value)| format!("answered {value}, not committed"));
+                    let note =
+                        early.map_or_else(String::new, |(.., value)| format!("returned uncommitted {value}"));
                     push(*since, until, if is_due { "want" } else { "" }, note);
                     continue;
                 };
@@ -231,7 +231,7 @@ impl Reader<'_> {
     /// A server in a sentence. A letter alone could be a client's name.
     fn server(&self, node: NodeId) -> String {
         let name = self.names.node(node);
-        if name.chars().count() == 1 { format!("server {name}") } else { name.into_owned() }
+        if name.chars().count() == 1 { format!("node {name}") } else { name.into_owned() }
     }
 
     /// What the stamp behind a value says.
@@ -240,21 +240,21 @@ impl Reader<'_> {
         match clock {
             Clock::Stamp { counter, node } if *counter > 0 => {
                 format!(
-                    "{shown} behind a value is its stamp: Lamport counter {counter}, given by {}.",
+                    "{shown} after a value is its Lamport timestamp: counter {counter}, assigned by {}.",
                     self.server(*node)
                 )
             }
             Clock::Wall { node, .. } => {
                 format!(
-                    "{shown} behind a value is its stamp: what the clock of {} showed.",
+                    "{shown} after a value is its timestamp, taken from the local clock of {}.",
                     self.server(*node)
                 )
             }
             Clock::Vector(entries) if !entries.is_empty() => {
                 let by_client = entries.iter().any(|(writer, _)| matches!(writer, Writer::Client(_)));
-                let whose = if by_client { "client" } else { "server" };
+                let whose = if by_client { "client" } else { "node" };
                 format!(
-                    "{shown} behind a value is its version vector: how many writes of each {whose} it includes."
+                    "{shown} after a value is its version vector: the number of writes from each {whose} that it includes."
                 )
             }
             _ => String::new(),
@@ -264,7 +264,7 @@ impl Reader<'_> {
     /// Who knew of what the wrong answer should have known of, and who gave that answer.
     pub(super) fn summary(&self) -> String {
         let told = self.told();
-        told.strip_prefix("server ").map_or_else(|| told.clone(), |rest| format!("Server {rest}"))
+        told.strip_prefix("node ").map_or_else(|| told.clone(), |rest| format!("Node {rest}"))
     }
 
     fn told(&self) -> String {
@@ -282,7 +282,7 @@ impl Reader<'_> {
                 .iter()
                 .filter_map(|answer| {
                     Some(format!(
-                        "{} asked {}, which {}",
+                        "{} was served by {}, which {}",
                         client(answer.id),
                         self.server(answer.node),
                         answer.note()?
@@ -291,48 +291,50 @@ impl Reader<'_> {
                 .collect();
             return match asked.as_slice() {
                 [one, two] => format!("{one}; {two}."),
-                _ => format!("{other} and {node} did not agree, and each answered from its own copy."),
+                _ => format!("{other} and {node} had diverged, and each responded from its local replica."),
             };
         }
         let record = history.record(missed);
         if [missed, wrong].iter().all(|&id| history.record(id).operation == Operation::Acquire) {
             let name = self.names.key(record.key);
             let lock = if name.is_empty() || name == "lock" { "the lock" } else { &*name };
-            let given = format!("{other} had given {lock} to {}", client(missed));
+            let given = format!("{other} had granted {lock} to {}", client(missed));
             return match answer.lacked {
                 Some(_) => {
-                    format!("{given}. {node} did not know of that, and gave it to {}, too.", client(wrong))
+                    format!("{given}. {node} was unaware of this and also granted it to {}.", client(wrong))
                 }
-                None => format!("{given}, but later {node} gave it to {}.", client(wrong)),
+                None => format!("{given}, but {node} later granted it to {}.", client(wrong)),
             };
         }
         let value = |id| self.shown(id).filter(|_| shown(history, id).is_some());
-        // `n2 never got it and answered`; of the server that knew, `did not keep it and answered`.
+        // `n2 never received it`; if both operations went to the same node, `later lost it`.
         let lacked = answer.lacked.as_ref().map(|lacked| match (node == other, lacked.why) {
-            (true, Lack::Lost) => "lost it later".to_owned(),
-            (true, Lack::Replaced(_)) => "replaced it later".to_owned(),
+            (true, Lack::Lost) => "later lost it".to_owned(),
+            (true, Lack::Replaced(_)) => "later overwrote it".to_owned(),
             (true, _) => lacked.told("it"),
             (false, _) => format!("{node} {}", lacked.told("it")),
         });
         let (Some(known), Some(got)) = (value(missed), value(wrong)) else {
             let (did, client) = (self.did(missed), client(wrong));
             let how = match lacked {
-                Some(lacked) => format!("{lacked} and answered"),
-                None if node == other => "it later answered".to_owned(),
-                None => format!("{node} answered"),
+                Some(lacked) => format!("{lacked} and responded"),
+                None if node == other => "later responded".to_owned(),
+                None => format!("{node} responded"),
             };
-            return format!("{other} had acknowledged “{did}”, but {how} {client} without it.");
+            return format!(
+                "{other} had acknowledged “{did}”, but {how} to {client} as if that had not happened."
+            );
         };
         let knew = if record.operation.is_read() {
-            format!("{other} had answered {} with {known}", client(missed))
+            format!("{other} had returned {known} to {}", client(missed))
         } else {
             format!("{other} had acknowledged {known}")
         };
         let is_same_client = record.operation.is_read() && record.client == history.record(wrong).client;
         match lacked {
-            Some(lacked) => format!("{knew}, but {lacked} and answered {} with {got}.", client(wrong)),
-            None if node == other && is_same_client => format!("{knew}, and later with {got}."),
-            None if node == other => format!("{knew}, and later it answered {} with {got}.", client(wrong)),
+            Some(lacked) => format!("{knew}, but {lacked} and returned {got} to {}.", client(wrong)),
+            None if node == other && is_same_client => format!("{knew}, but later returned {got}."),
+            None if node == other => format!("{knew}, but later returned {got} to {}.", client(wrong)),
             // That another server has answered says nothing of why: the story may know.
             None => String::new(),
         }

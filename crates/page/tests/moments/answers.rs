@@ -5,7 +5,7 @@ use anachron_report::{Style, text};
 use anachron_trace::{Endpoint, Happening};
 use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
-use crate::observer::End;
+use crate::observer::{End, left};
 use crate::sentences::{Checked, Sentences, behind, hold, holes, number};
 
 fn time(at: anachron_history::Timestamp) -> VirtualTime {
@@ -96,21 +96,21 @@ impl Sentences<'_, '_> {
             self.did(did, id)?;
             return self.lacked(lack.trim_start(), node, time(self.see.record(id).call));
         }
-        if let Some((did, _)) = said.split_once(", but no server keeps it") {
+        if let Some((did, _)) = said.split_once(", but no node stores it") {
             let mut nodes = self.see.nodes();
             hold(
                 nodes.all(|node| !self.see.has(node, id, at) && !self.see.has_after(node, id, at)),
-                "no server keeps it",
+                "no node stores it",
             )?;
             return self.did(did, id);
         }
-        // `A asks again, and n1 answers: 1 is written, and only n1 has it`
-        let answers = said.find(" answers: ").unwrap_or(0);
+        // `A retries, and n1 responds: 1 is written, and only n1 has it`
+        let answers = said.find(" responds: ").unwrap_or(0);
         let Some(between) = said[answers..].find(", and ") else { return self.did(said, id) };
         let (did, stored) = said.split_at(answers + between);
         let stored = stored.trim_start_matches(", and ");
         self.did(did, id)?;
-        match holes("{} is gone", stored) {
+        match holes("{} is lost", stored) {
             Some([value]) => self.gone(value, at),
             None => self.stored(stored, id, at, to),
         }
@@ -125,17 +125,25 @@ impl Sentences<'_, '_> {
         // Soon is before the client could have asked again.
         let waited = at.0 - time(see.record(id).call).0;
         let at = if is_soon { VirtualTime(at.0 + waited).min(to) } else { at };
-        if let Some([count]) = holes("{} servers have it", said).filter(|[count]| number(count) < usize::MAX)
-        {
+        // A node that has the write only in its log must not be described as having the value.
+        let is_logged = said.contains(" logged it");
+        let value = left(&see.record(id).operation).ok_or("it wrote a value")?;
+        let only_logs = |node: NodeId| see.has(node, id, at) && !see.shows(node, id, value, at);
+        hold(
+            is_logged || said.contains(" applied it") || !see.nodes().any(only_logs),
+            "they show the value",
+        )?;
+        let said = &said.replace(" logged it", " it");
+        if let Some([count]) = holes("{} nodes have it", said).filter(|[count]| number(count) < usize::MAX) {
             let has = |node: &NodeId| see.has(*node, id, at);
             let later = see.nodes().any(|node| !has(&node) && see.has_after(node, id, at));
             hold(is_so_far == later, "whether others get it later")?;
             return hold(see.nodes().filter(has).count() == number(count), "so many servers have it");
         }
         let (holders, rest) = self.nodes(said)?;
-        let (rest, left) = rest.split_once(", but not ").unwrap_or((rest, ""));
-        if !left.is_empty() {
-            let node = self.node(left)?.0;
+        let (rest, other) = rest.split_once(", but not ").unwrap_or((rest, ""));
+        if !other.is_empty() {
+            let node = self.node(other)?.0;
             hold(see.nodes().all(|of| (of == node) != see.has(of, id, at)), "only one does not have it")?;
         }
         let is_applied = [" has applied it", " have applied it"].contains(&rest);
@@ -174,11 +182,11 @@ impl Sentences<'_, '_> {
         let see = self.see;
         let record = see.record(id);
         let rest = behind(said, &self.client(id)).ok_or("who did it")?;
-        if rest.starts_with(" is refused, tries again and") {
+        if rest.starts_with(" aborts, retries and") {
             let mut refusals = see.answers(id).filter(|(_, answer)| answer.summary.kind == "refused");
             hold(refusals.next().is_some(), "it is refused")?;
         }
-        if rest.starts_with(" asks again") {
+        if rest.starts_with(" retries") {
             let client = Endpoint::Client(record.client);
             let asked = see
                 .messages
@@ -187,12 +195,12 @@ impl Sentences<'_, '_> {
             hold(asked.count() > 1, "it asks again")?;
         }
         if let Some((node, heard)) =
-            rest.strip_prefix(" asks again, and ").and_then(|rest| rest.split_once(" answers: "))
+            rest.strip_prefix(" retries, and ").and_then(|rest| rest.split_once(" responds: "))
         {
             return self.heard(self.node(node)?.0, heard, id).map(|()| None);
         }
         // What was refused or not found is not told as done.
-        let denies = [" not ", " no ", " can't ", " already"].into_iter().any(|not| rest.contains(not));
+        let denies = [" not ", " no ", " fails to ", " already"].into_iter().any(|not| rest.contains(not));
         match &record.outcome {
             Outcome::Ok(Reply::Answer(yes)) => hold(denies != *yes, "yes or no")?,
             _ => hold(!denies, "it was done")?,
@@ -239,7 +247,7 @@ impl Sentences<'_, '_> {
         let claim = match (&record.operation, &record.outcome) {
             (Operation::Write(value), Outcome::Ok(_)) => format!("{} is written", shown(value)),
             (Operation::CompareAndSet { expected, new }, Outcome::Ok(Reply::Answer(true))) => {
-                format!(" went from {} to {}", shown(expected), shown(new))
+                format!(" changed from {} to {}", shown(expected), shown(new))
             }
             (Operation::CompareAndSet { expected, .. }, Outcome::Ok(Reply::Answer(false))) => {
                 format!(" is not {}", shown(expected))
@@ -255,7 +263,7 @@ impl Sentences<'_, '_> {
         let (node, rest) = self.node(said)?;
         let is_lost = see.answers(id).any(|(of, message)| of == node && message.end == End::Lost(at));
         hold(is_lost && said.ends_with(" is lost"), "its answer is lost")?;
-        hold(rest.starts_with("'s answer") || see.has(node, id, at), "it has done it")
+        hold(rest.starts_with("'s response") || see.has(node, id, at), "it has done it")
     }
 
     pub(crate) fn silence(&self, said: &str, moment: &Moment) -> Checked {
@@ -264,23 +272,23 @@ impl Sentences<'_, '_> {
         for &id in &moment.operations {
             hold(!matches!(see.record(id).outcome, Outcome::Ok(_)), "it has no answer")?;
         }
-        if said.ends_with(" get no result") {
+        if said.ends_with(" receive no result") {
             return Ok(());
         }
         let id = moment.operations[0];
         let heard = || see.answers(id).filter(|(_, message)| message.arrived_by(at));
         let returns =
             see.events_at(at).any(|event| matches!(event, Happening::Return { id: of, .. } if *of == id));
-        if let Some([name, _, _]) = holes("{} can't tell {} whether its {} happened", said) {
+        if let Some([name, _, _]) = holes("{} responds that the outcome of {}'s {} is unknown", said) {
             let node = self.node(name)?.0;
             let says = |(of, message): (NodeId, &crate::observer::Message<'_>)| {
                 of == node && message.summary.kind == "unknown" && message.end == End::Arrived(at)
             };
             return hold(returns && heard().any(says), "a node says so");
         }
-        if let Some(late) = said.strip_prefix("Each answer to ") {
+        if let Some(late) = said.strip_prefix("Every response to ") {
             let is_late =
-                behind(late, &self.client(id)).is_some_and(|rest| rest.starts_with(" comes too late"));
+                behind(late, &self.client(id)).is_some_and(|rest| rest.starts_with(" arrives too late"));
             let is_all = heard().count() > 0 && heard().all(|(_, message)| message.summary.kind == "ok");
             return hold(is_late && returns && is_all, "each is late");
         }
@@ -297,17 +305,17 @@ impl Sentences<'_, '_> {
         let waits = rest.strip_prefix("'s ").and_then(|rest| Some(rest.split_once(' ')?.1));
         if let Some(waits) = waits {
             let is_so = match waits {
-                "has no result yet" => !returns && !refused,
-                "has met only refusals so far" => !returns && refused,
+                "is still pending" => !returns && !refused,
+                "has been rejected on every attempt so far" => !returns && refused,
+                "fails" => see.record(id).outcome == Outcome::Failed,
                 _ => false,
             };
             return hold(is_so, waits);
         }
         let claims = [
-            (" is told that ", see.record(id).outcome == Outcome::Failed),
-            (" gets no answer", returns && all == 0),
-            (" gets only refusals", returns && refused),
-            (" gets no clear answer", returns && all > 0 && !refused),
+            (" times out", returns && all == 0),
+            (" is rejected on every attempt", returns && refused),
+            (" receives no definite response", returns && all > 0 && !refused),
         ];
         let claim = claims.iter().find(|(begins, _)| rest.starts_with(begins));
         let (what, is_so) = claim.ok_or_else(|| format!("not checked: {rest}"))?;

@@ -87,12 +87,12 @@ impl Sentences<'_, '_> {
     /// The nodes of a list, and what comes behind it.
     pub(crate) fn nodes<'s>(&self, said: &'s str) -> Result<(Vec<NodeId>, &'s str), String> {
         let all = self.see.telling.nodes.len();
-        for everyone in ["all servers".to_owned(), "both servers".to_owned()] {
+        for everyone in ["all nodes".to_owned(), "both nodes".to_owned()] {
             if let Some(rest) = behind(said, &everyone) {
                 return Ok((self.see.nodes().collect(), rest));
             }
         }
-        if let Some([count, rest]) = holes("All {} servers{}", said) {
+        if let Some([count, rest]) = holes("All {} nodes{}", said) {
             hold(number(count) == all, "so many servers")?;
             return Ok((self.see.nodes().collect(), rest));
         }
@@ -126,22 +126,22 @@ impl Sentences<'_, '_> {
         all.map(|(id, _)| id).collect()
     }
 
-    /// `had not yet got 10`, of a node that answered at some time.
+    /// `had not yet received 10`, of a node that answered at some time.
     pub(crate) fn lacked(&self, said: &str, node: NodeId, at: VirtualTime) -> Checked {
         let tenses = [
             ("had not yet ", "has not yet "),
             ("did not have ", "does not have "),
             ("no longer had ", "no longer has "),
             ("did not know that ", "does not know that "),
-            ("never got ", "never got "),
-            ("did not keep ", "did not keep "),
+            ("never received ", "never received "),
+            ("discarded ", "discarded "),
         ];
         let now = tenses.into_iter().find_map(|(then, now)| Some(now.to_owned() + said.strip_prefix(then)?));
         let now = now.ok_or_else(|| format!("it may be otherwise when the answer comes: {said}"))?;
         self.lacks(&now, node, at)
     }
 
-    /// `never got 10`, of a node at some time.
+    /// `never received 10`, of a node at some time.
     pub(crate) fn lacks(&self, said: &str, node: NodeId, at: VirtualTime) -> Checked {
         let see = self.see;
         let is_asked = |id: OperationId, at: VirtualTime| {
@@ -157,8 +157,8 @@ impl Sentences<'_, '_> {
         let ever = |id| see.had_before(node, id, at) || see.has(node, id, at) || see.has_after(node, id, at);
         let never = VirtualTime::MAX;
         let claims: [(&str, Claim<'_>); 6] = [
-            ("never got ", &|id| !ever(id) && !reached(id, never)),
-            ("has not yet got ", &|id| {
+            ("never received ", &|id| !ever(id) && !reached(id, never)),
+            ("has not yet received ", &|id| {
                 !see.has(node, id, at)
                     && !see.had_before(node, id, at)
                     && !see.is_reached(node, id, at)
@@ -170,7 +170,7 @@ impl Sentences<'_, '_> {
                 (see.has(node, id, at) || see.is_reached(node, id, at)) && !see.shows(node, id, value, at)
             }),
             ("no longer has ", &|id| see.had_before(node, id, at) && !see.has(node, id, at)),
-            ("did not keep ", &|id| reached(id, at) && !ever(id)),
+            ("discarded ", &|id| reached(id, at) && !ever(id)),
         ];
         for (verb, claim) in claims {
             if let Some(shown) = said.strip_prefix(verb) {
@@ -188,10 +188,10 @@ impl Sentences<'_, '_> {
                 known == format!("{}{verb}", text::value(value, Style::default()))
             };
             match operation {
-                Operation::Acquire => by(" has ") || by(" had "),
-                Operation::Release => by(" gave "),
-                Operation::Dequeue => by(" took "),
-                Operation::Claim(value) => of(value, " leads") || of(value, " led"),
+                Operation::Acquire => by(" holds ") || by(" held "),
+                Operation::Release => by(" released "),
+                Operation::Dequeue => by(" dequeued "),
+                Operation::Claim(value) => of(value, " is the leader") || of(value, " was the leader"),
                 Operation::Remove(value) => of(value, " was removed"),
                 _ => false,
             }
@@ -212,15 +212,15 @@ impl Sentences<'_, '_> {
             let initial = text::value(&see.telling.options.initial, Style::default());
             hold(["empty", "free", "0"].contains(&shown) || shown == initial, "what objects are at first")?;
         }
-        if let Some([leader, count]) = holes("{} leads {} servers", said) {
+        if let Some([leader, count]) = holes("{} leads a cluster of {} nodes", said) {
             hold(leaders == [self.node(leader)?.0] && number(count) == all, "one leads")
         } else if let Some(head) = said.strip_suffix(" is the head of a chain") {
             hold(leaders == [self.node(head)?.0], "one leads")
-        } else if let Some([leader, role, count]) = holes("{} is the {} of {} servers", said) {
+        } else if let Some([leader, role, count]) = holes("{} is the {} among {} nodes", said) {
             let leader = self.node(leader)?.0;
             hold(see.role(leader, VirtualTime::ZERO).name == role, "its role")?;
             hold(leaders == [leader] && number(count) == all, "one leads")
-        } else if let Some(writers) = said.strip_suffix(" take writes") {
+        } else if let Some(writers) = said.strip_suffix(" accept writes") {
             hold(leaders == self.nodes(writers)?.0 && leaders.len() == all, "all take writes")
         } else {
             hold(
@@ -239,7 +239,7 @@ impl Sentences<'_, '_> {
             self.lacks(lack.strip_prefix("it ").unwrap_or(lack), node, at)?;
         }
         let mut events = see.events_at(at);
-        if let Some([name, becomes]) = holes("An operator makes {} {}", said) {
+        if let Some([name, becomes]) = holes("An operator promotes {} to {}", said) {
             hold(self.node(name)?.0 == node && becomes == role.name, "its role")?;
             return hold(
                 events.any(|event| matches!(event, Happening::Operator { node: of, .. } if *of == node)),
@@ -248,19 +248,19 @@ impl Sentences<'_, '_> {
         }
         let (of, rest) = self.node(said)?;
         hold(of == node, "it is this node that leads")?;
-        if let Some(name) = rest.strip_prefix(" starts again as ") {
+        if let Some(name) = rest.strip_prefix(" restarts as ") {
             let is_boot = |event: &Happening| matches!(event, Happening::Booted { node: of, boot } if *of == node && *boot > 1);
             return hold(name == role.name && events.any(is_boot), "a new start");
         }
         let (rest, votes) = rest.split_once(" with ").unwrap_or((rest, ""));
-        if let Some(term) = rest.strip_prefix(" wins term ") {
+        if let Some(term) = rest.strip_prefix(" wins the election for term ") {
             hold(term == role.term.to_string(), "its term")?;
-        } else if let Some([name, term]) = holes(" becomes {} of term {}", rest) {
+        } else if let Some([name, term]) = holes(" becomes {} in term {}", rest) {
             hold(name == role.name && term == role.term.to_string(), "its term")?;
         } else if let Some(name) = rest.strip_prefix(" becomes ") {
             hold(name == role.name, "its role")?;
         } else {
-            hold(rest == " leads", format!("not checked: {rest}"))?;
+            hold(rest == " takes over", format!("not checked: {rest}"))?;
         }
         self.voted(votes, node, at)
     }
@@ -301,7 +301,7 @@ impl Sentences<'_, '_> {
             all.dedup();
             all
         };
-        let named = match said.strip_prefix("the votes of ") {
+        let named = match said.strip_prefix("votes from ") {
             _ if said.is_empty() => return Ok(()),
             Some(list) => self.nodes(list)?.0,
             None if said == "both votes" => see.nodes().collect(),
@@ -317,7 +317,7 @@ impl Sentences<'_, '_> {
 
     fn stands(&self, said: &str, node: NodeId, at: VirtualTime) -> Checked {
         let see = self.see;
-        let told = holes("An operator tells {} to lead, and it asks for votes", said);
+        let told = holes("An operator tells {} to start an election", said);
         let (of, rest) = self.node(told.map_or(said, |[name]| name))?;
         hold(of == node && see.role(node, at).name.ends_with("candidate"), "it stands for election")?;
         let mut then = see.events_at(see.stood(node, at));
@@ -326,7 +326,7 @@ impl Sentences<'_, '_> {
         if is_told {
             return Ok(());
         }
-        if rest == " is asked to take over, and asks for votes" {
+        if rest == " is asked to take over and starts an election" {
             return Ok(());
         }
         // A leader would have sent it something in the last few milliseconds.
@@ -339,14 +339,14 @@ impl Sentences<'_, '_> {
             }
             _ => false,
         });
-        hold(rest.starts_with(" hears no leader") && !heard, "it hears no leader")?;
-        if rest.ends_with(" in vain") {
+        hold(rest.starts_with(" times out") && !heard, "it hears no leader")?;
+        if rest.ends_with(" but is not elected") {
             let leads = |event: &anachron_trace::Event| matches!(event.what, Happening::Role { node: of, leads: true, .. } if of == node);
             let until = self.moments.all.last().map_or(at, |last| last.to);
             let mut later = see.telling.events.iter().filter(|event| event.time >= at && event.time <= until);
             return hold(!later.any(leads), "it does not lead later");
         }
-        hold(rest.ends_with(" asks for votes"), format!("not checked: {rest}"))
+        hold(rest.ends_with(" starts an election"), format!("not checked: {rest}"))
     }
 
     fn fault(&self, said: &str, at: VirtualTime) -> Checked {
@@ -376,7 +376,7 @@ impl Sentences<'_, '_> {
                 };
                 return hold(self.changes(value).iter().any(is_only), "the only copy");
             }
-            if rest == ", and no server leads" {
+            if rest == ", leaving no leader" {
                 return hold(see.nodes().all(|node| !see.role(node, at).leads), "no server leads");
             }
             return hold(rest.is_empty(), format!("not checked: {rest}"));
@@ -386,6 +386,11 @@ impl Sentences<'_, '_> {
 
     /// Who can't reach whom.
     fn cut(&self, said: &str, at: VirtualTime) -> Checked {
+        // A fault's label is free text, and may resemble a generated sentence.
+        self.partition(said, at).or_else(|untrue| self.own_words(said, at).map_err(|_| untrue))
+    }
+
+    fn partition(&self, said: &str, at: VirtualTime) -> Checked {
         let see = self.see;
         if let Some((said, until)) = said.split_once(" until ") {
             let begun = |event: &Happening| match event {
@@ -404,32 +409,32 @@ impl Sentences<'_, '_> {
         let parted = |a: &[NodeId], b: &[NodeId]| {
             a.iter().all(|&a| b.iter().all(|&b| cuts.contains(&(a, b)) && cuts.contains(&(b, a))))
         };
-        if let Some([apart, rest]) = holes("A cut separates {} from {}", said) {
+        if let Some([apart, rest]) = holes("A partition separates {} from {}", said) {
             let (apart, rest) = (self.nodes(apart)?.0, self.nodes(rest)?.0);
             return hold(
                 parted(&apart, &rest) && apart.len() + rest.len() == see.telling.nodes.len(),
                 "the cut",
             );
         }
-        if let Some(both) = said.strip_suffix(" are cut off from each other")
+        if let Some(both) = said.strip_suffix(" are partitioned from each other")
             && let [a, b] = self.nodes(both)?.0.as_slice()
         {
             return hold(parted(&[*a], &[*b]), "the cut");
         }
-        if said == "Some servers can't reach each other" {
+        if said == "Some nodes cannot reach each other" {
             return hold(!cuts.is_empty(), "a cut");
         }
         let is_cut = |a: NodeId, b: NodeId| a == b || cuts.contains(&(a, b));
         said.split(", and ").try_for_each(|said| {
-            if let Some(among) = said.strip_suffix(" can't reach each other") {
+            if let Some(among) = said.strip_suffix(" cannot reach each other") {
                 let among = self.nodes(among)?.0;
                 return hold(among.iter().all(|&a| among.iter().all(|&b| is_cut(a, b))), "the cut");
             }
-            if let Some([from, to]) = holes("{} can't reach {}", said) {
+            if let Some([from, to]) = holes("{} cannot reach {}", said) {
                 let (from, to) = (self.nodes(from)?.0, self.nodes(to)?.0);
                 return hold(from.iter().all(|&a| to.iter().all(|&b| is_cut(a, b))), "the cut");
             }
-            let apart = [" is cut off from ", " are cut off from "];
+            let apart = [" is partitioned from ", " are partitioned from "];
             if let Some((one, other)) = apart.into_iter().find_map(|from| said.split_once(from)) {
                 return hold(parted(&self.nodes(one)?.0, &self.nodes(other)?.0), "the cut");
             }
@@ -462,7 +467,7 @@ impl Sentences<'_, '_> {
         if let Some([apart, rest]) = holes("{} can reach {} again", said) {
             return hold(joined(&self.nodes(apart)?.0, &self.nodes(rest)?.0), "no cut is left between them");
         }
-        hold(said == "One cut is over", format!("not checked: {said}"))
+        hold(said == "One of the partitions heals", format!("not checked: {said}"))
     }
 
     fn restarts(&self, said: &str, at: VirtualTime) -> Checked {
@@ -472,10 +477,8 @@ impl Sentences<'_, '_> {
                 .events_at(at)
                 .any(|event| matches!(event, Happening::Booted { node: of, boot } if of == node && *boot > 1))
         };
-        let has =
-            [" has started again", " have started again"].into_iter().find_map(|has| rest.strip_prefix(has));
-        let starts =
-            [" starts again", " start again"].into_iter().find_map(|starts| rest.strip_prefix(starts));
+        let has = [" has restarted", " have restarted"].into_iter().find_map(|has| rest.strip_prefix(has));
+        let starts = [" restarts", " restart"].into_iter().find_map(|starts| rest.strip_prefix(starts));
         let are_up = nodes.iter().all(|&node| self.see.starts(node, at).is_some());
         hold(if has.is_some() { are_up } else { nodes.iter().all(booted) }, "they start again")?;
         // Who is not named would be taken to be down still.
@@ -487,7 +490,7 @@ impl Sentences<'_, '_> {
         let mut others = self.see.nodes().filter_map(|node| Some((node, self.see.starts(node, at)?)));
         hold(others.all(|(node, since)| told(node, since)), "who else has started again")?;
         let rest = has.or(starts).ok_or_else(|| format!("not checked: {rest}"))?;
-        if let Some([value]) = holes(", and {} is gone", rest) {
+        if let Some([value]) = holes(", and {} is lost", rest) {
             return self.gone(value, at);
         }
         match (rest.strip_prefix(", but it "), nodes.as_slice()) {
@@ -511,10 +514,10 @@ impl Sentences<'_, '_> {
         let told = self.see.telling.explanation.map(|explanation| explanation.numbered.as_slice());
         let mut clients = told.unwrap_or_default().iter().map(|&id| self.client(id).to_lowercase());
         let said = said.to_lowercase();
-        hold(!said.contains("no order"), "what is wrong")?;
+        hold(!said.contains("contradict each other"), "what is wrong")?;
         // What an object was follows from the answers, and may not be what servers hold.
         let is_inferred =
-            said.starts_with("but by all other answers, ") || said.contains(" but these answers say ");
+            said.starts_with("but the history implies that ") || said.starts_with("in this history, ");
         hold(is_inferred || !said.contains(" though "), "what only answers say")?;
         hold(is_inferred || clients.any(|name| said.contains(&name)), "who got it")
     }
@@ -524,13 +527,13 @@ impl Sentences<'_, '_> {
         let record = |id: OperationId| telling.history.record(id);
         let unanswered = telling.history.records.iter().any(|record| record.outcome == Outcome::Unknown);
         match said {
-            "An order explains every answer, so this run is linearizable" => {
+            "The operations have a valid order, so this history is linearizable" => {
                 return hold(
                     telling.judgement.decision() == Decision::Linearizable && !unanswered,
                     "all have answers",
                 );
             }
-            "An order explains every answer that came, so this run is linearizable" => {
+            "The completed operations have a valid order, so this history is linearizable" => {
                 return hold(
                     telling.judgement.decision() == Decision::Linearizable && unanswered,
                     "some have none",
@@ -543,25 +546,25 @@ impl Sentences<'_, '_> {
         let in_turn = |steps: &[Step]| {
             steps.windows(2).all(|two| record(two[0].operation).precedes(record(two[1].operation)))
         };
-        if said == "Every order that time allows breaks, so this run is not linearizable" {
+        if said == "Every possible order contradicts a result, so this history is not linearizable" {
             return hold(rows.len() != 1 || !in_turn(&rows[0].steps), "there is more than one order");
         }
-        if let Some([count, _]) =
-            holes("Time allows {} orders of the changes, and {} break: not linearizable", said)
+        if let Some(all) =
+            said.strip_suffix(" possible orders of the updates contradict a result: not linearizable")
         {
-            return hold(rows.len() == number(count), "so many orders");
+            let count = if all == "Both" { 2 } else { number(all.trim_start_matches("All ")) };
+            return hold(rows.len() == count, "so many orders");
         }
-        if let Some([client]) = holes("No order allows {}'s answer: not linearizable", said) {
+        if let Some([client]) = holes("{}'s result is invalid in any order: not linearizable", said) {
             let [row] = rows.as_slice() else { return Err("one order".to_owned()) };
             let [only] = row.steps.as_slice() else { return Err("one operation".to_owned()) };
-            return hold(self.client(only.operation) == client, "whose answer it is");
+            return hold(self.client(only.operation).eq_ignore_ascii_case(client), "whose answer it is");
         }
         let [client] =
-            holes("Time puts these in one order, and {}'s answer breaks it: not linearizable", said)
-                .or_else(|| holes("Only one order is possible, and {}'s answer breaks it", said))
+            holes("{}'s result contradicts the real-time order, so this history is not linearizable", said)
                 .ok_or_else(|| format!("not checked: {said}"))?;
         let last = rows[0].steps.last().ok_or("an order")?.operation;
-        hold(rows.len() == 1 && self.client(last) == client, "whose answer breaks it")?;
+        hold(rows.len() == 1 && self.client(last).eq_ignore_ascii_case(client), "whose answer breaks it")?;
         let (_, core) = telling.violation().ok_or("a core")?;
         let certain =
             || core.operations.iter().filter(|kept| kept.kept != Kept::AsUnknown).map(|kept| kept.id);

@@ -163,7 +163,7 @@ export interface View {
   nodes: Node[];
   labels: Label[];
   operations: Operations;
-  /** The operations of the proof, or of an order that works: the first is ①. */
+  /** The operations of the proof, or of an order that works: the first is `op1`. */
   numbered: number[];
   tones: Tone[];
   /** For an order that works: when each of `numbered` takes effect. */
@@ -197,7 +197,7 @@ export interface View {
 
 /** What can be changed: the text of a story's file, or a recorded history. */
 export type Source =
-  | { kind: "story"; text: string; name: string }
+  | { kind: "story"; text: string; name: string; normalized?: boolean }
   | { kind: "history"; text: string; model: string; initial: unknown; any_initial: boolean };
 
 export interface Report {

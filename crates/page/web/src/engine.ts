@@ -88,13 +88,13 @@ export class Engine {
     try {
       this.worker ??= await this.start();
     } catch (error) {
-      this.end(() => job.refuse(new Refusal(`The engine does not start here: ${String(error)}`)));
+      this.end(() => job.refuse(new Refusal(`The simulator failed to start: ${String(error)}`)));
       return;
     }
     if (this.running !== job) return;
     this.timer = setTimeout(() => {
       this.stop();
-      this.end(() => job.refuse(new Refusal(`Too large for a page: this took more than ${job.patience / 1000} seconds. A terminal takes it.`)));
+      this.end(() => job.refuse(new Refusal(`Too large for the browser: timed out after ${job.patience / 1000} seconds. Use the command line instead.`)));
     }, job.patience);
     this.worker.postMessage(job.request);
   }

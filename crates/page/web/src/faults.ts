@@ -31,7 +31,7 @@ export function dot(view: View, axis: Axis, { needed: all, off: gone = [], live 
   const grip = draw("circle", { cx, cy, r: 13, class: "grip" });
   const off = gone[index - view.faults.length];
   if (off !== undefined) {
-    const label = `${off.fault.label}: switched off. Press to bring it back`;
+    const label = `${off.fault.label}: disabled. Click to enable it`;
     return draw("g", { class: "off", "data-back": off.path, tabindex: 0, role: "button", "aria-label": label }, grip, draw("circle", { cx, cy, r: 5, class: "ghost" }), draw("title", {}, label));
   }
   const { from, label } = at(view.faults, index);
@@ -40,15 +40,15 @@ export function dot(view: View, axis: Axis, { needed: all, off: gone = [], live 
   const triangle = upright ? `M${cx - 6} ${cy + 5}l6 -10l6 10z` : `M${cx + 5} ${cy - 6}l-10 6l10 6z`;
   const shape = from < axis.from ? draw("path", { d: triangle, ...looks }) : draw("circle", { cx, cy, r: 5, ...looks });
   if (!live) return shape;
-  const name = `${label}${needed === undefined ? "" : needed ? ": without it, an order explains every answer" : ": it makes no difference"}`;
-  return draw("g", { class: "fault", "data-fault": index, tabindex: 0, role: "slider", "aria-label": `${name}. Enter switches it off, arrows move it`, "aria-valuetext": moment(view, from), "aria-valuenow": from }, grip, shape, draw("title", {}, `${name}. Drag to move it, press to switch it off`));
+  const name = `${label}${needed === undefined ? "" : needed ? ": required for the violation" : ": not required for the violation"}`;
+  return draw("g", { class: "fault", "data-fault": index, tabindex: 0, role: "slider", "aria-label": `${name}. Press Enter to disable it, or the arrow keys to move it`, "aria-valuetext": moment(view, from), "aria-valuenow": from }, grip, shape, draw("title", {}, `${name}. Drag to move it, or click to disable it`));
 }
 
-/** `n1 is cut off · ✓ without it`, `n1 dies · makes no difference` */
+/** `n1 is isolated · ✓ without it`, `n1 crashes · not the cause` */
 export function called(view: View, fault: number, needed: Map<number, boolean>): string {
   const { label } = at(view.faults, fault);
   const is = needed.get(fault);
-  return is === undefined ? label : `${label} · ${is ? "✓ without it" : "makes no difference"}`;
+  return is === undefined ? label : `${label} · ${is ? "✓ without it" : "not the cause"}`;
 }
 
 /** Where time runs downwards, dots have no names beside them: these stand below, with their times. */
@@ -62,5 +62,5 @@ export function faultList(view: View, { axis, lanes, upright }: Picture, needed:
     const since = make("span", {}, `${from < axis.from ? "▴" : needed.get(index) === false ? "○" : "●"} ${moment(view, from)}`);
     return make("li", {}, since, live ? make("button", { type: "button", "data-fault": index }, called(view, index, needed)) : called(view, index, needed));
   };
-  return [make("ul", { class: "faults", "aria-label": "What goes wrong" }, ...seen.map(named))];
+  return [make("ul", { class: "faults", "aria-label": "Faults" }, ...seen.map(named))];
 }

@@ -33,7 +33,7 @@ function fields(story: Story, live: Live, view: View): Field[] {
   const operator = [`${variant}/operator`, "operator"].flatMap((path) => list(path).map((_, index) => ({ path: `${path}/${index}/at`, name: `promote ${text(`${path}/${index}/promote`)}`.trimEnd() })));
   const settings = found(json, `${variant}/strategy/options`);
   const options = typeof settings === "object" && settings !== null ? Object.keys(settings).map((name) => ({ path: `${variant}/strategy/options/${name}`, name: name.replaceAll("_", " ") })) : [];
-  const links = [{ path: "cluster/network/latency", name: "latency between servers" }, { path: "cluster/network/clients/latency", name: "latency to clients" }, { path: "duration", name: "end of the story" }];
+  const links = [{ path: "cluster/network/latency", name: "latency between nodes" }, { path: "cluster/network/clients/latency", name: "latency to clients" }, { path: "duration", name: "duration" }];
   return [...operations, ...faults, ...operator, ...options, ...links].filter(there);
 }
 
@@ -65,7 +65,7 @@ const SEEDS = 200;
 export async function seeds(live: Live, variant: number, place: HTMLElement): Promise<void> {
   const view = at([live.view(variant)], 0);
   const row = make("div", { class: "seeds", role: "group", "aria-label": "Seeds" });
-  const said = make("p", { class: "dim small", role: "status" }, "Running …");
+  const said = make("p", { class: "dim small", role: "status" }, "Running…");
   place.replaceChildren(row, said);
   live.engine.drop("seeds");
   const prints = new Set<string>();
@@ -83,7 +83,7 @@ export async function seeds(live: Live, variant: number, place: HTMLElement): Pr
       prints.add(glance.fingerprint ?? "");
       done++;
       if (fails) failed++;
-      said.textContent = prints.size === 1 && done > 20 ? `All ${done} seeds give the same run: nothing in ${view.name} is left to chance.` : `${failed} of ${done} seeds go wrong. Press one to open it.`;
+      said.textContent = prints.size === 1 && done > 20 ? `All ${done} seeds produce the same run: ${view.name} does not depend on the seed.` : `${failed} of ${done} seeds violate linearizability. Click a seed to open its run.`;
     }),
   );
 }

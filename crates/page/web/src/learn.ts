@@ -1,8 +1,9 @@
 // Finding out by oneself: an order of the operations, and a guess that a run answers.
 
 import { at, type View } from "./data";
+import { opLabel } from "./describe";
 import type { Live } from "./live";
-import { isHidden, type Picture } from "./picture";
+import { isHidden, LEAST, type Picture } from "./picture";
 import { draw, make } from "./svg";
 import { moment, type Axis } from "./time";
 
@@ -50,7 +51,7 @@ export class Order {
     if (found === undefined) return;
     this.wrong = order[found.placed];
     const key = this.wrong === undefined ? "" : (view.keys[at(view.operations.key, this.wrong)] ?? "");
-    this.said = this.wrong === undefined ? "This order explains every answer." : `${key === "" ? "The object" : key} is ${found.state} here. That does not fit ${found.said}.`;
+    this.said = this.wrong === undefined ? "This order is a valid linearization." : `At this point, ${key === "" ? "the object" : key} is ${found.state}, which contradicts “${found.said}”.`;
     this.redraw();
   }
 
@@ -70,13 +71,13 @@ export class Order {
       const [call, end] = this.bounds(view, operation);
       const time = this.points.get(operation) ?? call;
       // A short operation is drawn wider than it is.
-      const [from, to] = [axis.place(call), Math.max(axis.place(end), axis.place(call) + 20)];
+      const [from, to] = [axis.place(call), Math.max(axis.place(end), axis.place(call) + LEAST)];
       const along = from + ((time - call) / Math.max(end - call, 1)) * (to - from);
       const across = lane.start + lane.size + 12;
       const [x, y] = upright ? [across, along] : [along, across];
       const tone = operation === this.wrong ? "point wrong" : "point";
-      const label = `Moment of operation ${view.numbered.indexOf(operation) + 1}: place ${place + 1} of the order`;
-      layer.append(draw("g", { class: tone, "data-point": operation, tabindex: 0, role: "slider", "aria-label": label, "aria-valuenow": Math.round(time), "aria-valuetext": `place ${place + 1}` }, draw("circle", { cx: x, cy: y, r: 10 }), draw("text", { x, y: y + 5, "text-anchor": "middle", class: "m num" }, String(place + 1))));
+      const label = `Linearization point of ${opLabel(view.numbered.indexOf(operation))}: position ${place + 1} in the order`;
+      layer.append(draw("g", { class: tone, "data-point": operation, tabindex: 0, role: "slider", "aria-label": label, "aria-valuenow": Math.round(time), "aria-valuetext": `position ${place + 1}` }, draw("circle", { cx: x, cy: y, r: 10 }), draw("text", { x, y: y + 4, "text-anchor": "middle", class: "m num xs" }, `#${place + 1}`)));
     });
     svg.append(layer);
   }
@@ -86,10 +87,10 @@ export class Order {
     return make(
       "section",
       { class: "learn" },
-      make("h2", {}, "Find an order yourself"),
-      make("p", {}, "Each operation took effect at one moment between its start and its end. Drag the round points until every answer fits."),
+      make("h2", {}, "Try to linearize it"),
+      make("p", {}, "Each operation must take effect at a single instant between its call and its return. Drag the points to look for an order in which every result is valid."),
       make("p", { class: this.wrong === undefined ? "want" : "got", role: "status" }, `${text}${this.said}`),
-      make("button", { type: "button", class: "box", "data-do": "order" }, "Stop"),
+      make("button", { type: "button", class: "box", "data-do": "order" }, "Done"),
     );
   }
 }
@@ -132,7 +133,7 @@ export class Guess {
     // Of two that look the same, the time says which is meant.
     const twins = operations.call.filter((_, index) => operations.client[index] === operations.client[best] && operations.label[index] === operations.label[best]);
     const when = twins.length > 1 ? ` at ${moment(view, at(operations.call, best))}` : "";
-    return { text: `Suppose ${client}’s “${what}”${when} had never happened. Would some order work then?`, edits: this.live.script.without(handle) as Record<string, null> };
+    return { text: `Suppose ${client}’s “${what}”${when} had never happened. Would the history be linearizable?`, edits: this.live.script.without(handle) as Record<string, null> };
   }
 
   /** True while readers may still guess. */
@@ -149,11 +150,11 @@ export class Guess {
   async take(guess: boolean): Promise<void> {
     if (this.question === undefined) return;
     const glance = await this.live.glance(this.variant, { ...this.live.edits, ...this.question.edits }, "guess");
-    if (glance === undefined) this.answer = "That run can’t be made.";
+    if (glance === undefined) this.answer = "That run could not be simulated.";
     else {
       const works = glance.verdict === "linearizable";
-      const found = works ? "an order explains every answer then." : `it still goes wrong (${glance.said}).`;
-      this.answer = `${works === guess ? "You were right:" : "Not so:"} ${found}`;
+      const found = works ? "the history would be linearizable." : `there would still be a violation (${glance.said}).`;
+      this.answer = `${works === guess ? "Correct:" : "Not quite:"} ${found}`;
     }
     this.redraw();
   }
@@ -166,7 +167,7 @@ export class Guess {
   panel(): HTMLElement | undefined {
     if (this.question === undefined || this.isSkipped) return undefined;
     const button = (name: string, what: string): HTMLElement => make("button", { type: "button", class: "box", "data-do": what }, name);
-    const below = this.answer === "" ? [make("p", { class: "buttons" }, button("Yes", "yes"), button("No", "no"), button("Show why no order works", "why"))] : [make("p", { role: "status" }, this.answer), button("Show that run", "show")];
-    return make("section", { class: "learn" }, make("h2", {}, "Guess first"), make("p", {}, this.question.text), ...below);
+    const below = this.answer === "" ? [make("p", { class: "buttons" }, button("Yes", "yes"), button("No", "no"), button("Show the counterexample", "why"))] : [make("p", { role: "status" }, this.answer), button("Show that run", "show")];
+    return make("section", { class: "learn" }, make("h2", {}, "Make a prediction"), make("p", {}, this.question.text), ...below);
   }
 }

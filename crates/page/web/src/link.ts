@@ -55,17 +55,17 @@ function changes(report: Report, parts: string[]): { edits: Edits; doubt: string
   const [now, before] = [given("changes"), given("edits")];
   const asked = now ?? before;
   if (asked === undefined) return { edits: {}, doubt: "" };
-  const unchanged = "so the run is shown as it is.";
-  if (report.source === null) return { edits: {}, doubt: `This link changes the run, and this page can't; ${unchanged}` };
+  const unchanged = "Showing the original run.";
+  if (report.source === null) return { edits: {}, doubt: `This link contains edits, but the report is read-only. ${unchanged}` };
   const [json, found] = [content(report.source), unpack(asked)];
   // The first links had places instead of names.
   const named = Array.isArray(found) ? (found as Named[]) : typeof found === "object" && found !== null ? byName(json, found as Edits) : undefined;
-  if (named === undefined) return { edits: {}, doubt: `This link is cut off, ${unchanged}` };
+  if (named === undefined) return { edits: {}, doubt: `This link is truncated. ${unchanged}` };
   const { edits, gone } = byPlace(json, named);
-  if (gone.length > 0) return { edits: {}, doubt: `This link changes what is not in this page any more (${gone.join(", ")}), ${unchanged}` };
+  if (gone.length > 0) return { edits: {}, doubt: `This link edits items that are not in this report (${gone.join(", ")}). ${unchanged}` };
   const engine = given("engine");
   const other = engine !== undefined && engine !== String(report.engine);
-  return { edits, doubt: other ? `This link was made with engine ${engine}, and this page has engine ${report.engine}: the same changes may give another run.` : "" };
+  return { edits, doubt: other ? `This link was created with engine version ${engine}, but this report uses version ${report.engine}. The same edits may produce a different run.` : "" };
 }
 
 /** The place that an address names. What makes no sense is left out, and a doubt says so where a reader would miss it. */
@@ -96,7 +96,7 @@ export function read(report: Report, hash: string): Place {
     ...(moment === undefined ? {} : { moment: Number(moment) }),
     view,
     edits,
-    doubt: found < 0 && decoded !== "" && !decoded.startsWith("moment=") ? `This link opens “${decoded}”, and this page has no such variant.` : doubt,
+    doubt: found < 0 && decoded !== "" && !decoded.startsWith("moment=") ? `This link refers to the variant “${decoded}”, which is not in this report.` : doubt,
     spot: { from: from < to ? from : start, to: from < to ? to : end, cursor: number("at") ?? null, messages: given.has("all"), operation: known ? operation : null },
   };
 }

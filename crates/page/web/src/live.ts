@@ -171,7 +171,7 @@ export class Live {
     this.compared.add(variant);
     const glance = await this.glance(variant, {}, "compare");
     if (glance === undefined || glance.fingerprint === fingerprint) return;
-    this.refusal = "The engine in this page is not the one that made this run. What changes show may come from that.";
+    this.refusal = "The simulator in this report differs from the one that produced the run, so results may change for reasons other than your edits.";
     this.redraw();
   }
 

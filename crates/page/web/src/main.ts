@@ -47,7 +47,7 @@ class Page {
   private readonly aside = make("aside");
   private readonly below = make("div", { class: "below" });
   private readonly list = make("div");
-  private readonly tools = make("nav", { class: "tools", "aria-label": "Changes" });
+  private readonly tools = make("nav", { class: "tools", "aria-label": "Editor" });
   private readonly spoken = make("p", { class: "unseen", "aria-live": "polite" });
 
   constructor(
@@ -59,7 +59,7 @@ class Page {
     private readonly guest?: Guest,
   ) {
     this.place = read(report, this.hasAddress ? location.hash : "");
-    const log = make("details", { class: "log" }, make("summary", {}, "Everything that happened"), this.search(), this.list);
+    const log = make("details", { class: "log" }, make("summary", {}, "Event log"), this.search(), this.list);
     log.addEventListener("toggle", () => this.fillList());
     if (engine !== undefined && report.source !== null) {
       const host = { figure: this.figure, variant: () => this.place.view, spot: () => this.place.spot, drawn: () => this.drawn, redraw: () => this.drawLater(), open: guest === undefined ? (found: Found) => this.receive(found) : undefined };
@@ -104,7 +104,7 @@ class Page {
     if (this.guest === undefined) return doubt === "" ? [] : [make("div", { class: "banner", role: "alert" }, make("p", {}, doubt))];
     const { said, back } = this.guest.found;
     const button = (name: string, does: string): HTMLElement => make("button", { type: "button", class: "box", "data-do": does }, name);
-    return [make("div", { class: "banner", role: "status" }, make("p", {}, said), button("Save story", "save"), button(back, "leave"))];
+    return [make("div", { class: "banner", role: "status" }, make("p", {}, said), button("Save scenario", "save"), button(back, "leave"))];
   }
 
   private get view(): View {
@@ -182,11 +182,11 @@ class Page {
   private tell(shown: View): void {
     if (this.alone) document.title = `${shown.headline.map((span) => span.text).join("")} · Anachron`;
     const focused = this.head.contains(document.activeElement) && document.activeElement?.getAttribute("role") === "tab";
-    this.head.replaceChildren(...this.banner(), ...this.tabs(), make(this.root.id === "page" ? "h1" : "h3", { class: "headline" }, ...headline(shown.headline)), make("p", { class: "deck" }, shown.deck), ...this.invitation(shown));
+    this.head.replaceChildren(...this.banner(), ...this.tabs(), make(this.root.id === "page" ? "h1" : "h3", { class: "headline", "data-verdict": shown.verdict }, ...headline(shown.headline)), ...(shown.deck === "" ? [] : [make("p", { class: "deck" }, shown.deck)]), ...this.invitation(shown));
     this.steady(shown);
     if (focused) this.head.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
     const story = document.getElementById("story");
-    if (story !== null) story.textContent = this.report.views.length > 1 ? `${this.report.title} · ${shown.title}` : this.report.title;
+    if (story !== null) story.textContent = [this.report.title, this.report.views.length > 1 ? shown.title : ""].filter(Boolean).join(" · ");
     this.tools.replaceChildren(...(this.studio?.tools() ?? []));
     // A page of one run is read for its proof; in a text there is time to think.
     const question = this.alone ? [] : (this.studio?.question() ?? []);
@@ -198,7 +198,7 @@ class Page {
 
   private invitation({ stage }: View): HTMLElement[] {
     if (stage === undefined || stage === null) return [];
-    return [make("button", { type: "button", class: "box watch", "data-do": "watch" }, `▸ Watch it happen in ${stage.moments.length} moments`)];
+    return [make("button", { type: "button", class: "box watch", "data-do": "watch" }, `▸ Walkthrough (${stage.moments.length} steps)`)];
   }
 
   /** Where another variant opens: on the same stretch of time, so that the two compare, and with all of its proof. */
@@ -218,13 +218,13 @@ class Page {
       const view = this.studio?.live.view(index) ?? original;
       const chosen = index === this.place.view;
       const mark = verdictSign(view);
-      return make("button", { type: "button", role: "tab", "aria-selected": String(chosen), tabindex: chosen ? 0 : -1, "data-view": index, title: view.title }, mark, view.name, ...(view === original ? [] : [make("span", { class: "dim small" }, "changed")]));
+      return make("button", { type: "button", role: "tab", "aria-selected": String(chosen), tabindex: chosen ? 0 : -1, "data-view": index, title: view.title }, mark, view.name, ...(view === original ? [] : [make("span", { class: "dim small" }, "edited")]));
     });
     return [make("div", { class: "tabs", role: "tablist", "aria-label": "Variants" }, ...tabs)];
   }
 
   private search(): HTMLElement {
-    const input = make("input", { type: "search", placeholder: "n1, read, lost …", "aria-label": "Show only events with this text" });
+    const input = make("input", { type: "search", placeholder: "n1, read, dropped…", "aria-label": "Filter events" });
     input.addEventListener("input", () => {
       this.filter = input.value;
       this.fillList();
@@ -267,7 +267,7 @@ class Page {
     this.fillControls();
     const cursor = place.spot.cursor;
     const parts = [view.legend === "" ? undefined : make("p", { class: "dim small" }, view.legend), cause(view), cursor === null ? undefined : state(view, cursor)].filter((part) => part !== undefined);
-    const foot = [view.omitted === "" ? undefined : make("p", { class: "dim" }, view.omitted), make("p", { class: "dim small" }, "The same in a terminal: ", make("code", {}, this.studio?.command() ?? view.command))];
+    const foot = [view.omitted === "" ? undefined : make("p", { class: "dim" }, view.omitted), make("p", { class: "dim small" }, "Command line: ", make("code", {}, this.studio?.command() ?? view.command))];
     const open = this.below.contains(document.activeElement) ? document.activeElement?.getAttribute("data-time") : null;
     this.below.replaceChildren(...parts, ...foot.filter((part) => part !== undefined));
     if (open !== null && open !== undefined) this.below.querySelector<HTMLElement>(`[data-time="${CSS.escape(open)}"]`)?.focus();
@@ -294,15 +294,15 @@ class Page {
     const focused = document.activeElement?.getAttribute("data-do");
     const told = place.spot.cursor === null ? undefined : this.momentAt(place.spot.cursor);
     const items: HTMLElement[] = [
-      make("span", { class: "step" }, button("◂", "Step back (←)", "back"), "step", button("▸", "Step on (→)", "on")),
+      make("span", { class: "step" }, button("◂", "Previous step (←)", "back"), "step", button("▸", "Next step (→)", "on")),
       ...(told === undefined ? [] : [make("b", { class: "told" }, ...sentence(told.say))]),
       make("span", { class: "step" }, button("−", "Zoom out (-)", "out"), "zoom", button("+", "Zoom in (+)", "in")),
-      button("whole run", "Show the whole run (0)", "whole", place.spot.from <= 0 && place.spot.to >= view.end),
+      button("entire run", "Show the entire run (0)", "whole", place.spot.from <= 0 && place.spot.to >= view.end),
     ];
-    if (zoomed) items.push(button("back to the proof", "Show what the proof speaks of (p)", "proof"));
+    if (zoomed) items.push(button("reset zoom", "Reset zoom to the initial view (p)", "proof"));
     const count = view.messages.from.length;
     if (count > 0) {
-      const said = place.spot.messages ? "Show only the messages that matter" : `Show all ${count.toLocaleString("en")} messages`;
+      const said = place.spot.messages ? "Show only relevant messages" : `Show all ${count.toLocaleString("en")} messages`;
       items.push(make("span", { class: "push" }, button(said, `${said} (m)`, "messages")));
     }
     this.controls.replaceChildren(...this.faults, ...(this.studio === undefined ? [] : [...this.studio.changes(), this.studio.tip()]), ...items);

@@ -4,6 +4,7 @@
 //
 // So a link still fits when something was added to the story before them, and notices when they are gone.
 
+import FAULT_ALIASES from "./fault-aliases.json";
 import { isObject, type Edits, type Json } from "./script";
 
 /** Where something stands: fields and items by name; what a reader has added, by its number among the added. */
@@ -30,6 +31,16 @@ function names(list: Json[]): string[] {
     seen.set(name, number);
     return number === 1 ? name : `${name} #${number}`;
   });
+}
+
+/**
+ * Finds a fault of a built-in scenario by an alias, or returns -1. Links identify a fault by its label, so `fault-aliases.json` lists
+ * the labels that published links use, in the order of each scenario's faults.
+ */
+function faultByAlias(scenario: Json, alias: string): number {
+  const id = isObject(scenario) ? scenario.id : undefined;
+  const aliases: Json[] = Object.entries(FAULT_ALIASES).find(([name]) => name === id)?.[1] ?? [];
+  return names(aliases.map((label) => ({ label }))).indexOf(alias);
 }
 
 /** Changes by name. */
@@ -63,8 +74,9 @@ export function byPlace(json: Json, changes: Named[]): { edits: Edits; gone: str
       const list: Json[] = here;
       // What was added is there if the link adds it.
       const isAdded = typeof part === "number" && changed.has(JSON.stringify(place.slice(0, depth + 1)));
-      const index = isAdded ? list.length + part : typeof part === "string" ? names(list).indexOf(part) : -1;
-      if (index < 0) gone.push(typeof part === "string" ? part : place.join("/"));
+      let index = isAdded ? list.length + part : typeof part === "string" ? names(list).indexOf(part) : -1;
+      if (index < 0 && typeof part === "string" && depth === 1 && place[0] === "faults") index = faultByAlias(json, part);
+      if (!isAdded && list[index] === undefined) gone.push(typeof part === "string" ? part : place.join("/"));
       here = list[index];
       return index;
     });

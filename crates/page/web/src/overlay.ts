@@ -2,7 +2,7 @@
 
 import { at, type View } from "./data";
 import { stretches, type Strip } from "./live";
-import type { Picture } from "./picture";
+import { LEAST, type Picture } from "./picture";
 import { draw, textWidth } from "./svg";
 import { moment } from "./time";
 
@@ -33,7 +33,7 @@ type Place = (from: number, to: number, lane: { start: number; size: number }) =
 
 const placer = ({ axis, upright }: Picture): Place => (from, to, lane) => {
   const [a, b] = [axis.place(from), axis.place(to)];
-  return upright ? { x: lane.start, y: a, width: lane.size, height: Math.max(b - a, 6) } : { x: a, y: lane.start, width: Math.max(b - a, 20), height: lane.size };
+  return upright ? { x: lane.start, y: a, width: lane.size, height: Math.max(b - a, 6) } : { x: a, y: lane.start, width: Math.max(b - a, LEAST), height: lane.size };
 };
 
 /** Outlines of what stood elsewhere. */

@@ -1,20 +1,12 @@
 // What stands beside and below the picture: the proof, the servers at the cursor, the events.
 
 import { at, type Happening, type Span, type View } from "./data";
-import { describe } from "./describe";
+import { describe, opLabel } from "./describe";
 import { draw, make, type Content } from "./svg";
 import { moment } from "./time";
 
-/** ① … ㊿, as the judge numbers operations. */
-const CIRCLED = /([\u2460-\u2473\u3251-\u325f\u32b1-\u32bf])/u;
-
-function circledNumber(sign: string): number | undefined {
-  const code = sign.codePointAt(0) ?? 0;
-  if (code >= 0x2460 && code <= 0x2473) return code - 0x245f;
-  if (code >= 0x3251 && code <= 0x325f) return code - 0x3251 + 21;
-  if (code >= 0x32b1 && code <= 0x32bf) return code - 0x32b1 + 36;
-  return undefined;
-}
+/** An operation label in an explanation: `op1`, `op2`, and so on. */
+const OP_LABEL = /\bop([1-9]\d*)\b/;
 
 function sign(good: boolean): SVGSVGElement {
   const path = good ? "M1.5 6.5l3 3.5L10.5 2" : "M2 2l8 8M10 2l-8 8";
@@ -25,7 +17,7 @@ function sign(good: boolean): SVGSVGElement {
 export function verdictSign(view: View): Element {
   if (view.unanswered?.length) {
     const circle = draw("circle", { cx: 6, cy: 6, r: 4.2 });
-    return draw("svg", { class: "v none", viewBox: "0 0 12 12", role: "img", "aria-label": "no answer" }, circle);
+    return draw("svg", { class: "v none", viewBox: "0 0 12 12", role: "img", "aria-label": "no response" }, circle);
   }
   if (view.verdict === "linearizable") return sign(true);
   return view.verdict === "not-linearizable" ? sign(false) : make("span", {}, "?");
@@ -37,17 +29,18 @@ function badge(view: View, place: number): HTMLButtonElement {
   const label = at(view.labels, at(view.operations.label, operation));
   const tone = view.tones[place] ?? "";
   const classes = ["n", label.read ? "r" : "", tone].filter(Boolean).join(" ");
-  return make("button", { type: "button", class: classes, "data-op": operation, "aria-label": `operation ${place + 1}, ${describe(view, operation)}` }, String(place + 1));
+  return make("button", { type: "button", class: classes, "data-op": operation, "aria-label": `${opLabel(place)}, ${describe(view, operation)}` }, opLabel(place));
 }
 
-/** A sentence whose circled numbers are links. What ends it does not begin a line. */
+/** Turns the operation labels of a sentence into buttons. Punctuation after a label stays on the label's line. */
 export function sentence(view: View, text: string): Content[] {
-  const parts = text.split(CIRCLED);
+  // The captured numbers are at the odd indices.
+  const parts = text.split(OP_LABEL);
   let end = "";
   return parts.map((part, index) => {
-    const number = part.length <= 2 ? circledNumber(part) : undefined;
+    const number = index % 2 === 1 ? Number(part) : undefined;
     if (number === undefined || number > view.numbered.length) {
-      const rest = part.slice(end.length);
+      const rest = number === undefined ? part.slice(end.length) : opLabel(number - 1);
       end = "";
       return rest;
     }
@@ -73,7 +66,7 @@ export function proof(view: View): HTMLElement {
   } else {
     for (const text of view.proof) list.append(make("li", {}, ...sentence(view, text)));
   }
-  const titles = { linearizable: "One order that works", "not-linearizable": "Why no order works", undecided: "Not decided", "nothing-observed": "Nothing was observed" };
+  const titles = { linearizable: "Linearization", "not-linearizable": "Counterexample", undecided: "Undecided", "nothing-observed": "No successful operations" };
   const title = judged ?? titles[view.verdict];
   const section = make("section", { "aria-label": title }, make("h2", {}, title), list);
   if (view.footnote !== "") section.append(make("p", { class: "dim small" }, view.footnote));
@@ -86,7 +79,7 @@ export function cause(view: View): HTMLElement | undefined {
   const rows = view.cause.map((line) =>
     make("li", {}, line.at === null ? make("span") : make("button", { type: "button", class: "time", "data-time": line.at }, moment(view, line.at)), make("span", {}, ...sentence(view, line.text))),
   );
-  return make("section", { class: "cause", "aria-label": "What the servers were doing" }, make("h2", {}, "What the servers were doing"), make("ol", {}, ...rows));
+  return make("section", { class: "cause", "aria-label": "Cause (from the trace)" }, make("h2", {}, "Cause (from the trace)"), make("ol", {}, ...rows));
 }
 
 /** What each server shows of its state at a moment; what has just changed is marked. */
@@ -116,7 +109,7 @@ export function state(view: View, cursor: number): HTMLElement | undefined {
     ),
   );
   const table = make("table", {}, make("thead", {}, head), make("tbody", {}, ...rows));
-  return make("section", { class: "state" }, make("h2", {}, `The servers at ${moment(view, cursor)}`), make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": "state of the servers" }, table));
+  return make("section", { class: "state" }, make("h2", {}, `Node state at ${moment(view, cursor)}`), make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": "Node state" }, table));
 }
 
 const MOST_EVENTS = 300;
@@ -142,7 +135,7 @@ function withMessages(view: View): Happening[] {
     const label = texts[at(messages.label, index)] ?? "";
     const lost = texts[at(why, index)];
     went.push({ at: at(messages.sent, index), where: from, text: `sends to ${name(to)}: ${label}` });
-    if (arrived !== null) came.push({ at: arrived, where: to, text: lost === undefined ? `hears from ${name(from)}: ${label}` : `does not hear from ${name(from)} (${lost}): ${label}` });
+    if (arrived !== null) came.push({ at: arrived, where: to, text: lost === undefined ? `receives from ${name(from)}: ${label}` : `message from ${name(from)} dropped (${lost}): ${label}` });
   }
   return [...came, ...view.events, ...went].sort((one, other) => one.at - other.at);
 }
@@ -153,7 +146,7 @@ function returns(view: View): Happening[] {
     const label = at(view.labels, at(operations.label, index));
     const where = at(operations.client, index);
     const end = operations.end[index] ?? null;
-    const known = operations.outcome[index] === "f" ? "did not happen" : "returns";
+    const known = operations.outcome[index] === "f" ? "fails" : "returns";
     const said = `${label.verb} ${label.value}`.trimEnd();
     return [{ at: call, where, text: `calls ${said}` }, ...(end === null ? [] : [{ at: end, where, text: `${said}: ${known}` }])];
   });
@@ -182,6 +175,6 @@ export function events(view: View, filter: string, cursor: number | null): HTMLE
 
 /** The operations of the proof as a table, for readers who can't see the picture. */
 export function table(view: View): HTMLElement {
-  const rows = view.numbered.map((operation, place) => make("tr", {}, make("th", { scope: "row" }, String(place + 1)), make("td", {}, describe(view, operation))));
-  return make("div", { class: "unseen" }, make("table", {}, make("caption", {}, "The numbered operations"), make("tbody", {}, ...rows)));
+  const rows = view.numbered.map((operation, place) => make("tr", {}, make("th", { scope: "row" }, opLabel(place)), make("td", {}, describe(view, operation))));
+  return make("div", { class: "unseen" }, make("table", {}, make("caption", {}, "Labelled operations"), make("tbody", {}, ...rows)));
 }

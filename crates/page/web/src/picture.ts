@@ -3,7 +3,7 @@
 import { arrows, cycle, type Ground, type Link } from "./cycle";
 import { at, type Bar, type Fault, type View } from "./data";
 import { columns, stretches } from "./density";
-import { asked, describe } from "./describe";
+import { asked, describe, opLabel } from "./describe";
 import { called, dot, strikesOf, type Strike } from "./faults";
 import { layLanes, type Lane, type Lanes, type Sizes } from "./lanes";
 import { points } from "./points";
@@ -60,17 +60,24 @@ const LINKED: Sizes = { ...WIDE, clientGap: 72 };
 const NARROW: Sizes = { client: 26, clientGap: 24, node: 42, nodeGap: 5, nodeApart: 16, wall: 20, before: 2, crowd: 30, top: 30, between: 6 };
 const NARROW_LINKED: Sizes = { ...NARROW, clientGap: 92 };
 const GUTTER = 88;
-/** The radius of a linearization point. */
+/** Half the height of a linearization point. */
 const POINT = 8;
+/** The font size of an operation label such as `op1`. */
+const OP_LABEL_SIZE = 12;
 /** Where the times of an upright picture end. */
 const TIMES = 28;
 const SHORTEST_MARKED = 12;
 /** Where time runs downwards, a label stands above its operation, however short that is. */
 const SHORTEST_UPRIGHT = 5;
-/** The least size of an operation along the axis: of the proof, beside it, and in a crowd. */
-const [LEAST, PALE, TINY] = [20, 12, 3];
-/** A number needs so much of it. */
+/** The minimum width of a labelled operation: enough for `op1` to `op9`. */
+export const LEAST = 26;
+/** The minimum length of an operation along the axis: labelled in a vertical timeline, unlabelled, and in a large run. */
+const [LEAST_UPRIGHT, PALE, TINY] = [20, 12, 3];
+/** The minimum height of a box that contains its label. */
 const NUMBERED = 14;
+
+/** The width of a box that fits the label of the operation at an index of `view.numbered`. */
+const labelledWidth = (index: number): number => Math.max(LEAST, textWidth(opLabel(index), OP_LABEL_SIZE, 500) + 5);
 /** So many operations in view are all worth seeing: none of them is left out between the others. */
 const MOST_TOLD = 30;
 /** The least width of a client's column on a phone, and that of a server's. */
@@ -149,8 +156,9 @@ class Drawing {
     const spans = ordered.map((index) => this.span(this.place(index, true)));
     // What never returned lies under the next operation of its client: its point stands before that, if it can.
     const seen = spans.map(([from, to], place): [number, number] => [from, (view.operations.end[at(ordered, place)] ?? null) === null ? Math.max(from, Math.min(to, this.next(at(ordered, place)) - 2)) : to]);
-    const before = points(seen, POINT + 1);
-    const places = before.every((place, index) => index === 0 || place >= at(before, index - 1)) ? before : points(spans, POINT + 1);
+    const margin = (upright ? POINT : labelledWidth(ordered.length - 1) / 2) + 1;
+    const before = points(seen, margin);
+    const places = before.every((place, index) => index === 0 || place >= at(before, index - 1)) ? before : points(spans, margin);
     this.points = new Map(ordered.map((index, place) => [index, at(places, place)]));
   }
 
@@ -223,7 +231,7 @@ class Drawing {
     const isLong = this.upright && [...lanes.clients.keys()].some((client) => textWidth(at(view.clients, client), 14, 500) > apart - 6);
     const name = (text: string, lane: Lane, heading: string, node = -1, line = 0): void => {
       const middle = lane.start + lane.size / 2;
-      const press = this.extra.live && node >= 0 ? { "data-server": node, tabindex: 0, role: "button", "aria-label": `${text}: crash it, pause it, cut it off` } : {};
+      const press = this.extra.live && node >= 0 ? { "data-server": node, tabindex: 0, role: "button", "aria-label": `${text}: crash, pause or isolate this node` } : {};
       if (this.upright) {
         const shown = fit(text, isLong && node < 0 ? 2 * apart - 8 : lane.size + 20, 14, 500);
         this.back.append(draw("text", { x: middle, y: 34 - 16 * line, "text-anchor": "middle", class: "m", ...press }, shown));
@@ -243,7 +251,7 @@ class Drawing {
       const [x2, y2] = this.point(axis.to, middle);
       this.lines.append(draw("line", { x1, y1, x2, y2, class: "track" }));
     }
-    heading = "server";
+    heading = "node";
     for (const [node, lane] of lanes.nodes) {
       name(at(view.nodes, node).name, lane, heading, node);
       heading = "";
@@ -255,7 +263,7 @@ class Drawing {
   private crowd({ lane, clients }: NonNullable<Lanes["crowd"]>): void {
     const { path, count } = columns(this.view, this.axis, lane, clients, this.upright);
     this.back.append(draw("path", { d: path, class: "density" }));
-    const said = `${count.toLocaleString("en")} more, ${clients.size} client${clients.size === 1 ? "" : "s"}`;
+    const said = `${count.toLocaleString("en")} more operations by ${clients.size} client${clients.size === 1 ? "" : "s"}`;
     if (this.upright) {
       this.back.append(draw("text", { x: lane.start + lane.size / 2, y: 34, "text-anchor": "middle", class: "dim s" }, `+${clients.size}`, draw("title", {}, said)));
       return;
@@ -284,7 +292,7 @@ class Drawing {
       if (lane === undefined && !isOff) this.wall(index, wall, across);
       this.front.append(dot(this.view, this.axis, this.extra, this.upright, index, [cx, cy]));
       if (this.upright) continue;
-      const name = isOff ? `${fault.label}: switched off` : `${fault.from < this.axis.from ? `${moment(this.view, fault.from)}: ` : ""}${called(this.view, index, this.extra.needed)}`;
+      const name = isOff ? `${fault.label}: disabled` : `${fault.from < this.axis.from ? `${moment(this.view, fault.from)}: ` : ""}${called(this.view, index, this.extra.needed)}`;
       const wide = textWidth(name);
       const steps = Array.from({ length: 12 }, (_, step) => 24 * step);
       if (lane !== undefined) {
@@ -306,7 +314,7 @@ class Drawing {
     const [cx, cy] = this.point(to, across);
     const stroke = draw("path", { d: this.upright ? `M${cx - 7} ${cy}h14` : `M${cx} ${cy - 7}v14`, class: "over" });
     if (!this.extra.live) this.front.append(stroke);
-    else this.front.append(draw("g", { class: "edge", "data-end": index, tabindex: 0, role: "slider", "aria-label": `end of ${label}`, "aria-valuetext": moment(this.view, to), "aria-valuenow": to }, draw("circle", { cx, cy, r: 13, class: "grip" }), stroke));
+    else this.front.append(draw("g", { class: "edge", "data-end": index, tabindex: 0, role: "slider", "aria-label": `End of fault: ${label}`, "aria-valuetext": moment(this.view, to), "aria-valuenow": to }, draw("circle", { cx, cy, r: 13, class: "grip" }), stroke));
   }
 
   /** The name of a fault switches it off, like its dot. */
@@ -392,8 +400,24 @@ class Drawing {
     const lane = this.lanes.clients.get(at(operations.client, index)) ?? { start: 0, size: 0 };
     const box = this.box(at(operations.call, index), operations.end[index] ?? this.axis.to, lane);
     const [start, end] = this.span(box);
-    const size = Math.max(end - start, TINY, Math.min(marked ? LEAST : this.isSmall ? PALE : TINY, this.axis.start + this.axis.length - start, this.next(index) - start - 2));
+    const size = Math.max(end - start, TINY, Math.min(marked ? this.leastLength(index) : this.isSmall ? PALE : TINY, this.axis.start + this.axis.length - start, this.next(index) - start - 2));
     return this.upright ? { ...box, height: size } : { ...box, width: size };
+  }
+
+  /** The length along the axis that an operation needs for its label. */
+  private leastLength(index: number): number {
+    return this.upright ? LEAST_UPRIGHT : labelledWidth(this.view.numbered.indexOf(index));
+  }
+
+  /** Half the length of an operation's linearization point along the axis. */
+  private pointRadius(index: number): number {
+    return this.upright ? POINT : this.leastLength(index) / 2;
+  }
+
+  /** Returns whether a box is long enough to show where in it the operation takes effect. */
+  private isLong(index: number, box: Box): boolean {
+    const [from, to] = this.span(box);
+    return to - from > this.leastLength(index) + 10;
   }
 
   /** Where the next operation of the same client begins. */
@@ -409,20 +433,22 @@ class Drawing {
     const label = at(view.labels, at(view.operations.label, index));
     const tone = place === undefined ? "pale" : (view.tones[place] ?? "");
     const point = this.points.get(index);
-    const long = (this.upright ? box.height : box.width) > 30;
+    const long = point !== undefined && this.isLong(index, box);
     const classes = ["op", label.read ? "read" : "write", tone, letter === "u" ? "unknown" : letter === "f" ? "failed" : "", long ? "long" : "", point === undefined ? "" : "ordered"];
     const group = draw("g", { class: classes.filter(Boolean).join(" "), "data-op": index, tabindex: place === undefined ? undefined : 0 });
     group.append(draw("rect", { x: box.x, y: box.y, width: box.width, height: box.height, rx: Math.min(4, box.width / 2, box.height / 2) }));
     group.append(draw("title", {}, this.told(index)));
     const ordered = point !== undefined && long;
-    const isNumbered = place !== undefined && (this.upright ? box.height : box.width) >= NUMBERED;
+    // A label that does not fit in the box precedes the operation's description.
+    const isNumbered = place !== undefined && (ordered || (box.height >= NUMBERED && box.width >= textWidth(opLabel(place), OP_LABEL_SIZE, 500) + 1));
     // Where there is no room for all of a label, the value is what counts.
-    const labelled = (isShort: boolean): boolean => this.label(index, box, group, ordered ? point : undefined, place === undefined || isNumbered ? "" : `${place + 1}`, isShort);
+    const labelled = (isShort: boolean): boolean => this.label(index, box, group, ordered ? point : undefined, place === undefined || isNumbered ? "" : opLabel(place), isShort);
     if ((!quiet || place !== undefined) && !labelled(false) && this.isSmall && label.value !== "") labelled(true);
     if (isNumbered) {
-      const [x, y] = [ordered && !this.upright ? point : box.x + Math.min(box.width, this.upright ? Infinity : LEAST) / 2, ordered && this.upright ? point : box.y + box.height / 2];
-      if (ordered) group.append(draw("circle", { cx: x, cy: y, r: POINT }));
-      group.append(draw("text", { x, y: y + 5, "text-anchor": "middle", class: "num m" }, String(place + 1)));
+      const [x, y] = [ordered && !this.upright ? point : box.x + Math.min(box.width, this.upright ? Infinity : labelledWidth(place)) / 2, ordered && this.upright ? point : box.y + box.height / 2];
+      const half = labelledWidth(place) / 2 - POINT;
+      if (ordered) group.append(draw("line", { x1: x - half, y1: y, x2: x + half, y2: y, class: "pill" }));
+      group.append(draw("text", { x, y: y + 3.5, "text-anchor": "middle", class: "num m xs" }, opLabel(place)));
     }
     if (index === this.extra.handle) group.append(draw("path", { d: this.grips(index, box), class: "grips" }));
     (place === undefined ? this.pale : this.front).append(group);
@@ -431,7 +457,9 @@ class Drawing {
   /** How far the point of an operation stands out of its box, before it and behind it. */
   private over(index: number, box: Box): [number, number] {
     const [[from, to], point] = [this.span(box), this.points.get(index)];
-    return point === undefined || to - from <= 30 ? [0, 0] : [Math.max(from + POINT - point, 0), Math.max(point + POINT - to, 0)];
+    if (point === undefined || !this.isLong(index, box)) return [0, 0];
+    const radius = this.pointRadius(index);
+    return [Math.max(from + radius - point, 0), Math.max(point + radius - to, 0)];
   }
 
   /** An arrowhead on both sides: this can be moved along. */
@@ -462,8 +490,8 @@ class Drawing {
       ? [{ x: middle, y: box.y - 17 - grip }, { x: middle, y: box.y + box.height + 2 + grip }, ...(isShort ? [box.x + box.width + 5, box.x - 5 - width].map((x) => ({ x, y: inside.y })) : [])]
       : [{ x: Math.min(box.x, this.width - width), y: box.y - 21 }, { x: box.x + box.width - width, y: box.y - 21 }, { x: box.x + box.width + 5, y: inside.y }, { x: box.x, y: box.y + box.height + 3 }];
     // A number or a point stands inside, too: the label comes before it or after it.
-    const after = point === undefined ? inside.x + (this.view.numbered.includes(index) ? 16 : 0) : point + POINT + 5;
-    const before = point !== undefined && inside.x + width + POINT + 5 <= point;
+    const after = point === undefined ? inside.x + (this.view.numbered.includes(index) ? this.leastLength(index) - 4 : 0) : point + this.pointRadius(index) + 5;
+    const before = point !== undefined && inside.x + width + this.pointRadius(index) + 5 <= point;
     const fits = !this.upright && (before || after + width + 7 <= box.x + box.width);
     const found = fits ? { ...inside, x: before ? inside.x : after } : this.room.place(this.clear(candidates.map((place) => ({ ...place, width, height: 16 }))));
     if (found === undefined) return false;
@@ -505,7 +533,7 @@ class Drawing {
     const { messages, line: [[x1], [x, y]], tone, end } = way;
     this.lines.append(...drawn(way, this.view, this.upright));
     if (end === "there" || this.upright || at(this.view.messages.matters, at(messages, 0)) === 0) return;
-    const said = end === "lost" ? "lost" : arrival(this.view, messages);
+    const said = end === "lost" ? "dropped" : arrival(this.view, messages);
     const right = x + (end === "lost" ? 9 : 18);
     this.text(said, tone, [{ x: right, y: y - 8 }, { x: right, y: y - 2 }, { x: Math.min(x, x1) - 9 - textWidth(said), y: y - 8 }], 200, (box) => this.overBar(box, this.axis.from));
   }

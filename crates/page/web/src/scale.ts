@@ -21,7 +21,7 @@ export function scale(view: View, axis: Axis, upright: boolean, width: number, e
     // Two strokes through the axis, and below them how much is missing.
     all.push(draw("path", { d: `M${along - 5} ${edge + 8}l4 -12m2 12l4 -12`, class: "tick" }));
     const missing = duration(gap.to - gap.from, 2);
-    const said = [`${missing} left out`, missing].find((one) => free.place([{ x: along - textWidth(one) / 2, y: edge + 27, width: textWidth(one), height: 16 }]) !== undefined);
+    const said = [`${missing} omitted`, missing].find((one) => free.place([{ x: along - textWidth(one) / 2, y: edge + 27, width: textWidth(one), height: 16 }]) !== undefined);
     if (view.unit === "ns" && said !== undefined) all.push(draw("text", { x: along, y: edge + 40, "text-anchor": "middle", class: "dim" }, said));
   }
   const ticks = axis.ticks(upright ? 56 : 90, view.unit !== "ns");

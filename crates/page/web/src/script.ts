@@ -135,7 +135,7 @@ export class Story implements Script {
     if (leavesOut(edits) && isObject(file)) {
       // Texts may speak of an operation that is no longer there: `{B#2}`.
       const mute = (of: Record<string, Json>): void => {
-        for (const name of ["story", "notice"]) if (typeof of[name] === "string") of[name] = of[name].replace(/\{[^}]*\}/g, "…");
+        for (const name of ["story", "setup", "notice"]) if (typeof of[name] === "string") of[name] = of[name].replace(/\{[^}]*\}/g, "…");
       };
       mute(file);
       if (Array.isArray(file.variants)) for (const variant of file.variants) if (isObject(variant)) mute(variant);
@@ -274,7 +274,7 @@ export class Story implements Script {
         const operation = typeof item.f === "string" ? `${shown(client)}: ${item.f} ${shown(item.arg)}`.trimEnd() : undefined;
         name = label ?? operation ?? (shown(client) || name);
       }
-      if (value === null) return `Without “${name}”`;
+      if (value === null) return `Removed “${name}”`;
       if (isObject(value)) return `Added “${name}”`;
       return was === undefined ? `${name}: ${told(value)}` : `${name}: ${told(was)} → ${told(value)}`;
     });
@@ -344,7 +344,7 @@ export class Recording implements Script {
 
   told(edits: Edits): string[] {
     const lines = new Set(Object.keys(edits).map((path) => path.replace(/\/.*/, "")));
-    return [...lines].map((line) => `${edits[line] === null ? "Without" : "Moved"} the operation of line ${Number(line) + 1}`);
+    return [...lines].map((line) => `${edits[line] === null ? "Removed" : "Moved"} the operation on line ${Number(line) + 1}`);
   }
 }
 

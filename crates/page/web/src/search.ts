@@ -32,40 +32,40 @@ export class Search {
   panel(view: View): HTMLElement[] {
     if (this.host.open === undefined || !(this.live.script instanceof Story)) return [];
     const button = (name: string, does: string, title = ""): HTMLElement => make("button", { type: "button", class: "box", "data-do": does, title }, name);
-    if (this.looking !== "") return [make("p", { class: "shrinking", role: "status" }, `${this.looking} … `, button("Cancel", "cancel"))];
-    if (view.verdict === "not-linearizable") return [button("Shrink this run", "shrink", "Find the fewest operations and faults that still fail in this way")];
+    if (this.looking !== "") return [make("p", { class: "shrinking", role: "status" }, `${this.looking}… `, button("Cancel", "cancel"))];
+    if (view.verdict === "not-linearizable") return [button("Shrink this run", "shrink", "Reduce the run to the operations and faults that the violation needs")];
     if (view.verdict !== "linearizable") return [];
     if (this.answer?.view === view) return [make("p", { class: "shrinking", role: "status" }, this.answer.said)];
-    return [button("Can any order of these operations fail?", "explore", "Try every order of operations and messages")];
+    return [button("Explore all interleavings", "explore", "Model-check these operations: search every interleaving for a violation")];
   }
 
   /** Looks for the smallest run that fails in the same way. */
   async shrink(original: View): Promise<void> {
-    await this.look("Looking for the fewest operations and faults that still fail in this way", async () => {
+    await this.look("Shrinking the run", async () => {
       const found = await this.ask<Smallest>(original, { do: "shrink" });
       if (found === undefined) return;
       const { report, before, after, runs, cut_short: cut } = found;
-      const more = cut ? ` There may be a smaller one: the search ended after ${runs.toLocaleString("en")} runs.` : "";
-      this.host.open?.({ report, said: `The smallest run that fails in the same way: ${after}. Before: ${before}.${more}`, back: "Back to the whole run" });
+      const more = cut ? ` A smaller run may exist: the search stopped after ${runs.toLocaleString("en")} runs.` : "";
+      this.host.open?.({ report, said: `Shrunk to ${after} (originally ${before}), with the same anomaly.${more}`, back: "Back to the original run" });
     });
   }
 
   /** Tries all orders: few states first, and then more, to tell how far it is. */
   async explore(view: View, original: View): Promise<void> {
-    await this.look("Trying every order", async () => {
+    await this.look("Exploring interleavings", async () => {
       for (let states = FIRST; ; states *= 4) {
         const found = await this.ask<Explored>(original, { do: "explore", states });
         if (found === undefined) return;
         const { report, said } = found;
         if (report !== null) {
-          this.host.open?.({ report, said, back: "Back to the run before" });
+          this.host.open?.({ report, said, back: "Back to the original run" });
           return;
         }
         if (found.over || states * 4 > MOST) {
           this.answer = { view, said };
           return;
         }
-        this.looking = `Trying every order: ${found.states.toLocaleString("en")} states, and nothing goes wrong within ${found.depth} steps`;
+        this.looking = `Exploring interleavings: ${found.states.toLocaleString("en")} states so far, no violation within ${found.depth} steps`;
         this.host.redraw();
       }
     });

@@ -1,6 +1,7 @@
 // Everything that lets readers change a run: what they hold, press and type, and what stands beside the picture for it.
 
 import { at, type Found, type Report, type View } from "./data";
+import { opLabel } from "./describe";
 import type { Engine } from "./engine";
 import { form, seeds } from "./form";
 import { Hold } from "./hold";
@@ -27,7 +28,7 @@ export interface Host {
 }
 
 /** How far to drag. The strip behind it is orange where an answer is wrong, and black where things stand. */
-const UNTIL = " out of the orange part of this strip of time: ";
+const UNTIL = " out of the orange interval: ";
 
 const button = (name: string, does: string, disabled = false): HTMLButtonElement => {
   const element = make("button", { type: "button", "data-do": does }, name);
@@ -126,8 +127,8 @@ export class Studio {
     const paths = Object.keys(edits);
     if (paths.length > 0) {
       const told = live.script.told(edits, this.original);
-      const chips = told.map((text, index) => make("li", {}, text, make("button", { type: "button", "data-drop": paths[index] ?? "", "aria-label": `Take back: ${text}` }, "×")));
-      found.push(make("ul", { class: "changes", "aria-label": "Changes" }, ...chips));
+      const chips = told.map((text, index) => make("li", {}, text, make("button", { type: "button", "data-drop": paths[index] ?? "", "aria-label": `Revert: ${text}` }, "×")));
+      found.push(make("ul", { class: "changes", "aria-label": "Edits" }, ...chips));
     }
     return found;
   }
@@ -142,20 +143,20 @@ export class Studio {
   tip(): HTMLElement {
     const { view, live } = this;
     const tip = (...said: Content[]): HTMLElement => make("p", { class: "tip" }, ...said);
-    if (live.held !== undefined) return tip("Let go to keep this run. Esc puts it back.");
+    if (live.held !== undefined) return tip("Release to keep this edit, or press Esc to cancel.");
     if (this.hint?.view !== view) void this.find(view);
     const best = this.hint?.strips[0];
     const needed = [...live.needed(this.host.variant())].find(([, is]) => is)?.[0];
     const fault = needed === undefined ? undefined : view.faults[needed];
-    const press = needed === undefined || fault === undefined ? [] : ["press ", make("button", { type: "button", class: "m", "data-fault": needed }, `● ${fault.label}`), " to switch it off"];
+    const press = needed === undefined || fault === undefined ? [] : ["click ", make("button", { type: "button", class: "m", "data-fault": needed }, `● ${fault.label}`), " to disable it"];
     const operation = this.handled();
     if (best !== undefined && operation !== undefined) {
       const place = view.numbered.indexOf(operation);
-      return tip("Try it: drag ", make("b", { class: `n ${view.tones[place] ?? ""}` }, String(place + 1)), UNTIL, small(best), ...(press.length === 0 ? [] : ["or ", ...press]));
+      return tip("Try it: drag ", make("b", { class: `n ${view.tones[place] ?? ""}`, "data-suggested": operation }, opLabel(place)), UNTIL, small(best), ...(press.length === 0 ? [] : ["or ", ...press]));
     }
     if (press.length > 0) return tip("Try it: ", ...press, ...(best === undefined ? [] : [`, or drag it${UNTIL}`, small(best)]));
     if (best !== undefined) return tip("Try it: drag ", make("b", {}, `● ${best.handle.name}`), UNTIL, small(best));
-    return tip(`Try it: drag an operation${view.nodes.length > 0 ? ", or press a server’s name" : ""}. Does it still come out like this?`);
+    return tip(`Try it: drag an operation${view.nodes.length > 0 ? ", or click a node’s name to inject a fault" : ""}. Does the verdict change?`);
   }
 
   /** Looks for an operation or a fault that cures the run if it is moved. */
@@ -214,14 +215,14 @@ export class Studio {
   panel(): HTMLElement[] {
     if (this.order !== undefined) return [this.order.panel()];
     const search = this.search.panel(this.view);
-    return this.canAsk ? [make("button", { type: "button", class: "box", "data-do": "order" }, "Find an order yourself"), ...search] : search;
+    return this.canAsk ? [make("button", { type: "button", class: "box", "data-do": "order" }, "Try to linearize it"), ...search] : search;
   }
 
   /** The story as numbers, with what can be taken along. */
   fillBench(): void {
     const { live, host } = this;
     if (!(live.script instanceof Story)) return;
-    const summary = make("summary", {}, "Change it by numbers");
+    const summary = make("summary", {}, "Edit parameters");
     if (!this.bench.open) {
       this.bench.replaceChildren(summary);
       return;
@@ -229,7 +230,7 @@ export class Studio {
     // Who types is not interrupted.
     if (document.activeElement instanceof HTMLInputElement && this.bench.contains(document.activeElement)) return;
     const strip = make("div", { class: "seed-strip" });
-    const tools = make("p", { class: "buttons" }, make("button", { type: "button", class: "box", "data-do": "seeds" }, "Try 200 seeds"), make("button", { type: "button", class: "box", "data-do": "save" }, "Save story"));
+    const tools = make("p", { class: "buttons" }, make("button", { type: "button", class: "box", "data-do": "seeds" }, "Try 200 seeds"), make("button", { type: "button", class: "box", "data-do": "save" }, "Save scenario"));
     this.bench.replaceChildren(summary, form(live, live.script, host.variant()), tools, this.bench.querySelector(".seed-strip") ?? strip);
   }
 
@@ -238,15 +239,17 @@ export class Studio {
     const { live, original } = this;
     if (!live.changed || !(live.script instanceof Story)) return original.command;
     const seed = live.edits.seed ?? original.seed;
-    const options = live.script.options(live.edits);
-    const name = options !== undefined && this.report.source?.kind === "story" ? this.report.source.name : `${this.file}.json`;
-    return `anachron run ${name} --variant ${original.name} --seed ${shown(seed)}${options ?? "  # the file of “Save story”"}`;
+    // The paths of a normalized scenario may not exist in the user's file, so `--set` cannot express its edits.
+    const { source } = this.report;
+    const options = source?.kind === "story" && source.normalized === true ? undefined : live.script.options(live.edits);
+    const name = options !== undefined && source?.kind === "story" ? source.name : `${this.file}.json`;
+    return `anachron run ${name} --variant ${original.name} --seed ${shown(seed)}${options ?? "  # download the file with “Save scenario”"}`;
   }
 
   private get file(): string {
     const { script: of } = this.live;
     const id = of instanceof Story ? of.value("id", {}) : undefined;
-    return typeof id === "string" ? id : "story";
+    return typeof id === "string" && id !== "" ? id : "scenario";
   }
 
   /** What a press on a thing does. True if it did something. */
@@ -312,7 +315,7 @@ export class Studio {
       await navigator.clipboard.writeText(location.href);
       this.copied = "Copied";
     } catch {
-      this.copied = "Copy it from the address bar";
+      this.copied = "Copy the URL from the address bar";
     }
     this.host.redraw();
     setTimeout(() => {
@@ -343,8 +346,8 @@ export class Studio {
     const when = { at: written(time), until: written(until) };
     const strikes: [string, Json][] = [
       [`Crash ${name}`, { at: when.at, crash: { nodes: name, restart: when.until }, label: `${name} crashes` }],
-      [`Pause ${name}`, { ...when, pause: name, label: `${name} stands still` }],
-      [`Cut ${name} off`, { ...when, isolate: name, label: `${name} is cut off` }],
+      [`Pause ${name}`, { ...when, pause: name, label: `${name} is paused` }],
+      [`Isolate ${name}`, { ...when, isolate: name, label: `${name} is isolated` }],
     ];
     const items = strikes.map(([text, fault]) => make("button", { type: "button", role: "menuitem", "data-strike": JSON.stringify({ [path]: fault }) }, text));
     const box = host.figure.getBoundingClientRect();

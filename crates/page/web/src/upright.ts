@@ -26,7 +26,7 @@ export function column(bar: Bar, box: Box, tone: string, taken: (box: Box) => vo
     return true;
   };
   // Of a lock the holder says enough, and of a value that is too long with its name, the value.
-  const whole = bar.value.replace(/ holds it\b.*/, "");
+  const whole = bar.value.replace(/^held by (.*?)(?: until .*)?$/, "$1");
   const value = whole.replace(/^[^,=]*=/, "");
   if (whole !== "" && !write(500, whole, value)) write(500, fit(value, room, 13, 500));
   if (bar.role !== "") write(400, bar.role);

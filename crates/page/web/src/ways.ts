@@ -124,11 +124,11 @@ export function drawn({ messages, line: [[x1, y1], [x, y]], tone, end }: Way, vi
 export function arrival(view: View, messages: number[]): string {
   const times = new Set(messages.map((index) => view.messages.arrived[index] ?? Infinity));
   const first = Math.min(...times);
-  if (first === Infinity) return "on its way";
+  if (first === Infinity) return "in flight";
   const receivers = new Set(messages.map((index) => at(view.messages.to, index)));
   const [receiver = 0] = receivers;
   const where = receivers.size === 1 && receiver < 0 ? `reaches ${at(view.nodes, -1 - receiver).name}` : "arrives";
-  return times.size === 1 ? `${where} at ${moment(view, first)}` : `arrive from ${moment(view, first)} on`;
+  return times.size === 1 ? `${where} at ${moment(view, first)}` : `first arrives at ${moment(view, first)}`;
 }
 
 /** True if a line leads through a box. */

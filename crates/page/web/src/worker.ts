@@ -19,7 +19,7 @@ function text(from: Exports, length: number): string {
 }
 
 function ask(request: string): { answer: string } | { refusal: string } {
-  if (module === undefined) return { refusal: "the engine is not there" };
+  if (module === undefined) return { refusal: "The simulator is not loaded." };
   engine ??= new WebAssembly.Instance(module).exports as unknown as Exports;
   try {
     const asked = new TextEncoder().encode(request);
@@ -31,7 +31,7 @@ function ask(request: string): { answer: string } | { refusal: string } {
     // A trap: its message lies where answers do, and the instance is spent.
     const said = error instanceof WebAssembly.RuntimeError ? text(engine, engine.answer_length()) : "";
     engine = undefined;
-    return { refusal: `The engine stopped: ${said === "" ? String(error) : said}` };
+    return { refusal: `The simulator crashed: ${said === "" ? String(error) : said}` };
   }
 }
 

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { start } from "./browser.mjs";
+import { LINEARIZABLE, VIOLATION } from "./report.mjs";
 import { serve } from "./server.mjs";
 
 const stories = fileURLToPath(new URL("stories", import.meta.url));
@@ -49,14 +50,13 @@ test("four frames of a teacher's own stories run on the page of another host, al
   for (const [index, name] of names.entries()) {
     await page.locator("iframe").nth(index).scrollIntoViewIfNeeded();
     const frame = page.frameLocator("iframe").nth(index);
-    const said = await frame.locator(".headline").first().textContent();
-    assert.doesNotMatch(said, /order explains every answer/, name);
+    await frame.locator(VIOLATION).waitFor();
     // The engine works in the frame: it has found what cures the run.
-    await frame.locator(".tip", { hasText: "out of the orange part" }).waitFor();
+    await frame.locator(".tip", { hasText: "out of the orange interval" }).waitFor();
     const fault = frame.locator(".fault").first();
     if ((await fault.count()) > 0) {
       await fault.press("Enter");
-      await frame.locator(".headline", { hasText: "order explains every answer" }).waitFor();
+      await frame.locator(LINEARIZABLE).waitFor();
     }
     assert.equal(await frame.locator(".refusal").count(), 0, name);
     const [wide, room] = await frame.locator("html").evaluate((root) => [root.scrollWidth, root.clientWidth]);

@@ -45,10 +45,10 @@ test("a link that fits no more says so, and changes nothing", () => {
   const less = changed((json) => json.clients.pop());
   const found = read(page(less), hash);
   assert.deepEqual(found.edits, {});
-  assert.match(found.doubt, /changes what is not in this page any more/);
-  assert.match(read(page(story, 3), hash).doubt, /made with engine 2, and this page has engine 3/);
-  assert.match(read(page(story), "#paxos").doubt, /no such variant/);
-  assert.match(read(page(story), hash.slice(0, -20)).doubt, /cut off/);
+  assert.match(found.doubt, /edits items that are not in this report/);
+  assert.match(read(page(story, 3), hash).doubt, /created with engine version 2, but this report uses version 3/);
+  assert.match(read(page(story), "#paxos").doubt, /“paxos”, which is not in this report/);
+  assert.match(read(page(story), hash.slice(0, -20)).doubt, /truncated/);
 });
 
 test("links of version 0.1.0 have places in place of names", () => {
@@ -56,7 +56,22 @@ test("links of version 0.1.0 have places in place of names", () => {
   assert.deepEqual(read(page(story), old(edits)), { view: 1, spot: { ...spot, cursor: 12 }, edits, doubt: "" });
   const found = read(page(story), old({ "clients/99/operations/0/at": "1ms" }));
   assert.deepEqual(found.edits, {});
-  assert.match(found.doubt, /not in this page any more/);
+  assert.match(found.doubt, /not in this report/);
+});
+
+test("a published link finds a fault whose label was reworded", () => {
+  const hash = `#raft&engine=2&changes=${Buffer.from(JSON.stringify([[["faults", "n1 dies", "at"], "30ms"]])).toString("base64url")}`;
+  const reworded = changed((json) => json.faults.forEach((one, index) => (one.label = `fault ${index}`)));
+  const crash = story.faults.findIndex((one) => one.crash !== undefined);
+  assert.deepEqual(read(page(reworded), hash), { view: 1, spot, edits: { [`faults/${crash}/at`]: "30ms" }, doubt: "" });
+  assert.match(read(page({ ...reworded, id: "another" }), hash).doubt, /not in this report/);
+});
+
+test("each scenario with fault aliases has one alias per fault", () => {
+  const json = (path) => JSON.parse(readFileSync(new URL(path, import.meta.url), "utf8"));
+  for (const [id, aliases] of Object.entries(json("../src/fault-aliases.json"))) {
+    assert.equal(aliases.length, json(`../../../../scenarios/${id}.json`).faults.length, `${id}: keep fault-aliases.json aligned with its faults`);
+  }
 });
 
 test("operations of a recorded history go by what they say", () => {

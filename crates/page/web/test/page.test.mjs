@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { open, start } from "./browser.mjs";
 import { clashes, crossed } from "./geometry.mjs";
+import { LINEARIZABLE, nextFrame, openingHeadline, openingView, variantShown, VIOLATION } from "./report.mjs";
 
 const folder = process.env.PAGES ?? "";
 const file = (name) => join(folder, `${name}.html`);
@@ -16,7 +17,11 @@ after(async () => await browser.close());
 
 test("the first view says what happened", async () => {
   const { page, troubles, close } = await open(browser, file("lost-acked-write-on-failover"));
-  assert.match(await page.textContent("h1"), /B read X=5 after X=10 had been written/);
+  assert.equal(await page.textContent(VIOLATION), openingHeadline(file("lost-acked-write-on-failover")));
+  assert.equal(await page.textContent("h1 .got"), "5");
+  assert.equal(await page.textContent("h1 .want"), "10");
+  assert.deepEqual((await page.locator(".op .num").allTextContents()).sort(), ["op1", "op2", "op3"]);
+  assert.deepEqual([...new Set(await page.locator(".why button.n").allTextContents())].sort(), ["op1", "op2", "op3"]);
   const held = await page.$$eval(".on", (texts) => texts.map((text) => text.textContent));
   assert.ok(held.some((text) => text.includes("10")) && held.some((text) => text.includes("5")), `servers show ${held}`);
   assert.equal(await page.locator(".held.got").count() > 0, true, "the server that gave the wrong answer is marked");
@@ -28,7 +33,8 @@ test("the first view says what happened", async () => {
 
 test("of two answers that clash neither looks like the right one", async () => {
   const { page, troubles, close } = await open(browser, file("version-vector-3-1-siblings"));
-  assert.match(await page.textContent("h1"), /At the same time x had two values: Ann read a3, Bob read b2/);
+  assert.equal(await page.textContent(VIOLATION), openingHeadline(file("version-vector-3-1-siblings")));
+  assert.deepEqual([...new Set(await page.locator("h1 .got").allTextContents())].sort(), ["a3", "b2"]);
   const marked = await page.$$eval(".held.got", (bars) => bars.map((bar) => bar.getAttribute("data-node")));
   assert.deepEqual(marked, ["0", "1"]);
   assert.equal(await page.locator(".op.want, .held.want").count(), 0);
@@ -38,16 +44,19 @@ test("of two answers that clash neither looks like the right one", async () => {
 
 test("keys step, zoom, switch variants; the address reopens the same spot", async () => {
   const { page, troubles, close } = await open(browser, file("lost-acked-write-on-failover"));
+  const { window: [from], stage } = openingView(file("lost-acked-write-on-failover"));
+  const [, second] = new Set(stage.moments.map(({ to }) => to).filter((time) => time > from));
   await page.keyboard.press("ArrowRight");
   await page.keyboard.press("ArrowRight");
-  await page.waitForSelector(".state");
+  // The address is written after the rest of a frame is drawn.
+  await page.waitForFunction((time) => location.hash.split("&").includes(`at=${time}`), second);
   const state = await page.textContent(".state h2");
   await page.keyboard.press("+");
   await page.keyboard.press("m");
-  await page.waitForFunction(() => location.hash.includes("all"));
+  await page.waitForFunction(() => location.hash.split("&").includes("all"));
   const hash = await page.evaluate(() => location.hash);
   await page.keyboard.press("]");
-  await page.waitForFunction(() => document.querySelector('[aria-selected="true"]')?.getAttribute("data-view") === "1");
+  await variantShown(page, 1);
   const again = await open(browser, file("lost-acked-write-on-failover"), { hash });
   assert.equal(await again.page.textContent(".state h2"), state);
   assert.deepEqual([...troubles, ...again.troubles], []);
@@ -69,16 +78,18 @@ test("the cycle of transactions is drawn, and an arrow shows the read that prove
   assert.deepEqual(labels.sort(), ["alice: on, not off", "bob: on, not off"]);
   assert.equal(await page.locator(".op.got, .held.got").count(), 0, "no transaction is more wrong than the other");
   const said = await page.locator(".link").first().getAttribute("aria-label");
-  assert.match(said, /\(rw\).*without/);
+  const { cycle, proof } = openingView(file("two-doctors-on-call"));
+  assert.equal(said, `${cycle[0].label}: ${proof[cycle[0].said]}`);
+  assert.match(said, /\brw\b/);
   await page.locator(".link text").first().click();
   assert.ok(said.endsWith(await page.textContent(".card")), said);
   await page.keyboard.press("+");
-  await page.waitForTimeout(100);
+  await page.waitForFunction(() => location.hash.includes("from="));
   assert.equal(await page.locator(".card").count(), 1, "it stays while the picture is drawn anew");
   await page.locator(".link text").first().click();
-  assert.equal(await page.locator(".card").count(), 0);
+  await page.waitForSelector(".card", { state: "detached" });
   await page.keyboard.press("]");
-  await page.waitForFunction(() => document.querySelector('[aria-selected="true"]')?.getAttribute("data-view") === "1");
+  await variantShown(page, 1);
   assert.equal(await page.locator(".link").count(), 0, "a run that one order explains has no cycle");
   assert.deepEqual(troubles, []);
   await close();
@@ -90,8 +101,11 @@ test("no text stands on another or on a line, on any page, wide and narrow", asy
       const { page, troubles, close } = await open(browser, join(folder, name), { width });
       const views = Math.max(1, await page.locator("[data-view]").count());
       for (let view = 0; view < views; view++) {
-        if (view > 0) await page.keyboard.press("]");
-        await page.evaluate(() => new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn))));
+        if (view > 0) {
+          await page.keyboard.press("]");
+          await variantShown(page, view);
+        }
+        await nextFrame(page);
         assert.deepEqual([...(await clashes(page)), ...(await crossed(page))], [], `${name} at ${width}, variant ${view + 1}`);
       }
       const overflow = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
@@ -116,7 +130,8 @@ test("axe finds nothing serious, in light and dark", async () => {
 
 test("without a script the proof and a still picture are there", async () => {
   const { page, close } = await open(browser, file("lost-acked-write-on-failover"), { script: false });
-  assert.match(await page.textContent("h1"), /read X=5 after X=10/);
+  const [shown, expected] = [await page.textContent("h1"), openingHeadline(file("lost-acked-write-on-failover"))];
+  assert.ok(shown.toLowerCase().endsWith(expected.toLowerCase()), shown);
   assert.match(await page.textContent("pre"), /n1/);
   await close();
 });
@@ -135,6 +150,7 @@ test("a hundred thousand operations open quickly and zoom", async () => {
   console.log(`a hundred thousand operations were drawn ${Math.round(drawn)} ms after the page began to load`);
   const before = await page.textContent("h1");
   for (const key of ["0", "+", "+", "+", "ArrowRight", "p"]) await page.keyboard.press(key);
+  await page.waitForFunction(() => location.hash.includes("at=") && !location.hash.includes("from="));
   assert.equal(await page.textContent("h1"), before);
   assert.deepEqual(troubles, []);
   await close();
@@ -150,22 +166,32 @@ async function drag(page, selector, by, meanwhile = async () => {}) {
   await meanwhile();
   await page.mouse.up();
 }
-const says = (page, text) => page.waitForFunction((wanted) => document.querySelector("h1")?.textContent.includes(wanted), text);
+
+/** Waits until the page shows the violation that a report opens with. */
+const showsViolation = (page, name = "lost-acked-write-on-failover") => page.locator(VIOLATION, { hasText: openingHeadline(file(name)) }).waitFor();
+const showsLinearizable = (page) => page.locator(LINEARIZABLE).waitFor();
+
+/** Switches to a variant by its name. */
+async function openVariant(page, name) {
+  const tab = page.getByRole("tab").filter({ hasText: new RegExp(`^${name}(edited)?$`) });
+  await tab.click();
+  await variantShown(page, await tab.getAttribute("data-view"));
+}
 
 test("an operation that is dragged runs at once; undo, reset and the address know the change", async () => {
   const { page, troubles, close } = await open(browser, file("lost-acked-write-on-failover"));
   await drag(page, ".op.want rect", 180, async () => {
-    await says(page, "An order explains every answer");
+    await showsLinearizable(page);
     await page.waitForSelector(".strip .fails", { state: "attached" });
     await page.waitForSelector(".ghost");
   });
   await page.waitForFunction(() => location.hash.includes("changes="));
   await page.waitForSelector(".changes li");
   const again = await open(browser, file("lost-acked-write-on-failover"), { hash: await page.evaluate(() => location.hash) });
-  await says(again.page, "An order explains every answer");
+  await showsLinearizable(again.page);
   await again.close();
-  await page.click("text=Undo");
-  await says(page, "B read X=5");
+  await page.click('[data-do="undo"]');
+  await showsViolation(page);
   assert.deepEqual([...troubles, ...again.troubles], []);
   await close();
 });
@@ -175,9 +201,9 @@ test("each fault says whether it is needed; without a needed one the run is line
   await page.waitForSelector(".dot.idle");
   await page.locator(".fault .dot.idle").first().click();
   await page.waitForSelector(".changes li");
-  await says(page, "B read X=5");
+  await showsViolation(page);
   await page.locator(".fault").first().click();
-  await says(page, "An order explains every answer");
+  await showsLinearizable(page);
   // In one go: the picture is drawn anew whenever the engine has found something out.
   await page.locator(".off").last().press("Enter");
   await page.waitForFunction(() => document.querySelectorAll(".changes li").length === 1);
@@ -199,18 +225,17 @@ test("a slow press counts, though the engine finds something out meanwhile", asy
 
 test("keys move what has the focus; a run that is too large is refused by name", async () => {
   const { page, troubles, close } = await open(browser, file("lost-acked-write-on-failover"));
-  await page.locator(".op.want").focus();
-  await page.keyboard.press("Shift+ArrowRight");
+  await page.locator(".op.want").press("Shift+ArrowRight");
   await page.waitForSelector(".changes li");
   await page.locator(".bench summary").click();
   await page.fill('.fields input[name="seed"]', "7");
   await page.keyboard.press("Enter");
   await page.waitForFunction(() => document.querySelectorAll(".changes li").length === 2);
   await page.keyboard.press("Tab");
-  await page.click("text=raft");
+  await openVariant(page, "raft");
   await page.fill('.fields input[name="duration"]', "100min");
   await page.keyboard.press("Enter");
-  await page.waitForSelector("text=Too large for a page");
+  await page.waitForSelector("text=Too large for the browser");
   assert.deepEqual(troubles, []);
   await close();
 });
@@ -221,14 +246,14 @@ test("a run is shrunk to the smallest that fails in the same way, and back", asy
   const before = await count();
   const address = page.url();
   await page.click("text=Shrink this run");
-  await page.waitForSelector("text=The smallest run that fails in the same way");
+  await page.waitForSelector("text=Shrunk to");
   await page.waitForFunction((most) => document.querySelectorAll(".op").length < most, before);
   assert.match(await page.textContent(".below code"), /^anachron run lost-acked-write-on-failover-smallest\.json /);
   const saved = page.waitForEvent("download");
-  await page.locator(".banner").getByText("Save story").click();
+  await page.locator(".banner").getByText("Save scenario").click();
   assert.equal((await saved).suggestedFilename(), "lost-acked-write-on-failover-smallest.json");
-  await page.click("text=Back to the whole run");
-  await says(page, "B read X=5");
+  await page.click("text=Back to the original run");
+  await showsViolation(page);
   await page.waitForFunction((all) => document.querySelectorAll(".op").length === all, before);
   assert.equal(page.url().split("#")[0], address.split("#")[0]);
   assert.deepEqual(troubles, []);
@@ -237,22 +262,22 @@ test("a run is shrunk to the smallest that fails in the same way, and back", asy
 
 test("a run that went well is asked whether any order of its operations fails", async () => {
   const { page, troubles, close } = await open(browser, file("lock-granted-twice"));
-  await page.click("text=raft");
-  await page.click("text=Can any order of these operations fail?");
-  await page.waitForSelector("text=No. Every order of 4 operations and their messages was tried");
+  await openVariant(page, "raft");
+  await page.click("text=Explore all interleavings");
+  await page.waitForSelector("text=No violation: explored every interleaving of 4 operations");
   assert.deepEqual(troubles, []);
   await close();
 });
 
 test("an order that fails is shown as a run, with a way back", async () => {
   const { page, troubles, close } = await open(browser, file("lost-acked-write-on-failover"));
-  await page.click("text=semi-synchronous");
-  await says(page, "An order explains every answer");
-  await page.click("text=Can any order of these operations fail?");
-  await page.waitForSelector("text=Yes: this order fails after 6 steps");
+  await openVariant(page, "semi-synchronous");
+  await showsLinearizable(page);
+  await page.click("text=Explore all interleavings");
+  await page.waitForSelector("text=Found a violation after 6 steps");
   await page.waitForSelector(".op.got");
-  await page.click("text=Back to the run before");
-  await says(page, "An order explains every answer");
+  await page.click("text=Back to the original run");
+  await showsLinearizable(page);
   assert.deepEqual(troubles, []);
   await close();
 });
@@ -260,17 +285,17 @@ test("an order that fails is shown as a run, with a way back", async () => {
 test("a search that takes too long can be ended", async () => {
   const { page, troubles, close } = await open(browser, file("lost-acked-write-on-failover"));
   await page.click("text=Shrink this run");
-  await page.click("text=Cancel");
+  await page.click('[data-do="cancel"]');
   await page.waitForSelector("text=Shrink this run");
   await page.locator(".fault").first().click();
-  await says(page, "An order explains every answer");
+  await showsLinearizable(page);
   assert.deepEqual(troubles, []);
   await close();
 });
 
 test("a page without the engine is small, and shows the same", async () => {
   const { page, troubles, close } = await open(browser, file("small"));
-  await says(page, "B read X=5");
+  await showsViolation(page, "small");
   assert.equal(await page.locator("text=Shrink this run").count(), 0);
   assert.ok(statSync(file("small")).size < 300_000);
   assert.deepEqual(troubles, []);
@@ -279,9 +304,9 @@ test("a page without the engine is small, and shows the same", async () => {
 
 test("a recorded history is judged anew when a return moves", async () => {
   const { page, troubles, close } = await open(browser, file("recorded"));
-  await says(page, "read");
+  await showsViolation(page, "recorded");
   await drag(page, ".op.got rect", -300);
-  await says(page, "An order explains every answer");
+  await showsLinearizable(page);
   assert.deepEqual(troubles, []);
   await close();
 });

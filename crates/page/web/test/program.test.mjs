@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { open, start } from "./browser.mjs";
+import { openingHeadline, openingView, VIOLATION } from "./report.mjs";
 
 const folder = mkdtempSync(join(tmpdir(), "anachron-"));
 // `python3` may be a script that looks for the interpreter.
@@ -25,16 +26,19 @@ async function tested(context, workload, node, mistake) {
   const faults = ["--nemesis", "partition,kill", "--nemesis-interval", "1"];
   const flags = ["test", "-w", workload, "--time-limit", "4", "--rate", "50", "--node-count", "2", ...faults, "--report", file];
   const ran = spawnSync(process.env.ANACHRON ?? "anachron", [...flags, "--bin", python, "--", program, mistake], { encoding: "utf8" });
-  if (ran.stderr.includes("can't run in virtual time here")) return context.skip(ran.stderr);
+  if (/(can't|cannot) run .*virtual time/.test(ran.stderr)) return context.skip(ran.stderr);
   assert.equal(ran.status, 1, ran.stdout + ran.stderr);
-  return await open(browser, file);
+  return { ...(await open(browser, file)), file };
 }
 
 test("the page of a store of one's own names the wrong answer, and the command that repeats it", async (context) => {
   const opened = await tested(context, "lin-kv", "primary.py", "stale");
   if (!opened) return;
-  const { page, troubles, close } = opened;
-  assert.match(await page.textContent("h1"), /read/);
+  const { page, troubles, close, file } = opened;
+  assert.match(await page.textContent(VIOLATION), /read/);
+  // The trace does not show what these nodes store.
+  const { deck, stage } = openingView(file);
+  assert.doesNotMatch([deck, ...stage.moments.flatMap(({ say }) => say.map(({ text }) => text))].join(" "), /never received/);
   assert.ok((await page.locator(".why li").count()) >= 2);
   assert.match(await page.textContent("body"), /anachron test -w lin-kv/);
   assert.deepEqual(troubles, []);
@@ -44,9 +48,11 @@ test("the page of a store of one's own names the wrong answer, and the command t
 test("the page of another workload has its judge's words, and every message at hand", async (context) => {
   const opened = await tested(context, "kafka", "logs.py", "loses");
   if (!opened) return;
-  const { page, troubles, close } = opened;
-  assert.match(await page.textContent("h1"), /answers? (is|are) wrong/);
-  assert.match(await page.textContent("body"), /has two messages/);
+  const { page, troubles, close, file } = opened;
+  assert.equal(await page.textContent(VIOLATION), openingHeadline(file));
+  const violations = await page.getByRole("region", { name: "Violations" }).locator("li").allTextContents();
+  assert.deepEqual(violations, openingView(file).proof);
+  assert.match(violations.join(" "), /offset/i);
   await page.keyboard.press("ArrowRight");
   await page.waitForSelector(".state");
   assert.deepEqual(troubles, []);

@@ -5,6 +5,7 @@ import { dirname, join, normalize } from "node:path";
 import { after, before, test } from "node:test";
 import { start } from "./browser.mjs";
 import { clashes, crossed } from "./geometry.mjs";
+import { LINEARIZABLE, nextFrame, variantShown } from "./report.mjs";
 import { serve } from "./server.mjs";
 
 const site = process.env.SITE ?? "";
@@ -31,7 +32,9 @@ test("every link leads to a file that is there, and to a heading in it", () => {
 
 test("each question has a folded answer", () => {
   const stories = pages.filter((name) => /^stories.(?!index)/.test(name));
-  const without = stories.filter((name) => text(name).includes("Ask yourself") && !/<details>[^]*To the question above/.test(text(name)));
+  const asking = stories.filter((name) => JSON.parse(text(name.replace(/^stories/, "scenarios").replace(/html$/, "json"))).question !== undefined);
+  const without = asking.filter((name) => !/<details>\s*<summary>[^<]*(question|answer)/i.test(text(name)));
+  assert.ok(asking.length > 0);
   assert.deepEqual(without, []);
   assert.ok(stories.length > 50);
 });
@@ -65,7 +68,7 @@ test("the runs of a chapter are live", async () => {
   await run.scrollIntoViewIfNeeded();
   await run.locator(".dot.idle").waitFor();
   await run.locator(".fault").first().press("Enter");
-  await run.getByText(/An order explains every answer/).waitFor();
+  await run.locator(LINEARIZABLE).waitFor();
   assert.deepEqual(troubles, []);
   await page.close();
 });
@@ -82,7 +85,7 @@ test("runs that come into sight together each get the marks of their faults", as
     return names;
   };
   const alone = await marks(500);
-  assert.equal(alone.filter((name) => /without it|no difference/.test(name)).length, 3);
+  assert.equal(alone.filter((name) => /required for the violation/.test(name)).length, 3);
   assert.deepEqual(await marks(12_000), alone);
 });
 
@@ -97,7 +100,7 @@ test("a run within a text asks for a guess before it says why", async () => {
   assert.equal(await run.locator(".why").isVisible(), false);
   await question.getByRole("button", { name: "No", exact: true }).click();
   await run.locator(".why").waitFor();
-  assert.match(await question.textContent(), /You were right|Not so/);
+  await question.getByText(/^(Correct|Not quite):/).waitFor();
   assert.deepEqual(troubles, []);
   await page.close();
 });
@@ -110,18 +113,22 @@ test("a story has its page, and its address keeps what was changed", async () =>
   await page.close();
 });
 
-/** Holds the operation that the tip names, and moves it along its row until the run works. */
+/** Drags the operation that the tip suggests to a time that the strip marks as linearizable. */
 async function dragUntilItWorks(page, works) {
-  const place = (await page.textContent(".tip")).match(/drag (\d+)/)?.[1];
-  const box = await page.$$eval(".op", (all, number) => all.find((one) => one.querySelector(".num")?.textContent === number).querySelector("rect").getBoundingClientRect().toJSON(), place);
+  const operation = await page.getAttribute(".tip [data-suggested]", "data-suggested");
+  const box = await page.evaluate((index) => document.querySelector(`.op[data-op="${index}"] rect`).getBoundingClientRect().toJSON(), operation);
   const [x, y] = [box.x + 6, box.y + box.height / 2];
-  const figure = await page.locator(".picture").boundingBox();
   await page.mouse.move(x, y);
   await page.mouse.down();
-  for (let to = figure.x + 100; to < figure.x + figure.width; to += 40) {
-    await page.mouse.move(to, y);
-    await page.waitForTimeout(150);
-    if (await works.isVisible()) break;
+  await page.mouse.move(x + 8, y);
+  // The strip is refined as results arrive, so its longest linearizable interval may move.
+  for (let attempt = 0; attempt < 20; attempt++) {
+    const target = await page.waitForFunction(() => {
+      const [longest] = [...document.querySelectorAll(".strip .works")].map((line) => line.getBoundingClientRect()).sort((one, other) => other.width - one.width);
+      return longest === undefined ? false : longest.x + longest.width / 2;
+    });
+    await page.mouse.move((await target.jsonValue()) + 6, y);
+    if (await works.waitFor({ timeout: 2000 }).then(() => true, () => false)) break;
   }
   await page.mouse.up();
 }
@@ -131,9 +138,9 @@ test("in each story of the course one gesture makes the violation vanish", async
   assert.ok(course.length >= 10);
   for (const { id } of course) {
     const { page, troubles } = await open(`stories/${id}.html`);
-    const works = page.locator(".headline", { hasText: "An order explains every answer" });
-    await page.locator(".run .tip", { hasText: "out of the orange part" }).waitFor();
-    if ((await page.textContent(".run .tip")).includes("press")) await page.locator('.fault[aria-label*="without it, an order"]').first().press("Enter");
+    const works = page.locator(LINEARIZABLE);
+    await page.locator(".run .tip", { hasText: "out of the orange interval" }).waitFor();
+    if ((await page.textContent(".run .tip")).includes("to disable it")) await page.locator('.fault[aria-label*=": required for the violation"]').first().press("Enter");
     else await dragUntilItWorks(page, works);
     await works.waitFor();
     assert.deepEqual(troubles, [], id);
@@ -151,8 +158,11 @@ test("in no picture of any story a text stands on another or on a line, wide and
       await page.evaluate(() => document.fonts.ready);
       const views = Math.max(1, await page.locator("[data-view]").count());
       for (let view = 0; view < views; view++) {
-        if (view > 0) await page.keyboard.press("]");
-        await page.evaluate(() => new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn))));
+        if (view > 0) {
+          await page.keyboard.press("]");
+          await variantShown(page, view);
+        }
+        await nextFrame(page);
         assert.deepEqual([...(await clashes(page)), ...(await crossed(page))], [], `${name} at ${width}, variant ${view + 1}`);
       }
     }
@@ -187,8 +197,8 @@ test("where operations meet, their points stand in the order that explains them"
   await exercise.scrollIntoViewIfNeeded();
   await exercise.getByRole("slider").fill("22");
   await exercise.getByText("✓ solved").waitFor();
-  const points = await exercise.locator(".op circle").evaluateAll((circles) =>
-    circles.map((circle) => [Number(circle.parentNode.querySelector(".num").textContent), Number(circle.getAttribute("cx"))]).sort(([one], [other]) => one - other));
+  const points = await exercise.locator(".op .pill + .num").evaluateAll((labels) =>
+    labels.map((label) => [Number(label.textContent.replace("op", "")), Number(label.getAttribute("x"))]).sort(([one], [other]) => one - other));
   assert.equal(points.length, 4);
   assert.deepEqual(points.map(([, along]) => along), points.map(([, along]) => along).toSorted((one, other) => one - other));
   assert.deepEqual(troubles, []);
@@ -202,17 +212,19 @@ test("an exercise says why a try is wrong, keeps what solves it, and its link is
   await exercise.getByRole("button", { name: "Q reads db1" }).click();
   const slider = exercise.getByRole("slider");
   await slider.fill("42");
-  await exercise.getByText("8 ms later").waitFor();
+  await exercise.getByText("starts at 42 ms").waitFor();
+  assert.match(await exercise.locator(".verdict").textContent(), /Not yet\. .*db1/);
+  assert.ok((await exercise.locator(".why li").count()) >= 2);
   await slider.fill("33");
   await exercise.getByText("✓ solved").waitFor();
   await page.getByRole("link", { name: "this link" }).click();
-  await page.getByRole("heading", { name: /^Right answers in this link: 1 of \d+$/ }).waitFor();
+  await page.getByRole("heading", { name: /^Correct answers in this link: 1 of \d+$/ }).waitFor();
   const link = await page.evaluate(() => location.href);
   assert.match(link, /answers\.html#1\.1=3@33-37$/);
-  const list = page.getByRole("textbox", { name: "Links of a class, one a line" });
+  const list = page.getByRole("textbox", { name: "Student links, one per line" });
   await list.fill(`Ann ${link}\nBob x#1.1=3@42-46&1.2=2-3-4-1-5`);
-  await page.getByRole("button", { name: "Judge all" }).click();
-  await page.getByRole("link", { name: "Save as a table" }).waitFor();
+  await page.getByRole("button", { name: "Grade all" }).click();
+  await page.getByRole("link", { name: "Download CSV" }).waitFor();
   assert.deepEqual(await page.locator("section table tbody tr").evaluateAll((rows) => rows.map((row) => row.textContent.slice(0, 5))), ["Ann1 ", "Bob1 "]);
   assert.deepEqual(troubles, []);
   await page.close();
@@ -232,7 +244,7 @@ test("a right answer that a slider only passes is not kept; one at which it rest
     await exercise.getByText("✓ solved").waitFor();
     await setClock(rest);
     await exercise.getByRole("slider").fill("42");
-    await exercise.getByText("8 ms later").waitFor();
+    await exercise.getByText("starts at 42 ms").waitFor();
   };
   await solveAndLeave(100);
   assert.doesNotMatch(await stored(), /1\.1=/);
@@ -248,9 +260,9 @@ test("arrow keys move an operation past another one of its client", async () => 
   await exercise.scrollIntoViewIfNeeded();
   await exercise.getByRole("button", { name: "reader reads 5" }).click();
   await exercise.getByRole("slider").fill("54");
-  await exercise.getByText("begins at 54 ms").waitFor();
+  await exercise.getByText("starts at 54 ms").waitFor();
   await exercise.getByRole("slider").press("ArrowRight");
-  await exercise.getByText("begins at 66 ms").waitFor();
+  await exercise.getByText("starts at 66 ms").waitFor();
   await exercise.getByText("✓ solved").waitFor();
   assert.deepEqual(troubles, []);
   await page.close();
@@ -260,6 +272,7 @@ test("a run is copied as a frame that shows it alone", async () => {
   const { page, troubles } = await open("course/5-why-clocks-are-not-enough.html");
   await page.context().grantPermissions(["clipboard-read", "clipboard-write"], { origin: new URL(address).origin });
   await page.getByRole("button", { name: "Copy frame" }).first().click();
+  await page.getByRole("button", { name: "Copied" }).waitFor();
   const frame = await page.evaluate(() => navigator.clipboard.readText());
   const source = /src="([^"]+)"/.exec(frame)?.[1] ?? "";
   assert.match(source, /\/frames\/lamport-1-5-1\.html/);
@@ -279,7 +292,7 @@ test("the filter knows cures, strategies and systems", async () => {
   const all = await shown("");
   const redis = await shown("redis");
   assert.ok(all > 60 && redis > 0 && redis < all, `${redis} of ${all}`);
-  assert.equal(await shown("no such story"), 0);
-  assert.ok(await page.getByText("No story has all of these words").isVisible());
+  assert.equal(await shown("no-such-scenario"), 0);
+  await page.getByText("No scenarios match this filter").waitFor();
   await page.close();
 });

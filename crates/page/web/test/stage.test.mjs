@@ -93,7 +93,7 @@ test("the address opens a moment; keys go on and back, and out", async () => {
   await page.keyboard.press("ArrowLeft");
   await page.waitForFunction(() => location.hash.includes("moment=5"));
   await page.keyboard.press("End");
-  assert.match(await page.textContent(".say"), /not linearizable/);
+  await page.locator(".say", { hasText: "not linearizable" }).waitFor();
   await page.pdf();
   assert.equal(await page.locator(".sheet").count(), 0, "the sheet for the printer is gone");
   await page.keyboard.press("Escape");

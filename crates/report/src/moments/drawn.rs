@@ -124,10 +124,10 @@ fn text(scene: &Scene<'_>, words: &Words<'_>, journey: &Journey<'_>) -> String {
             |record: &Record| record.end.is_some_and(|end| journey.arrived() == Some(virtual_time(end.0)));
         let own = || {
             let value = carried().find_map(|datum| Some(words.value(datum.values().first()?)));
-            value.unwrap_or_else(|| "answer".to_owned())
+            value.unwrap_or_else(|| "response".to_owned())
         };
         return match record.map(|record| (&record.operation, &record.outcome)) {
-            _ if !journey.is_answer() => "refused".to_owned(),
+            _ if !journey.is_answer() => "rejected".to_owned(),
             Some((Operation::Transaction(_), _)) => "ok".to_owned(),
             Some((_, Outcome::Ok(Reply::Value(_) | Reply::Answer(_)))) if !record.is_some_and(is_taken) => {
                 own()

@@ -1,7 +1,7 @@
 //! Which server gave an answer, and what it did not have then.
 //!
 //! ```text
-//! B reads 5 from n2, which never got 10.             Never
+//! B reads 5 from n2, which never received 10.             Never
 //! B reads 1 from N2, which had not yet applied 2.    NotApplied: it had 2 in its log
 //! ```
 
@@ -32,26 +32,26 @@ pub enum Lack {
 }
 
 impl Lack {
-    /// What stood between the server and the change when it answered: `had not yet got`.
+    /// What stood between the server and the change when it answered: `had not yet received`.
     pub fn then(self) -> &'static str {
         match self {
-            Self::NotYet => "had not yet got",
-            Self::Never => "never got",
+            Self::NotYet => "had not yet received",
+            Self::Never => "never received",
             Self::NotApplied => "had not yet applied",
             Self::Lost | Self::Replaced(_) => "no longer had",
-            Self::NotKept => "did not keep",
+            Self::NotKept => "discarded",
             Self::TooLate => "did not have",
         }
     }
 
-    /// What stands between the server and the change: `never got`.
+    /// What stands between the server and the change: `never received`.
     pub fn now(self) -> &'static str {
         match self {
-            Self::NotYet => "has not yet got",
-            Self::Never => "never got",
+            Self::NotYet => "has not yet received",
+            Self::Never => "never received",
             Self::NotApplied => "has not yet applied",
             Self::Lost | Self::Replaced(_) => "no longer has",
-            Self::NotKept => "did not keep",
+            Self::NotKept => "discarded",
             Self::TooLate => "does not have",
         }
     }
@@ -75,6 +75,10 @@ pub struct Answer {
 impl Scene<'_> {
     /// Why a node does not show a change at some time; nothing if it does.
     pub(super) fn lack(&self, node: NodeId, id: OperationId, at: VirtualTime) -> Option<Lack> {
+        // Without any published state, as with node programs, the trace cannot show that a write is missing.
+        if !self.has_state {
+            return None;
+        }
         let asked = |by: VirtualTime| {
             self.journeys
                 .requests(self.telling.history.record(id).client, id)

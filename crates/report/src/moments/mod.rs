@@ -3,8 +3,8 @@
 //! ```text
 //! 24.1 ms  A writes 10, and only n1 has it.
 //!   35 ms  n1 crashes with the only copy of 10.
-//!   45 ms  An operator makes n2 leader, but it never got 10.
-//!   62 ms  B reads 5 from n2, which never got 10.
+//!   45 ms  An operator promotes n2 to leader, but it never received 10.
+//!   62 ms  B reads 5 from n2, which never received 10.
 //! ```
 //!
 //! No story is known here: everything comes from the trace and the verdict.

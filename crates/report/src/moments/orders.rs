@@ -261,7 +261,7 @@ impl Words<'_> {
             ObjectState::HeldBy(..) => shown,
             _ => match self.history.key_name(key) {
                 "" => shown,
-                name => format!("{} = {shown}", self.short(name)),
+                _ => format!("{} = {shown}", self.object(key, "register")),
             },
         }
     }

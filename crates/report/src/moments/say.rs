@@ -24,9 +24,9 @@ fn count(text: &str) -> usize {
     text.split_whitespace().count()
 }
 
-/// `Both servers`, `All three servers`.
+/// `Both nodes`, `All three nodes`.
 fn everyone(count: usize) -> String {
-    if count == 2 { "Both servers".to_owned() } else { format!("All {} servers", number(count)) }
+    if count == 2 { "Both nodes".to_owned() } else { format!("All {} nodes", number(count)) }
 }
 
 /// The first of these that is short enough; of the last as much as is.
@@ -71,14 +71,14 @@ impl Teller<'_> {
         vec![Part::plain(capital_word(&fit([said])))]
     }
 
-    /// `n1 leads three servers, and x is 0.`
+    /// `n1 leads a cluster of three nodes, and x is 0.`
     fn start(&self) -> String {
         let scene = self.scene;
         let all: Vec<NodeId> = scene.nodes().collect();
         let look = |node: NodeId| scene.look(node, VirtualTime::ZERO);
         let servers = match all.len() {
-            1 => "one server".to_owned(),
-            many => format!("{} servers", number(many)),
+            1 => "one node".to_owned(),
+            many => format!("{} nodes", number(many)),
         };
         let holds = self.initial();
         let and = |said: String| {
@@ -104,21 +104,21 @@ impl Teller<'_> {
         }
         let leaders: Vec<NodeId> = all.iter().copied().filter(|&node| look(node).leads).collect();
         match leaders.as_slice() {
-            several if several.len() > 1 => and(format!("{} take writes", everyone(several.len()))),
+            several if several.len() > 1 => and(format!("{} accept writes", everyone(several.len()))),
             [leader] => {
                 let name = self.words.node(*leader);
                 and(match look(*leader).role {
-                    "leader" => format!("{name} leads {servers}"),
+                    "leader" => format!("{name} leads a cluster of {servers}"),
                     // Who watches over a chain is no part of it.
                     "head" => format!("{name} is the head of a chain"),
-                    role => format!("{name} is the {role} of {servers}"),
+                    role => format!("{name} is the {role} among {servers}"),
                 })
             }
             // Who leads without an election is known from the start.
             _ if scene.leaders.first().is_some_and(|leader| !scene.votes(leader).is_empty()) => {
                 and(format!("{} have no leader yet", capital(&servers)))
             }
-            _ if all.len() == 1 => and("One server starts".to_owned()),
+            _ if all.len() == 1 => and("One node starts".to_owned()),
             _ => and(format!("{} start", capital(&servers))),
         }
     }
@@ -176,9 +176,9 @@ impl Teller<'_> {
         let voters = scene.voters(leader);
         let commanded = scene.commanded.contains(&(leader.at, leader.node));
         let becomes = if commanded {
-            format!("An operator makes {name} {role}")
+            format!("An operator promotes {name} to {role}")
         } else if scene.restarts.contains(&(leader.at, leader.node)) {
-            format!("{name} starts again as {role}")
+            format!("{name} restarts as {role}")
         } else {
             format!("{name} becomes {role}")
         };
@@ -186,13 +186,13 @@ impl Teller<'_> {
             let lacks = self.words.lacks(id, lack);
             return fit([
                 format!("{becomes}, but it {lacks}."),
-                format!("{name} leads, but {lacks}."),
+                format!("{name} takes over, but {lacks}."),
                 format!("{becomes}."),
             ]);
         }
         if voters.is_empty() {
             let term = if leader.term > 0 && !commanded {
-                format!(" of term {}", leader.term)
+                format!(" in term {}", leader.term)
             } else {
                 String::new()
             };
@@ -206,9 +206,13 @@ impl Teller<'_> {
                 format!("all {} votes", number(voters.len()))
             }
         } else {
-            format!("the votes of {}", self.words.nodes(&voters))
+            format!("votes from {}", self.words.nodes(&voters))
         };
-        let wins = if role == "leader" { format!("{name} wins term {}", leader.term) } else { becomes };
+        let wins = if role == "leader" {
+            format!("{name} wins the election for term {}", leader.term)
+        } else {
+            becomes
+        };
         fit([format!("{wins} with {from}."), format!("{wins} with {} votes.", number(voters.len()))])
     }
 
@@ -216,7 +220,7 @@ impl Teller<'_> {
         let name = self.words.node(node);
         let stood = self.scene.candidates.iter().rfind(|stood| stood.node == node && stood.at <= at);
         if stood.is_some_and(|stood| self.scene.commanded.contains(&(stood.at, node))) {
-            return format!("An operator tells {name} to lead, and it asks for votes.");
+            return format!("An operator tells {name} to start an election.");
         }
         // Whoever stands at a message was told to, or has asked the others before.
         let journeys = &self.scene.journeys.all;
@@ -229,10 +233,10 @@ impl Teller<'_> {
             Endpoint::Client(_) => false,
         });
         match if asked { "pre-candidate" } else { stood.map_or("", |stood| stood.role) } {
-            _ if cause.is_some() && !asked => format!("{name} is asked to take over, and asks for votes."),
-            "pre-candidate" if wins => format!("{name} hears no leader, finds support and asks for votes."),
-            _ if wins => format!("{name} hears no leader and asks for votes."),
-            _ => format!("{name} hears no leader and wants to lead, in vain."),
+            _ if cause.is_some() && !asked => format!("{name} is asked to take over and starts an election."),
+            "pre-candidate" if wins => format!("{name} times out, wins the pre-vote and starts an election."),
+            _ if wins => format!("{name} times out waiting for a leader and starts an election."),
+            _ => format!("{name} times out waiting for a leader, but is not elected."),
         }
     }
 
@@ -241,15 +245,17 @@ impl Teller<'_> {
         let telling = self.scene.telling;
         let unanswered = telling.history.records.iter().any(|record| record.outcome == Outcome::Unknown);
         match telling.judgement.decision() {
-            Decision::Undecided => "Whether any order explains these answers is not decided.".to_owned(),
+            Decision::Undecided => {
+                "The checker could not decide whether this history is linearizable.".to_owned()
+            }
             Decision::Linearizable if telling.history.observes_nothing() => {
-                "No client got an answer, so nothing wrong was said.".to_owned()
+                "No operation succeeded, so there is nothing to check.".to_owned()
             }
             Decision::Linearizable if unanswered => {
-                "An order explains every answer that came, so this run is linearizable.".to_owned()
+                "The completed operations have a valid order, so this history is linearizable.".to_owned()
             }
             Decision::Linearizable => {
-                "An order explains every answer, so this run is linearizable.".to_owned()
+                "The operations have a valid order, so this history is linearizable.".to_owned()
             }
             Decision::NotLinearizable => self.no_order(),
         }
@@ -265,27 +271,21 @@ impl Teller<'_> {
         match (all, self.orders.of_changes, breaks) {
             (Some(1), _, Some(step)) if rows[0].steps.len() == 1 => {
                 format!(
-                    "No order allows {}'s answer: not linearizable.",
+                    "{}'s result is invalid in any order: not linearizable.",
                     self.words.client(record(step).client)
                 )
             }
             (Some(1), _, Some(step)) => {
                 let client = self.words.client(record(step).client);
-                fit([
-                    format!(
-                        "Time puts these in one order, and {client}'s answer breaks it: not linearizable."
-                    ),
-                    format!("Only one order is possible, and {client}'s answer breaks it."),
-                ])
-            }
-            (_, Some(changes), Some(_)) if changes > 1 && changes == rows.len() => {
-                let all = if changes == 2 { "both" } else { "all" };
                 format!(
-                    "Time allows {} orders of the changes, and {all} break: not linearizable.",
-                    number(changes)
+                    "{client}'s result contradicts the real-time order, so this history is not linearizable."
                 )
             }
-            _ => "Every order that time allows breaks, so this run is not linearizable.".to_owned(),
+            (_, Some(changes), Some(_)) if changes > 1 && changes == rows.len() => {
+                let all = if changes == 2 { "Both".to_owned() } else { format!("All {}", number(changes)) };
+                format!("{all} possible orders of the updates contradict a result: not linearizable.")
+            }
+            _ => "Every possible order contradicts a result, so this history is not linearizable.".to_owned(),
         }
     }
 }

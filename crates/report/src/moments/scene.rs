@@ -91,6 +91,8 @@ pub(super) struct Scene<'a> {
     steps: Steps,
     /// The nodes that keep what clients write, or are sent it. Others only pass it on, or watch.
     keepers: SortedSet<NodeId>,
+    /// Whether any node publishes its state to the trace.
+    pub(super) has_state: bool,
 }
 
 /// A moment of the history in the trace's time.
@@ -123,6 +125,7 @@ impl<'a> Scene<'a> {
             servers: (0..nodes).map(|_| Server::default()).collect(),
             steps,
             keepers: SortedSet::new(),
+            has_state: telling.events.iter().any(|event| matches!(event.what, Happening::Facts { .. })),
         };
         let mut open = SortedMap::new();
         let told = telling.events.partition_point(|event| event.time <= until);
@@ -287,11 +290,14 @@ impl<'a> Scene<'a> {
 
     /// True if a node has what an operation did: in its log, or in the value that it holds.
     pub(super) fn has(&self, node: NodeId, id: OperationId, at: VirtualTime) -> bool {
-        self.place(node, id, at).is_some()
-            || self.value(node, self.telling.history.record(id).key, at).is_some_and(|held| {
-                left(self.telling, id)
-                    .is_some_and(|value| held.values().into_iter().any(|of| shows(of, value)))
-            })
+        self.place(node, id, at).is_some() || self.shows(node, id, at)
+    }
+
+    /// Returns whether the value that a node stores includes the operation's write. An entry that is only in its log does not count.
+    pub(super) fn shows(&self, node: NodeId, id: OperationId, at: VirtualTime) -> bool {
+        self.value(node, self.telling.history.record(id).key, at).is_some_and(|held| {
+            left(self.telling, id).is_some_and(|value| held.values().into_iter().any(|of| shows(of, value)))
+        })
     }
 
     /// When what a node has of an operation may have changed.

@@ -105,7 +105,7 @@ pub fn servers(telling: &Telling<'_>, moments: &Moments, style: Style) -> Vec<Ve
                     Some(Datum::Holder(holder))
                         if !knows_clients || holder.client.index() >= history.clients.len() =>
                     {
-                        Some((None, "taken".to_owned(), String::new()))
+                        Some((None, "held".to_owned(), String::new()))
                     }
                     _ => words.held(telling, state, key),
                 };

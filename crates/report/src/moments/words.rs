@@ -1,4 +1,4 @@
-//! Operations, nodes and clients in few and plain words: `A writes 10`, `C1 gets the lock`.
+//! Operations, nodes and clients in few and plain words: `A writes 10`, `C1 acquires the lock`.
 
 use anachron_history::{History, Record};
 use anachron_vocabulary::{ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Step, Value};
@@ -55,11 +55,12 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// `x`, `the lock`.
+    /// `x`, `key 5`, `the lock`.
     pub(super) fn object(&self, key: Key, kind: &str) -> String {
         match self.history.key_name(key) {
             "" => format!("the {kind}"),
             name if name == kind => format!("the {kind}"),
+            name if name.chars().all(|c| c.is_ascii_digit()) => format!("key {}", self.short(name)),
             name => self.short(name),
         }
     }
@@ -102,7 +103,7 @@ impl<'a> Words<'a> {
             Operation::Remove(value) => format!("−{}", self.value(value)),
             Operation::Acquire => "lock".to_owned(),
             Operation::Release => "unlock".to_owned(),
-            Operation::Dequeue => "take".to_owned(),
+            Operation::Dequeue => "dequeue".to_owned(),
             Operation::Transaction(steps) => {
                 let changes = steps.iter().filter_map(|step| {
                     Some(format!("{}={}", self.short(step.register()), self.value(step.value()?)))
@@ -118,15 +119,15 @@ impl<'a> Words<'a> {
         let object = |kind| self.object(record.key, kind);
         match &record.operation {
             Operation::Acquire => format!("for {}", object("lock")),
-            Operation::Release | Operation::ReleaseToken(_) => format!("to take {} back", object("lock")),
+            Operation::Release | Operation::ReleaseToken(_) => format!("to release {}", object("lock")),
             Operation::Dequeue => format!("for the next element of {}", object("queue")),
-            Operation::Claim(_) => format!("for the lead of {}", object("database")),
-            Operation::Resign(_) => format!("to take back the lead of {}", object("database")),
+            Operation::Claim(_) => format!("for leadership of {}", object("database")),
+            Operation::Resign(_) => format!("to revoke leadership of {}", object("database")),
             _ => format!("to {}", self.to_do(record)),
         }
     }
 
-    /// What is done, behind `to`: `write 10`, `take the lock`.
+    /// What is done, behind `to`: `write 10`, `acquire the lock`.
     pub(super) fn to_do(&self, record: &Record) -> String {
         let object = |kind| self.object(record.key, kind);
         match &record.operation {
@@ -136,23 +137,23 @@ impl<'a> Words<'a> {
                 format!("change {} from {} to {}", object("register"), self.value(expected), self.value(new))
             }
             Operation::Append(value) => format!("append {}", self.value(value)),
-            Operation::Acquire => format!("take {}", object("lock")),
-            Operation::Release | Operation::ReleaseToken(_) => format!("give {} back", object("lock")),
-            Operation::Enqueue(value) => format!("put {} into {}", self.value(value), object("queue")),
-            Operation::Dequeue => format!("take from {}", object("queue")),
+            Operation::Acquire => format!("acquire {}", object("lock")),
+            Operation::Release | Operation::ReleaseToken(_) => format!("release {}", object("lock")),
+            Operation::Enqueue(value) => format!("add {} to {}", self.value(value), object("queue")),
+            Operation::Dequeue => format!("dequeue from {}", object("queue")),
             Operation::Add(value) => format!("add {} to {}", self.value(value), object("set")),
             Operation::Remove(value) => format!("remove {} from {}", self.value(value), object("set")),
             Operation::Contains(value) => format!("look for {} in {}", self.value(value), object("set")),
             Operation::Increment(amount) => format!("add {amount} to {}", object("counter")),
             Operation::Delete => format!("delete {}", object("register")),
-            Operation::Claim(_) => format!("take the lead of {}", object("database")),
-            Operation::Resign(_) => format!("give up the lead of {}", object("database")),
+            Operation::Claim(_) => format!("claim leadership of {}", object("database")),
+            Operation::Resign(_) => format!("give up leadership of {}", object("database")),
             Operation::Transaction(_) => "commit a transaction".to_owned(),
-            other => format!("do its {}", other.name().replace('-', " ")),
+            other => format!("call {}", other.name().replace('-', " ")),
         }
     }
 
-    /// What a client did and learnt: `A writes 10`, `C2 takes 1 from the queue`. `from` is ` from n2` where that is to be said.
+    /// What a client did and learnt: `A writes 10`, `C2 dequeues 1 from the queue`. `from` is ` from n2` where that is to be said.
     pub(super) fn did(&self, id: OperationId, from: &str) -> String {
         let record = self.history.record(id);
         let client = self.client(record.client);
@@ -170,20 +171,20 @@ impl<'a> Words<'a> {
             (Operation::CompareAndSet { expected, .. }, _) if !yes => {
                 format!("finds that {} is not {}", object("register"), self.value(expected))
             }
-            (Operation::Acquire, _) => format!("gets {}", object("lock")),
+            (Operation::Acquire, _) => format!("acquires {}", object("lock")),
             (Operation::Dequeue, Some(Value::Null)) => format!("finds {} empty", object("queue")),
             (Operation::Dequeue, Some(value)) => {
-                format!("takes {} from {}", self.value(value), object("queue"))
+                format!("dequeues {} from {}", self.value(value), object("queue"))
             }
             (Operation::Add(value), _) if !yes => {
-                format!("hears that {} was in {} already", self.value(value), object("set"))
+                format!("finds that {} is already in {}", self.value(value), object("set"))
             }
             (Operation::Remove(value), _) if !yes => {
                 format!("finds no {} to remove from {}", self.value(value), object("set"))
             }
             (Operation::Contains(value), _) => {
                 let not = if yes { "" } else { "not " };
-                format!("hears{from} that {} is {not}in {}", self.value(value), object("set"))
+                format!("learns{from} that {} is {not}in {}", self.value(value), object("set"))
             }
             (Operation::Increment(amount), Some(sum)) => {
                 format!("adds {amount} to {} and gets {}", object("counter"), self.value(sum))
@@ -191,23 +192,27 @@ impl<'a> Words<'a> {
             (Operation::Claim(value), _)
                 if *value == Value::from(self.history.client_name(record.client)) =>
             {
-                format!("{} {}", if yes { "becomes leader of" } else { "may not lead" }, object("database"))
+                format!(
+                    "{} {}",
+                    if yes { "becomes leader of" } else { "fails to become leader of" },
+                    object("database")
+                )
             }
-            (Operation::Claim(value), _) if !yes => format!("can't make {} leader", self.value(value)),
+            (Operation::Claim(value), _) if !yes => format!("fails to make {} leader", self.value(value)),
             (Operation::Resign(value), _) if !yes => {
                 let own = *value == Value::from(self.history.client_name(record.client));
                 let who = if own { "it".to_owned() } else { self.value(value) };
-                format!("hears that {who} did not lead {}", object("database"))
+                format!("learns that {who} is not the leader of {}", object("database"))
             }
             (Operation::Transaction(steps), found) => self.transaction(steps, found) + from,
             (_, Some(value)) if record.operation.is_read() => format!("reads {}{from}", self.value(value)),
-            _ if !yes => format!("can't {}", self.to_do(record)),
+            _ if !yes => format!("fails to {}", self.to_do(record)),
             _ => third_person(&self.to_do(record)),
         };
         format!("{client} {said}")
     }
 
-    /// What the answer to a change says, by itself: `1 is written`, `x went from 0 to 1`. The change may have been made long before.
+    /// What the answer to a change says, by itself: `1 is written`, `x changed from 0 to 1`. The change may have been made long before.
     pub(super) fn heard(&self, record: &Record) -> Option<String> {
         let object = self.object(record.key, "register");
         Some(match (&record.operation, &record.outcome) {
@@ -215,7 +220,7 @@ impl<'a> Words<'a> {
                 format!("{} is written", self.assigned(record.key, value))
             }
             (Operation::CompareAndSet { expected, new }, Outcome::Ok(Reply::Answer(true))) => {
-                format!("{object} went from {} to {}", self.value(expected), self.value(new))
+                format!("{object} changed from {} to {}", self.value(expected), self.value(new))
             }
             (Operation::CompareAndSet { expected, .. }, Outcome::Ok(Reply::Answer(false))) => {
                 format!("{object} is not {}", self.value(expected))
@@ -246,15 +251,15 @@ impl<'a> Words<'a> {
         }
     }
 
-    /// What a node lacks that does not have an operation: `never got 10`, `does not know that C1 has the lock`.
+    /// What a node lacks that does not have an operation: `never received 10`, `does not know that C1 holds the lock`.
     pub(super) fn lacks(&self, id: OperationId, lack: Lack) -> String {
-        self.lack(id, lack.now(), ["does not know that", "has", "leads"], "the lock")
+        self.lack(id, lack.now(), ["does not know that", "holds", "is the leader"], "the lock")
     }
 
-    /// The same of a node that has answered in the meantime, where the sentence has named the lock: `had not yet got 10`, `did not know
-    /// that C1 had it`.
+    /// The same of a node that has answered in the meantime, where the sentence has named the lock: `had not yet received 10`, `did not know
+    /// that C1 held it`.
     pub(super) fn lacked(&self, id: OperationId, lack: Lack) -> String {
-        self.lack(id, lack.then(), ["did not know that", "had", "led"], "it")
+        self.lack(id, lack.then(), ["did not know that", "held", "was the leader"], "it")
     }
 
     fn lack(&self, id: OperationId, verb: &str, [ignores, has, leads]: [&str; 3], lock: &str) -> String {
@@ -268,16 +273,16 @@ impl<'a> Words<'a> {
                 format!("{verb} {}", self.value(value))
             }
             Operation::Acquire => format!("{ignores} {client} {has} {lock}"),
-            Operation::Release => format!("{ignores} {client} gave {lock} back"),
+            Operation::Release => format!("{ignores} {client} released {lock}"),
             Operation::Dequeue => match &record.outcome {
                 Outcome::Ok(Reply::Value(value)) if *value != Value::Null => {
-                    format!("{ignores} {client} took {}", self.value(value))
+                    format!("{ignores} {client} dequeued {}", self.value(value))
                 }
-                _ => format!("{verb} what {client} did"),
+                _ => format!("{verb} {client}'s update"),
             },
             Operation::Remove(value) => format!("{ignores} {} was removed", self.value(value)),
             Operation::Claim(value) => format!("{ignores} {} {leads}", self.value(value)),
-            _ => format!("{verb} what {client} did"),
+            _ => format!("{verb} {client}'s update"),
         }
     }
 }

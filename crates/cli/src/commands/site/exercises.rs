@@ -67,7 +67,7 @@ impl Exercises {
             .unwrap_or_default();
         Some(format!(
             "<section class=\"exercise\" id=\"exercise-{id}\" aria-labelledby=\"ask-{id}\"><h3 id=\"ask-{id}\">{ask}</h3>{note}\
-             <p class=\"needs\">This exercise needs JavaScript.</p>{}</section>\n",
+             <p class=\"needs\">This exercise requires JavaScript.</p>{}</section>\n",
             data(exercise)
         ))
     }
@@ -75,7 +75,7 @@ impl Exercises {
     /// The page that judges the answers of a link.
     pub(super) fn answers(&self) -> Rendered {
         let mut body = String::from(
-            "<div class=\"judged\" data-answers><h1>Answers</h1><p>This page needs JavaScript.</p>",
+            "<div class=\"judged\" data-answers><h1>Answers</h1><p>This page requires JavaScript.</p>",
         );
         writeln!(body, "{}</div>", data(&Json::Array(self.all.clone()))).expect("a string takes everything");
         Rendered::new("Answers".to_owned(), body)

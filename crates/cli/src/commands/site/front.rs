@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::exercises::Exercises;
 use super::markdown::{Rendered, escaped};
 use super::runs::figure;
-use super::{Shelf, address};
+use super::{Shelf, address, scenario_title};
 use crate::exit::Failure;
 use crate::source::{self, Source};
 
@@ -34,11 +34,11 @@ pub(super) fn first(shelf: &Shelf, exercises: &Exercises) -> Result<Rendered, Fa
     let then =
         shelf.chapters.first().map_or_else(|| "stories/index.html".to_owned(), |(name, _)| address(name));
     let mut out = format!(
-        "<p class=\"lead\">Learn why storage with several copies gives wrong answers, on runs that you can stop, break and mend.</p>\n\
-         <section aria-label=\"A run with a question\" data-answer=\"5\" data-next=\"May a store do that?\">\n\
-         <div class=\"ask\"><h1>The store said “ok” to 10. What will C read?</h1>\
+        "<p class=\"lead\">Learn how replicated databases go wrong, with simulations that you can pause, break and fix.</p>\n\
+         <section aria-label=\"Interactive example\" data-answer=\"5\" data-next=\"Is that allowed?\">\n\
+         <div class=\"ask\"><h1>The write of 10 was acknowledged. What will C read?</h1>\
          <div class=\"guesses\"><button type=\"button\" value=\"10\">10</button><button type=\"button\" value=\"5\">5</button>\
-         <a href=\"{then}\" hidden>Read on</a></div></div>\n{run}</section>\n"
+         <a href=\"{then}\" hidden>Find out</a></div></div>\n{run}</section>\n"
     );
     if !shelf.chapters.is_empty() {
         out += &path(shelf, exercises);
@@ -46,24 +46,24 @@ pub(super) fn first(shelf: &Shelf, exercises: &Exercises) -> Result<Rendered, Fa
     let count = shelf.stories.len();
     write!(
         out,
-        "<div class=\"find\"><h2 id=\"stories\">{count} stories of what goes wrong</h2>{FILTER}</div>\n{}",
+        "<div class=\"find\"><h2 id=\"stories\">{count} failure scenarios</h2>{FILTER}</div>\n{}",
         themes(shelf, "stories/")
     )
     .expect("a string takes everything");
-    out += "<h2 id=\"teachers\">For teachers</h2>\n<p>Each run here has a link, and a frame for your own pages and slides. Answers to exercises are \
-            judged again on <a href=\"answers.html\">a page of yours</a>. <a href=\"teaching.html\">Teaching with this site</a> has a lecture and a lab, \
-            and shows how to add stories of your own.</p>\n\
-            <h2 id=\"home\">At home</h2>\n<p>All of this runs in a terminal, too, with files that you write yourself: \
-            <a href=\"course/index.html\">how to begin</a>.</p>\n";
+    out += "<h2 id=\"teachers\">For instructors</h2>\n<p>You can link to any run, or embed it in your own pages and slides. Students submit their answers \
+            as links, which you can grade on the <a href=\"answers.html\">answers page</a>. The <a href=\"teaching.html\">teaching guide</a> has a lecture plan \
+            and a lab, and explains how to add your own scenarios.</p>\n\
+            <h2 id=\"home\">Run it locally</h2>\n<p>Every scenario also runs from the command line, where you can write your own. To get started, see the \
+            <a href=\"course/index.html\">course introduction</a>.</p>\n";
     Ok(Rendered::new("Linearizable storage".to_owned(), out))
 }
 
-const FILTER: &str = "<input type=\"search\" data-filter placeholder=\"raft, redis, clock, lock …\" aria-label=\"Show only stories with these words\">";
+const FILTER: &str = "<input type=\"search\" data-filter placeholder=\"raft, redis, clock, lock…\" aria-label=\"Filter scenarios\">";
 
 /// The chapters, each with what one can do afterwards, how long it takes, and its exercises.
 fn path(shelf: &Shelf, exercises: &Exercises) -> String {
     let mut out = String::from(
-        "<h2 id=\"course\">The course</h2>\n<p class=\"dim\">For people who can program and know nothing yet of distributed systems. Take the chapters in order.</p>\n<ol class=\"path\">\n",
+        "<h2 id=\"course\">The course</h2>\n<p class=\"dim\">For programmers who are new to distributed systems. Read the chapters in order.</p>\n<ol class=\"path\">\n",
     );
     for (name, text) in &shelf.chapters {
         let title = title(text);
@@ -124,16 +124,16 @@ pub(super) fn onward(shelf: &Shelf, number: usize) -> String {
 /// The page of all stories.
 pub(super) fn stories(shelf: &Shelf) -> Rendered {
     let body = format!(
-        "<h1>{} stories</h1>\n<p>Every story is an anomaly with its cure. Each page has the run: change it.</p>\n<p class=\"find\">{FILTER}</p>\n{}",
+        "<h1>{} scenarios</h1>\n<p>Each scenario shows a failure and how to fix it, with a simulation that you can edit.</p>\n<p class=\"find\">{FILTER}</p>\n{}",
         shelf.stories.len(),
         themes(shelf, "")
     );
-    Rendered::new("Stories".to_owned(), body)
+    Rendered::new("Scenarios".to_owned(), body)
 }
 
 /// The stories in their groups: those of the reader's own folder first.
 fn themes(shelf: &Shelf, folder: &str) -> String {
-    const OTHERS: &str = "More stories";
+    const OTHERS: &str = "Other scenarios";
     let (own, catalogue) = shelf.stories.split_at(shelf.own);
     let theme =
         |story: &Source, without: &str| story.scenario.theme.clone().unwrap_or_else(|| without.to_owned());
@@ -143,7 +143,7 @@ fn themes(shelf: &Shelf, folder: &str) -> String {
         None => groups.push((theme, vec![story])),
     };
     for story in own {
-        add(theme(story, "Stories of this class"), story);
+        add(theme(story, "Scenarios for this class"), story);
     }
     for (known, _) in THEMES {
         catalogue
@@ -171,7 +171,7 @@ fn themes(shelf: &Shelf, folder: &str) -> String {
         }
         out += "</ul></section>\n";
     }
-    out + "</div>\n<p class=\"none\" hidden>No story has all of these words.</p>\n"
+    out + "</div>\n<p class=\"none\" hidden>No scenarios match this filter.</p>\n"
 }
 
 /// A story, with the words that the filter knows beside those that are seen.
@@ -179,17 +179,17 @@ fn entry(story: &Source, folder: &str) -> String {
     let scenario = &story.scenario;
     let lesson = scenario.lesson.as_deref().unwrap_or(&scenario.story);
     let said = lesson.split("; ").next().unwrap_or_default().trim_end_matches('.');
+    let summary = if said.is_empty() { String::new() } else { format!("<span>{}.</span>", escaped(said)) };
     let mut words = vec![scenario.id.as_str(), scenario.model.name()];
     words.extend(scenario.cure.as_deref());
     words
         .extend(scenario.variants.iter().flat_map(|variant| [variant.name.as_str(), variant.title.as_str()]));
     words.extend(scenario.in_practice.iter().map(|met| met.system.as_str()));
     format!(
-        "<li data-words=\"{}\"><a href=\"{folder}{}.html\">{}</a><span>{}.</span></li>\n",
+        "<li data-words=\"{}\"><a href=\"{folder}{}.html\">{}</a>{summary}</li>\n",
         escaped(&words.join(" ")).replace('"', "&quot;"),
         scenario.id,
-        escaped(&scenario.title),
-        escaped(said)
+        escaped(scenario_title(story))
     )
 }
 

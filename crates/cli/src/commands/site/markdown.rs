@@ -3,7 +3,7 @@
 //! ```text
 //! [chapter 7](7-consensus.md#raft)   ─▶ <a href="7-consensus.html#raft">
 //! `lamport-1-5-1`                    ─▶ <a href="../stories/lamport-1-5-1.html"><code>…
-//! [the code](../../crates/sim)       ─▶ the code: the site does not have it
+//! [the code](../../crates/sim)       ─▶ the code (<code>crates/sim</code> in the repository)
 //! ```
 //!
 //! The repository shows what a terminal prints, and the site a picture. Where a sentence has to name what is seen, each has its own:
@@ -21,7 +21,7 @@
 use pulldown_cmark::{CodeBlockKind, CowStr, Event, HeadingLevel, Options, Parser, Tag, TagEnd, html};
 
 use super::exercises::Exercises;
-use super::{DATA, Shelf, address};
+use super::{CHAPTERS, DATA, Shelf, address};
 use crate::exit::Failure;
 
 /// A page without what stands around it on the site.
@@ -75,7 +75,8 @@ pub(super) fn render(
     let mut events: Vec<Event<'_>> = Vec::new();
     let mut parser = Parser::new_ext(text, options);
     let mut title = String::new();
-    let mut links: Vec<bool> = Vec::new();
+    // What closes each open link.
+    let mut links: Vec<Option<Event<'_>>> = Vec::new();
     let mut contents: Vec<(String, String)> = Vec::new();
     while let Some(event) = parser.next() {
         match event {
@@ -109,17 +110,14 @@ pub(super) fn render(
                 }
             }
             Event::Start(Tag::Link { link_type, dest_url, title, id }) => {
-                let target = target(&dest_url, name, shelf);
-                links.push(target.is_some());
-                if let Some(target) = target {
+                if let Some(target) = target(&dest_url, name, shelf) {
                     events.push(Event::Start(Tag::Link { link_type, dest_url: target.into(), title, id }));
+                    links.push(Some(Event::End(TagEnd::Link)));
+                } else {
+                    links.push(repository_note(&dest_url, name).map(|note| Event::InlineHtml(note.into())));
                 }
             }
-            Event::End(TagEnd::Link) => {
-                if links.pop() == Some(true) {
-                    events.push(event);
-                }
-            }
+            Event::End(TagEnd::Link) => events.extend(links.pop().flatten()),
             Event::Code(word) if links.is_empty() && shelf.has_story(&word) => {
                 let top = if address(name).contains('/') { "../" } else { "" };
                 events.push(Event::Html(
@@ -173,13 +171,8 @@ fn anchor(heading: &str) -> String {
     kept.flat_map(char::to_lowercase).map(|c| if c == ' ' { '-' } else { c }).collect()
 }
 
-/// Where a link of a page leads on the site; `None` if the site does not have that.
-fn target(link: &CowStr<'_>, name: &str, shelf: &Shelf) -> Option<String> {
-    if link.starts_with("https://") || link.starts_with('#') {
-        return Some(link.to_string());
-    }
-    let (path, place) =
-        link.split_once('#').map_or((link.as_ref(), None), |(path, place)| (path, Some(place)));
+/// Resolves a relative link in the page `docs/{name}` to a path from the root of the repository.
+fn repository_path(path: &str, name: &str) -> String {
     let mut folders: Vec<&str> = std::iter::once("docs").chain(name.split('/')).collect();
     folders.pop();
     for part in path.split('/').filter(|part| !part.is_empty()) {
@@ -188,7 +181,27 @@ fn target(link: &CowStr<'_>, name: &str, shelf: &Shelf) -> Option<String> {
             part => folders.push(part),
         }
     }
-    let found = folders.join("/");
+    folders.join("/")
+}
+
+/// Returns the HTML that says where to find the target of a link that the site lacks. An omitted chapter needs none.
+fn repository_note(link: &str, name: &str) -> Option<String> {
+    if link.contains(':') {
+        return Some(format!(" (<code>{}</code>)", escaped(link)));
+    }
+    let path = repository_path(link.split('#').next().unwrap_or_default(), name);
+    let is_chapter = CHAPTERS.iter().any(|(chapter, _)| path.strip_prefix("docs/") == Some(chapter));
+    (!is_chapter).then(|| format!(" (<code>{}</code> in the repository)", escaped(&path)))
+}
+
+/// Where a link of a page leads on the site; `None` if the site does not have that.
+fn target(link: &CowStr<'_>, name: &str, shelf: &Shelf) -> Option<String> {
+    if link.starts_with("https://") || link.starts_with('#') {
+        return Some(link.to_string());
+    }
+    let (path, place) =
+        link.split_once('#').map_or((link.as_ref(), None), |(path, place)| (path, Some(place)));
+    let found = repository_path(path, name);
     let top = if address(name).contains('/') { "../" } else { "" };
     let to = match found.strip_prefix("docs/") {
         Some("catalogue.md") => match place {
@@ -245,6 +258,16 @@ mod tests {
         let text = "[one](1-linearizability.md), [five](5-why-clocks-are-not-enough.md)";
         let Rendered { body, .. } = rendered(text, "course/7-consensus.md");
         assert_eq!(body, "<p><a href=\"../course/1-linearizability.html\">one</a>, five</p>\n");
+    }
+
+    #[test]
+    fn a_page_that_the_site_lacks_is_named_by_its_path() {
+        let Rendered { body, .. } =
+            rendered("See [finding bugs](../guides/find-bugs.md#limits).", "course/7-consensus.md");
+        assert_eq!(
+            body,
+            "<p>See finding bugs (<code>docs/guides/find-bugs.md</code> in the repository).</p>\n"
+        );
     }
 
     #[test]

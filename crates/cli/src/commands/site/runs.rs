@@ -13,7 +13,7 @@ use anachron_vocabulary::Value;
 
 use super::super::page;
 use super::markdown::escaped;
-use super::{DATA, Shelf};
+use super::{DATA, Shelf, scenario_title};
 use crate::exit::Failure;
 use crate::source::{self, Source};
 
@@ -48,7 +48,7 @@ impl<'s> Runs<'s> {
         }
         let text = escaped(console);
         Ok(Some(format!(
-            "{figures}<details><summary>The same in a terminal</summary><pre><code>{text}</code></pre></details>\n"
+            "{figures}<details><summary>Terminal output</summary><pre><code>{text}</code></pre></details>\n"
         )))
     }
 
@@ -66,7 +66,7 @@ impl<'s> Runs<'s> {
             return Ok(known.clone());
         }
         let figure = figure(source, variant)?;
-        let title = escaped(&source.scenario.title);
+        let title = escaped(scenario_title(source));
         let told = format!("<div class=\"told\" data-story=\"{id}\" data-title=\"{title}\">{figure}</div>\n");
         self.known.insert(key, told.clone());
         Ok(told)

@@ -14,9 +14,9 @@ pub(super) struct Place<'p> {
 }
 
 const LINKS: [(&str, &str); 4] = [
-    ("index.html", "Start"),
+    ("index.html", "Home"),
     ("course/index.html", "Course"),
-    ("stories/index.html", "Stories"),
+    ("stories/index.html", "Scenarios"),
     ("course/glossary.html", "Glossary"),
 ];
 
@@ -41,14 +41,13 @@ pub(super) fn page(place: &Place<'_>, rendered: &Rendered, after: &str) -> Vec<u
         writeln!(
             out,
             "<main class=\"text frame\">\n<h1 class=\"unseen\">{title}</h1>\n{}\
-             <p class=\"share\"><a href=\"{story}\" target=\"_blank\" rel=\"noopener\">The story of this run</a></p>\n</main>\n</html>",
+             <p class=\"share\"><a href=\"{story}\" target=\"_blank\" rel=\"noopener\">About this scenario</a></p>\n</main>\n</html>",
             rendered.body
         )
         .expect("a string takes everything");
         return out.into_bytes();
     }
-    out +=
-        "<a class=\"skip\" href=\"#main\">To the text</a>\n<header><b>Anachron</b><nav aria-label=\"Site\">";
+    out += "<a class=\"skip\" href=\"#main\">Skip to content</a>\n<header><b>Anachron</b><nav aria-label=\"Site\">";
     for (link, name) in LINKS {
         let here = if link == *at { " aria-current=\"page\"" } else { "" };
         write!(out, "<a href=\"{top}{link}\"{here}>{name}</a>").expect("a string takes everything");

@@ -23,7 +23,7 @@ function horizon(exercise: Exclude<Exercise, { kind: "settings" }>): number {
 /** A picture that only tells what was asked when: it takes no side. */
 function neutral(view: View): View {
   const labels = view.labels.map((label) => (label.value === '"?"' ? { ...label, value: "?" } : label));
-  return { ...view, labels, numbered: [], tones: [], points: [], later: [], cycle: [], headline: [{ text: "When each operation was called and returned", tone: "" }] };
+  return { ...view, labels, numbered: [], tones: [], points: [], later: [], cycle: [], headline: [{ text: "Call and return times of the operations", tone: "" }] };
 }
 
 export class Desk {
@@ -123,7 +123,7 @@ export class Desk {
     if (solved) parts.push(make("p", {}, exercise.done));
     this.said.replaceChildren(...parts);
     const isKept = kept().has(exercise.id);
-    this.state.textContent = solved ? "✓ solved" : isKept ? "✓ solved before" : "";
+    this.state.textContent = solved ? "✓ solved" : isKept ? "✓ solved earlier" : "";
     this.root.classList.toggle("solved", solved);
   }
 
@@ -145,7 +145,7 @@ export class Desk {
     slider.value = String(ends ? end : call);
     slider.setAttribute("aria-valuetext", `${slider.value} ms`);
     const text = label.querySelector("span");
-    if (text !== null) text.textContent = `“${called(operation)}” ${ends ? "returns" : "begins"} at ${slider.value} ms`;
+    if (text !== null) text.textContent = `“${called(operation)}” ${ends ? "returns" : "starts"} at ${slider.value} ms`;
   }
 
   /** Where the held operation stands. */
@@ -198,11 +198,11 @@ export class Desk {
           return make("button", { type: "button", class: "chip", "data-hold": index + 1 }, isSecond ? `${said} again` : said);
         });
         const slider = make("label", { class: "slider" }, make("span"), make("input", { type: "range", min: 0, step: 1 }));
-        controls.append(...(exercise.only === undefined ? [make("p", { class: "dim" }, "Drag an operation along its line, or choose it here:"), make("div", { class: "chips" }, ...names)] : []), slider);
+        controls.append(...(exercise.only === undefined ? [make("p", { class: "dim" }, "Drag an operation along the timeline, or select it here:"), make("div", { class: "chips" }, ...names)] : []), slider);
         break;
       }
       case "order":
-        controls.append(make("p", { class: "dim" }, "Drag the cards, or use their arrows."), make("ol", { class: "cards" }));
+        controls.append(make("p", { class: "dim" }, "Drag the cards, or use the arrows to reorder them."), make("ol", { class: "cards" }));
         break;
       case "which":
         controls.append(...exercise.values.map((value, index) => this.choice("checkbox", String(index + 1), typeof value === "string" ? value : JSON.stringify(value), this.answer.split("-"))));
@@ -306,7 +306,7 @@ export class Desk {
       const operation = at(exercise.operations, Number(number) - 1);
       const said = called(operation);
       const arrow = (sign: string, by: number, word: string): HTMLButtonElement => {
-        const button = make("button", { type: "button", "data-card": number, "data-by": by, "aria-label": `${said}: ${word}` }, sign);
+        const button = make("button", { type: "button", "data-card": number, "data-by": by, "aria-label": `${said}: move ${word}` }, sign);
         button.disabled = place + by < 0 || place + by >= all.length;
         return button;
       };

@@ -19,7 +19,7 @@ function loaded(address: string): Promise<string> {
     const script = make("script", { src: address });
     script.addEventListener("load", () => done(globalThis.anachronEngine ?? ""));
     script.addEventListener("error", () => {
-      refuse(new Error(`${address} did not load`));
+      refuse(new Error(`failed to load ${address}`));
       // Many questions wait for it: they don't ask the host one by one.
       setTimeout(() => (coming = undefined), PAUSE);
     });

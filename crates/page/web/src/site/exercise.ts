@@ -107,7 +107,7 @@ export interface Judged {
 /** Asks the engine. A question that came too late has no answer. */
 export type Ask = <T>(request: object) => Promise<T>;
 
-const FITS = "An order explains every answer.";
+const FITS = "The history is linearizable.";
 
 /** The answer that an exercise begins with: nothing is changed. */
 export function start(exercise: Exercise): string {
@@ -141,7 +141,7 @@ export async function judge(exercise: Exercise, answer: string, ask: Ask): Promi
 }
 
 const senseless = (said: string): Judged => ({ solved: false, said, why: [] });
-const UNREADABLE = senseless("This is no answer to this exercise.");
+const UNREADABLE = senseless("This is not a valid answer to this exercise.");
 
 /** The numbers of `2-3-4`, if they are places in a list of this length. */
 function places(text: string, length: number): number[] | undefined {
@@ -202,7 +202,7 @@ async function moved(exercise: Move, answer: string, ask: Ask): Promise<Judged> 
   if (answer !== "0" && (move === undefined || !allowed(exercise, move))) return UNREADABLE;
   const operations = withMove(exercise, move);
   const busy = operations.find((one) => operations.some((other) => other !== one && other.client === one.client && other.call <= one.call && (other.return ?? Infinity) >= one.call));
-  if (busy !== undefined) return senseless(`${busy.client} has one operation at a time.`);
+  if (busy !== undefined) return senseless(`${busy.client} can run only one operation at a time.`);
   const judged = await weigh(exercise, operations, ask);
   if (!judged.solved || move === undefined || exercise.least !== true) return judged;
   // A millisecond less must not do.
@@ -210,7 +210,7 @@ async function moved(exercise: Move, answer: string, ask: Ask): Promise<Judged> 
   const nearer = (now: number, was: number | null): number => now - Math.sign(now - (was ?? now));
   const less = { ...move, call: nearer(move.call, before.call), end: nearer(move.end, before.return) };
   const enough = await weigh(exercise, withMove(exercise, less), ask);
-  return enough.solved ? { ...judged, solved: false, said: "That works, and so does a smaller change.", nearly: true } : judged;
+  return enough.solved ? { ...judged, solved: false, said: "That works, but a smaller change is enough.", nearly: true } : judged;
 }
 
 const VERBS: Record<string, string> = { write: "writes", read: "reads", acquire: "acquires", release: "releases" };
@@ -240,14 +240,14 @@ async function ordered(exercise: Order, answer: string, ask: Ask): Promise<Judge
   const first = one === undefined ? undefined : overBefore(one, early);
   if (one !== undefined && first !== undefined && early <= placed) {
     const over = first.return ?? 0;
-    return { solved: false, said: `${called(one)} too early.`, why: [`“${called(first)}” was over at ${over} ms, ${one.call - over} ms before “${called(one)}” began. So it comes first.`], placed: early, held: held.slice(0, early) };
+    return { solved: false, said: `“${called(one)}” is too early in the order.`, why: [`“${called(first)}” returned at ${over} ms, ${one.call - over} ms before “${called(one)}” was called, so it must come first.`], placed: early, held: held.slice(0, early) };
   }
   if (said !== "") {
     const one = at(row, placed);
     const state = placed === 0 ? JSON.stringify(exercise.initial ?? null) : at(held, placed - 1);
-    return { solved: false, said: `${one.client} can’t stand here.`, why: [`${called(one)}, but ${one.key ?? "x"} is ${state} at this point.`], placed, held: held.slice(0, placed) };
+    return { solved: false, said: `${one.client}’s operation cannot go here.`, why: [`${called(one)}, but ${one.key ?? "x"} is ${state} at this point.`], placed, held: held.slice(0, placed) };
   }
-  return { solved: true, said: "This order explains every answer.", why: [], placed: row.length, held };
+  return { solved: true, said: "Every result is valid in this order.", why: [], placed: row.length, held };
 }
 
 async function chosen(exercise: Which, answer: string, ask: Ask): Promise<Judged> {
@@ -263,8 +263,8 @@ async function chosen(exercise: Which, answer: string, ask: Ask): Promise<Judged
     if (!isChosen && judged.solved) missing++;
   }
   if (chosen.length === 0) return senseless("");
-  if (missing > 0) return senseless(`That fits. ${missing === 1 ? "One more value does" : `${missing} more values do`}, too.`);
-  return { solved: true, said: "These, and no others.", why: [] };
+  if (missing > 0) return senseless(`Correct so far, but ${missing === 1 ? "one more value is" : `${missing} more values are`} possible.`);
+  return { solved: true, said: "These are all the possible values.", why: [] };
 }
 
 async function corrected(exercise: Answer, answer: string, ask: Ask): Promise<Judged> {
@@ -316,7 +316,7 @@ async function tried(exercise: Settings, values: string[], ask: Ask): Promise<Ju
   const { view } = await ask<{ view: View }>({ do: "run", ...request, seed });
   const silent = !view.operations.outcome.includes("o");
   const judged = told(view, exercise.goal === "silent" ? silent : view.verdict === wanted);
-  return silent ? { ...judged, said: "No client got an answer.", why: [] } : judged;
+  return silent ? { ...judged, said: "No operation succeeded.", why: [] } : judged;
 }
 
 async function set(exercise: Settings, answer: string, ask: Ask): Promise<Judged> {
@@ -326,7 +326,7 @@ async function set(exercise: Settings, answer: string, ask: Ask): Promise<Judged
   if (exercise.changed === true && answer === start(exercise)) return { ...judged, solved: false };
   if (!judged.solved || exercise.best === undefined) return judged;
   for (const other of neighbours(exercise, values)) {
-    if ((await tried(exercise, other, ask))?.solved === true) return { ...judged, solved: false, said: `That works, and so does a ${exercise.best === "least" ? "smaller" : "greater"} value.`, nearly: true, why: [] };
+    if ((await tried(exercise, other, ask))?.solved === true) return { ...judged, solved: false, said: `That works, but so does a ${exercise.best === "least" ? "smaller" : "larger"} value.`, nearly: true, why: [] };
   }
   return judged;
 }

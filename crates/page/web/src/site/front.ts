@@ -27,7 +27,7 @@ export function guess(root: HTMLElement): void {
     if (moment < of || root.classList.contains("told")) return;
     root.classList.add("told");
     const { answer = "", next = "" } = root.dataset;
-    const hit = guessed === "" ? "" : guessed === answer ? "You were right. " : `Not so: it is ${answer}. `;
+    const hit = `${guessed === "" ? "" : guessed === answer ? "Yes, " : "No, "}C reads ${answer}. `;
     question.textContent = `${hit}${next}`;
     const on = buttons.querySelector("a");
     if (on === null) return;

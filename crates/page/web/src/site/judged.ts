@@ -37,7 +37,7 @@ class Judge {
   private async one(exercise: Exercise, answer: string): Promise<Row> {
     const ask = async <T>(request: object): Promise<T> => {
       const found = await this.engine.ask<T>("answers", request);
-      if (found === undefined) throw new Refusal("This was not judged.");
+      if (found === undefined) throw new Refusal("The check was cancelled.");
       return found;
     };
     try {
@@ -53,9 +53,9 @@ const count = (rows: Row[]): number => rows.filter(({ solved }) => solved).lengt
 
 function table(rows: Row[]): HTMLElement {
   const line = ({ exercise, answer, solved, said }: Row): HTMLElement =>
-    make("tr", {}, make("th", { scope: "row" }, exercise.id), make("td", {}, exercise.ask), make("td", {}, make("code", {}, answer)), make("td", {}, make("span", { class: solved ? "want" : "got" }, solved ? "✓ right" : "✗ "), solved ? "" : said));
-  const head = ["exercise", "", "answer", "judged now"].map((name) => make("th", { scope: "col" }, name));
-  return make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": "The answers" }, make("table", {}, make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...rows.map(line))));
+    make("tr", {}, make("th", { scope: "row" }, exercise.id), make("td", {}, exercise.ask), make("td", {}, make("code", {}, answer)), make("td", {}, make("span", { class: solved ? "want" : "got" }, solved ? "✓ correct" : "✗ "), solved ? "" : said));
+  const head = ["Exercise", "Question", "Answer", "Result"].map((name) => make("th", { scope: "col" }, name));
+  return make("div", { class: "scroll", tabindex: 0, role: "region", "aria-label": "Answers" }, make("table", {}, make("thead", {}, make("tr", {}, ...head)), make("tbody", {}, ...rows.map(line))));
 }
 
 /** A line of a class list: the text before a link names whose it is. */
@@ -81,15 +81,15 @@ function cell(text: string): string {
 
 /** A list of links, one a line, becomes a table with a row each. */
 function classList(judge: Judge, exercises: Exercise[]): HTMLElement {
-  const input = make("textarea", { rows: 6, "aria-label": "Links of a class, one a line", placeholder: "Ann  https://…/answers.html#1.1=3@33-37\nBob  https://…" });
+  const input = make("textarea", { rows: 6, "aria-label": "Student links, one per line", placeholder: "Ann  https://…/answers.html#1.1=3@33-37\nBob  https://…" });
   const result = make("div", { role: "status" });
-  const button = make("button", { type: "button", class: "box" }, "Judge all");
+  const button = make("button", { type: "button", class: "box" }, "Grade all");
   button.addEventListener("click", () => {
     void (async () => {
       const rows: string[][] = [];
       const lines: HTMLElement[] = [];
       for (const { name, answers } of students(input.value)) {
-        result.textContent = `Judging ${name} …`;
+        result.textContent = `Grading ${name}…`;
         const judged = await judge.all(answers);
         const right = new Set(judged.filter(({ solved }) => solved).map(({ exercise }) => exercise.id));
         const missing = exercises.filter(({ id }) => !right.has(id)).map(({ id }) => id);
@@ -97,12 +97,12 @@ function classList(judge: Judge, exercises: Exercise[]): HTMLElement {
         lines.push(make("tr", {}, make("th", { scope: "row" }, name), make("td", {}, `${right.size} of ${exercises.length}`), make("td", {}, missing.join(" "))));
       }
       const csv = [["name", "solved", "missing"], ...rows].map((row) => row.map(cell).join(",")).join("\r\n");
-      const save = make("a", { class: "box", download: "answers.csv", href: URL.createObjectURL(new Blob([csv], { type: "text/csv" })) }, "Save as a table");
-      const head = make("tr", {}, ...["name", "solved", "missing"].map((said) => make("th", { scope: "col" }, said)));
+      const save = make("a", { class: "box", download: "answers.csv", href: URL.createObjectURL(new Blob([csv], { type: "text/csv" })) }, "Download CSV");
+      const head = make("tr", {}, ...["Name", "Solved", "Missing"].map((said) => make("th", { scope: "col" }, said)));
       result.replaceChildren(make("table", {}, make("thead", {}, head), make("tbody", {}, ...lines)), save);
     })();
   });
-  return make("section", {}, make("h2", {}, "A whole class"), make("p", {}, "Paste one link a line, with the name before it. Nothing leaves this page."), input, make("p", {}, button), result);
+  return make("section", {}, make("h2", {}, "Grade a class"), make("p", {}, "Paste one student per line: the name, then the link. Grading runs in your browser, and nothing is uploaded."), input, make("p", {}, button), result);
 }
 
 /** Fills the page `answers.html`. */
@@ -111,14 +111,14 @@ export async function answersPage(root: HTMLElement, engine: Engine, exercises: 
   const brought = read(location.hash);
   const own = brought.size === 0;
   const answers = own ? kept() : brought;
-  const title = make("h1", { tabindex: -1 }, "Judging …");
+  const title = make("h1", { tabindex: -1 }, "Checking answers…");
   root.replaceChildren(title);
   const rows = await judge.all(answers);
   const right = `${count(rows)} of ${exercises.length}`;
-  title.textContent = own ? `You have solved ${right} exercises` : `Right answers in this link: ${right}`;
+  title.textContent = own ? `You have solved ${right} exercises` : `Correct answers in this link: ${right}`;
   const link = `${location.href.replace(/#.*/, "")}#${written(answers)}`;
-  const about = own ? "Your answers stay in this browser. To show them, send the link below: it has the answers, and the page judges them again." : "This page has just judged them itself. It knows no names, and sends nothing. Who found the answers, it can’t tell.";
-  const shown = make("input", { readonly: "", "aria-label": "The link with these answers" });
+  const about = own ? "Your answers are stored only in this browser. To submit them, send the link below. It contains your answers, which are checked again when it is opened." : "These answers were checked in your browser, and nothing was uploaded. The link contains no name and does not prove who solved the exercises.";
+  const shown = make("input", { readonly: "", "aria-label": "Link to these answers" });
   shown.value = link;
   root.append(make("p", {}, about), ...(answers.size === 0 ? [] : [shown, table(rows)]), classList(judge, exercises));
 }

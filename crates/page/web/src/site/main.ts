@@ -39,7 +39,7 @@ function report(): void {
     const answers = kept();
     if (answers.size === 0) continue;
     const link = `${place.dataset.report ?? ""}#${written(answers)}`;
-    place.replaceChildren(make("p", {}, make("b", {}, "Your answers stay in this browser."), " To show them, send ", make("a", { href: link }, "this link"), ". The page behind it judges them again."));
+    place.replaceChildren(make("p", {}, make("b", {}, "Your answers are stored only in this browser."), " To submit them, send ", make("a", { href: link }, "this link"), ". They are checked again when it is opened."));
   }
 }
 

@@ -35,5 +35,5 @@ export function share(run: HTMLElement): void {
     const source = escaped(address(run, "frames"));
     void copy(frame, `<iframe src="${source}" title="${escaped(title)}" width="100%" height="560" style="border:0" loading="lazy" allow="fullscreen; clipboard-write"></iframe>`);
   });
-  run.after(make("p", { class: "share" }, "To show this run elsewhere: ", link, " ", frame));
+  run.after(make("p", { class: "share" }, "Share or embed this run: ", link, " ", frame));
 }

@@ -88,8 +88,8 @@ export function server(index: number, look: Look, place: Place, run: Run, light:
   const room = width - wide(name, size * 1.25) - size * 2.2;
   const term = look[2] > 0 ? look[2] : undefined;
   const role = look[1] === "replica" || look[1] === "" ? "" : look[1].replace("pre-", "");
-  const stands = (look[3] & 4) !== 0 ? "stands still" : undefined;
-  const ways = down ? ["down"] : stands !== undefined ? [stands, "still"] : term === undefined ? [role] : [`${role} · term ${term}`, role];
+  const isPaused = (look[3] & 4) !== 0;
+  const ways = down ? ["down"] : isPaused ? ["paused"] : term === undefined ? [role] : [`${role} · term ${term}`, role];
   const said = ways.find((way) => wide(way, size * 0.9, false) <= room - (down ? size : 0)) ?? "";
   group.append(text(right, top, said, { size: size * 0.9, anchor: "end", class: "dim" }));
   if (down && said !== "") group.append(cross(right - wide(said, size * 0.9, false) - size * 0.75, top - size * 0.3, size * 0.3, ""));

@@ -8,7 +8,7 @@ import { FONTS, Stage, type Host } from "./stage";
 export function curtain(view: View, place: number, host: Host): { stage: Stage; close: () => void } {
   const stage = new Stage(view, host, place);
   const behind = [...document.body.children].filter((element): element is HTMLElement => element instanceof HTMLElement && !element.inert);
-  const cover = make("div", { class: "curtain", role: "dialog", "aria-modal": "true", "aria-label": "The run, moment by moment" }, make("div", { class: "show" }, stage.element));
+  const cover = make("div", { class: "curtain", role: "dialog", "aria-modal": "true", "aria-label": "Walkthrough" }, make("div", { class: "show" }, stage.element));
   for (const element of behind) element.inert = true;
   document.body.append(cover);
   const focused = document.activeElement;

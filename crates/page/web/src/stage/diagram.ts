@@ -1,6 +1,7 @@
-// The same run in time, below the stage: it grows with the moments, so that one learns to read it.
+// Timeline of the run, below the stage: it grows with the moments, so that one learns to read it.
 
 import { at, type Fault } from "../data";
+import { opLabel } from "../describe";
 import { draw } from "../svg";
 import { Axis, breaksFor, moment as clock } from "../time";
 import { cross, line, short, text, wide } from "./pieces";
@@ -47,7 +48,7 @@ export class Diagram {
     const clip = `until${diagrams++}`;
     const grown = draw("g", { "clip-path": `url(#${clip})` }, ...this.tracks(), ...this.messages(), ...this.bars(), ...this.faults(), ...this.operations());
     const above = this.later.map(({ part }) => part);
-    this.svg = draw("svg", { viewBox: `0 -8 ${width} ${HEIGHT + 8}`, class: "diagram", role: "img", "aria-label": "The same run in time" }, draw("defs", {}, draw("clipPath", { id: clip }, this.window)), draw("path", { d: `M${start - (phone ? 50 : 82)} -7H${end}`, class: "rule" }), ...this.names(start), grown, this.now, ...above, ...this.ticks(), this.time);
+    this.svg = draw("svg", { viewBox: `0 -8 ${width} ${HEIGHT + 8}`, class: "diagram", role: "img", "aria-label": "Timeline of the run" }, draw("defs", {}, draw("clipPath", { id: clip }, this.window)), draw("path", { d: `M${start - (phone ? 50 : 82)} -7H${end}`, class: "rule" }), ...this.names(start), grown, this.now, ...above, ...this.ticks(), this.time);
   }
 
   /** Lets the diagram grow up to a time. */
@@ -164,14 +165,17 @@ export class Diagram {
       const { client, call, end, read, tone, index } = operation;
       const y = this.row(client);
       const [x, to] = [this.axis.place(call), this.axis.place(Math.min(end, this.run.end))];
-      const width = Math.max(to - x, SHORTEST);
       const number = view.numbered.indexOf(index);
       const next = operations.filter((other) => other.client === client && other.call > call).map((other) => this.axis.place(other.call));
+      // The bar grows to fit its label, unless space is short.
+      const labelled = wide(opLabel(number), 12) + 5;
+      const hasLabel = number >= 0 && height > 11 && x + labelled <= Math.min(...next) && (!this.phone || to - x >= labelled);
+      const width = Math.max(to - x, hasLabel ? labelled : SHORTEST);
       const room = Math.min(...next, this.phone ? 390 : 1280) - x - width - 10;
       const said = wide(operation.text, this.size) <= room ? operation.text : wide(operation.value, this.size) <= room ? operation.value : "";
       const name = `done ${read ? "read" : ""} ${number < 0 ? "pale" : tone}`;
       if (said !== "" && end <= this.run.end) this.later.push({ part: text(x + width + 5, y + this.size * 0.36, said, { size: this.size, strong: true, class: number < 0 ? "pale" : tone }), from: to });
-      if (number >= 0 && height > 11) this.later.push({ part: text(x + width / 2, y + 4.5, String(number + 1), { size: 13, anchor: "middle", strong: true, class: `number ${name}` }), from: to });
+      if (hasLabel) this.later.push({ part: text(x + width / 2, y + 3.5, opLabel(number), { size: 12, anchor: "middle", strong: true, class: `number ${name}` }), from: to });
       return draw("rect", { x, y: y - height / 2, width, height, rx: 4, class: name });
     });
   }

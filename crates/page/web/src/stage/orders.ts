@@ -1,6 +1,7 @@
 // The orders that time allows: what clients did, step by step, until it breaks. An arrow leads back to where the last answer would fit.
 
 import { at, type Row } from "../data";
+import { opLabel } from "../describe";
 import { draw } from "../svg";
 import { cross, head, line, short, text, tick, wide, type Group } from "./pieces";
 import type { Run } from "./run";
@@ -14,13 +15,13 @@ function card([operation, said, state]: [number, string, string], box: { x: numb
   const { x, y, width, height } = box;
   const { view } = run;
   const read = view.labels[at(view.operations.label, operation)]?.read === true;
-  const number = view.numbered.indexOf(operation) + 1;
+  const number = view.numbered.indexOf(operation);
   const did = height * 0.6;
   const fits = (whole: string, room: number, most: number): number => Math.max(Math.min(most, (most * room) / Math.max(wide(whole, most), 1)), 11);
   const [big, small] = [fits(said, width - 20, size), fits(state, width - 12, size * 0.82)];
   const group = draw("g", { class: `card ${breaks ? ORANGE : read ? "read" : ""}` }, draw("rect", { x, y, width, height: did, rx: 8 }), text(x + width / 2, y + did / 2 + big * 0.36, short(said, width - 12, big), { size: big, anchor: "middle", strong: true }));
   group.append(draw("rect", { x, y: y + did + 5, width, height: height - did - 5, rx: 4, class: breaks ? "state want" : "state" }), text(x + width / 2, y + did + 5 + (height - did - 5) / 2 + small * 0.36, short(state, width - 8, small), { size: small, anchor: "middle", strong: true, class: breaks ? "on" : "held-text" }));
-  if (number > 0 && did > 50 && width > 120) group.append(text(x + 9, y + 19, String(number), { size: 15, class: "number" }));
+  if (number >= 0 && did > 50 && width > 120) group.append(text(x + 9, y + 17, opLabel(number), { size: 14, class: "number" }));
   return group;
 }
 
@@ -53,12 +54,12 @@ function across(row: Row, index: number, rows: number, most: number, run: Run): 
     const from = x(place) + width / 2;
     if (!breaks) return { part, step: place };
     if (fit === undefined || row.fits.length > 1) {
-      const said = fit === undefined ? "fits nowhere" : "fits only earlier";
+      const said = fit === undefined ? "never valid" : "valid only earlier";
       part.append(text(from, low + 20, said, { anchor: "middle", strong: true, class: ORANGE }));
       return { part, step: place };
     }
     const to = fit === 0 ? left - 24 : x(fit - 1) + width / 2;
-    const said = fit === 0 ? "fits only before all of this" : "fits only here";
+    const said = fit === 0 ? "valid only at the start" : "valid only here";
     const room = wide(said, 19) + 16;
     const centre = Math.min(Math.max((from + to) / 2, to + room / 2 + 14), from - room / 2 - 14);
     part.append(line(`M${from} ${low}v16q0 10 -10 10H${to + 10}q-10 0 -10 -10V${low + 6}`, `way ${ORANGE}`), head(to, low, 0, -1, ORANGE));
@@ -84,7 +85,7 @@ function column(row: Row, index: number, rows: number, most: number, run: Run): 
     if (breaks && fit !== undefined && fit > 0 && row.fits.length === 1) {
       const [from, to] = [y(place) + height * 0.82, y(fit - 1) + height * 0.82];
       part.append(line(`M${x + width + 3} ${from}h7q8 0 8 -8V${to + 8}q0 -8 -8 -8h-3`, `way ${ORANGE}`), head(x + width + 3, to, -1, 0, ORANGE));
-      if (rows === 1) part.append(text(x + width + 26, (from + to) / 2, "fits only", { size: 14, strong: true, class: ORANGE }), text(x + width + 26, (from + to) / 2 + 17, "here", { size: 14, strong: true, class: ORANGE }));
+      if (rows === 1) part.append(text(x + width + 26, (from + to) / 2, "valid only", { size: 14, strong: true, class: ORANGE }), text(x + width + 26, (from + to) / 2 + 17, "here", { size: 14, strong: true, class: ORANGE }));
     }
     return { part, step: place };
   });

@@ -71,8 +71,8 @@ export class Scene {
     const group = draw("g", { class: "legend" });
     if (this.layout.phone || this.isOrders || this.run.servers.length > 3) return group;
     const said: [string, string][] = [];
-    if (proves && this.run.wrong().size > 0) said.push(["got", this.run.wrong().size > 1 ? "do not fit together" : "wrong answer"]);
-    if (this.run.missing(this.place).size > 0) said.push(["want", "last confirmed change"]);
+    if (proves && this.run.wrong().size > 0) said.push(["got", this.run.wrong().size > 1 ? "contradictory results" : "anomalous result"]);
+    if (this.run.missing(this.place).size > 0) said.push(["want", "last acknowledged write"]);
     said.forEach(([tone, words], row) => group.append(draw("rect", { x: 1226, y: 10 + row * 26, width: 14, height: 14, rx: 3, class: `held ${tone}` }), text(1217, 22 + row * 26, words, { size: 17, anchor: "end", class: "dim" })));
     return group;
   }

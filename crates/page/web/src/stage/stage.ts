@@ -64,11 +64,11 @@ export class Stage {
       made.addEventListener("click", does);
       return made;
     };
-    this.buttons = { back: button("◂", "Back (←)", () => this.go(this.place - 1)), on: button("▸", "Next moment (→)", () => this.forward(), "next"), play: button("Play", "Play on (space)", () => this.play()), what: button("What if …", "Change what happens from here on (w)", () => void this.wonder(), "box") };
+    this.buttons = { back: button("◂", "Previous step (←)", () => this.go(this.place - 1)), on: button("▸", "Next step (→)", () => this.forward(), "next"), play: button("Play", "Play or pause (Space)", () => this.play()), what: button("What if…", "Inject a fault or request at this step (w)", () => void this.wonder(), "box") };
     const full = button("Full screen", "Full screen (f)", () => this.fill());
-    const close = host.close === undefined ? [] : [button("Close", "Close the stage (Esc)", host.close)];
-    const tools = make("nav", { "aria-label": "Moments" }, this.buttons.back, this.buttons.on, this.dots, this.buttons.play, ...(host.turns === undefined ? [] : [this.buttons.what]), make("span", { class: "push" }), ...(document.fullscreenEnabled ? [full] : []), ...close);
-    this.element = make("section", { class: phone ? "stage phone" : "stage", "aria-label": "The run, moment by moment" }, this.said, this.board, tools);
+    const close = host.close === undefined ? [] : [button("Close", "Close the walkthrough (Esc)", host.close)];
+    const tools = make("nav", { "aria-label": "Walkthrough controls" }, this.buttons.back, this.buttons.on, this.dots, this.buttons.play, ...(host.turns === undefined ? [] : [this.buttons.what]), make("span", { class: "push" }), ...(document.fullscreenEnabled ? [full] : []), ...close);
+    this.element = make("section", { class: phone ? "stage phone" : "stage", "aria-label": "Walkthrough" }, this.said, this.board, tools);
     this.board.addEventListener("click", () => this.forward());
     this.swipe();
     const size = new ResizeObserver(() => this.resize());
@@ -87,7 +87,7 @@ export class Stage {
   }
 
   private static run(view: View): Run {
-    if (view.stage === undefined || view.stage === null) throw new Error("this view has no moments");
+    if (view.stage === undefined || view.stage === null) throw new Error("this view has no walkthrough");
     return new Run(view, view.stage);
   }
 
@@ -141,7 +141,7 @@ export class Stage {
     this.buttons.back.disabled = this.place === 0;
     this.buttons.on.disabled = this.place === last;
     this.dots.replaceChildren(...this.run.moments.map((_, index) => make("i", { class: index <= this.place ? "on" : "" })));
-    this.dots.setAttribute("aria-label", `Moment ${this.place + 1} of ${last + 1}`);
+    this.dots.setAttribute("aria-label", `Step ${this.place + 1} of ${last + 1}`);
     this.host.moved(this.place, last + 1);
     if (!plays) {
       this.arrive();
@@ -219,7 +219,7 @@ export class Stage {
     if (turns === undefined || scene === undefined) return;
     this.playing = false;
     this.arrive();
-    this.said.replaceChildren("What if, from here on …");
+    this.said.replaceChildren("Choose what happens next.");
     scene.offer(turns, (turn) => {
       this.forks.push({ place, told: turn.told });
       void this.follow(turn, place);
@@ -229,15 +229,15 @@ export class Stage {
   /** Lets the engine run on from a moment, and plays what comes of it. */
   private async follow(turn: Turn | undefined, place: number): Promise<void> {
     const time = this.run.moments[place]?.to ?? 0;
-    this.said.replaceChildren(turn === undefined ? "Back to what happened …" : `${turn.told} …`);
-    const found = (await this.host.take?.(turn)) ?? "There is no engine here.";
+    this.said.replaceChildren(turn === undefined ? "Restoring the original run…" : `${turn.told}…`);
+    const found = (await this.host.take?.(turn)) ?? "This report does not include the simulator.";
     if (typeof found === "string" || found.stage === undefined || found.stage === null) {
       this.forks.pop();
-      this.said.replaceChildren(typeof found === "string" ? found : "The engine in this page can't tell what would happen.");
+      this.said.replaceChildren(typeof found === "string" ? found : "No walkthrough is available for the edited run.");
       return;
     }
     this.show(found, turn === undefined ? place : Math.max(found.stage.moments.findLastIndex(({ to }) => to <= time), 0));
-    this.buttons.what.textContent = this.forks.length === 0 ? "What if …" : `Undo: ${this.forks.at(-1)?.told ?? ""}`;
+    this.buttons.what.textContent = this.forks.length === 0 ? "What if…" : `Undo: ${this.forks.at(-1)?.told ?? ""}`;
     if (turn !== undefined) this.play();
   }
 

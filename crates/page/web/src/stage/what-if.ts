@@ -57,8 +57,8 @@ export function turns(run: Run, story: Story, edits: Edits, time: number): Turns
     const between: [number, number] = [from, to];
     const standing = run.cuts(time).find(({ cuts }) => cuts?.some(([a, b]) => (a === from && b === to) || (a === to && b === from)));
     const place = standing === undefined ? undefined : story.fault(view, view.faults.indexOf(standing), edits, "begin")?.path;
-    if (place !== undefined) return { between, turn: { name: "mend", told: `${standing?.label ?? "the cut"} ends`, edits: { [`${place}/until`]: when } } };
-    const told = `${name(from)} and ${name(to)} are cut off from each other`;
+    if (place !== undefined) return { between, turn: { name: "heal", told: `the link between ${name(from)} and ${name(to)} heals`, edits: { [`${place}/until`]: when } } };
+    const told = `the link between ${name(from)} and ${name(to)} fails`;
     return { between, turn: { name: "cut", told, edits: { [added]: { at: when, cut: { from: name(from), to: name(to), both_ways: true }, label: told } } } };
   }));
   const clients = new Map<number, Turn>();
@@ -68,7 +68,7 @@ export function turns(run: Run, story: Story, edits: Edits, time: number): Turns
     const all = Array.isArray(written) ? written : [];
     const place = all.findIndex((entry) => found(entry, "name") === called);
     const change = place < 0 ? undefined : asks(all, place, when, time);
-    if (change !== undefined) clients.set(client, { name: "ask", told: `${called} reads`, edits: change });
+    if (change !== undefined) clients.set(client, { name: "read", told: `${called} reads`, edits: change });
   }
   return { servers, links, clients };
 }

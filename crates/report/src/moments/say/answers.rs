@@ -92,10 +92,10 @@ impl Teller<'_> {
             let service = scene.journeys.service(history, id);
             did = match self.words.heard(record).zip(service) {
                 Some((heard, service)) => {
-                    format!("{client} asks again, and {} answers: {heard}", self.words.node(service.node))
+                    format!("{client} retries, and {} responds: {heard}", self.words.node(service.node))
                 }
                 None => {
-                    format!("{client} asks again and{}", did.strip_prefix(&client).unwrap_or(&did))
+                    format!("{client} retries and{}", did.strip_prefix(&client).unwrap_or(&did))
                 }
             };
         } else if matches!(record.operation, Operation::Transaction(_))
@@ -103,7 +103,7 @@ impl Teller<'_> {
         {
             let client = self.words.client(record.client);
             let rest = did.strip_prefix(&client).unwrap_or(&did);
-            let again = format!("{client} is refused, tries again and{rest}");
+            let again = format!("{client} aborts, retries and{rest}");
             did = if count(&again) <= LONGEST_SENTENCE { again } else { did };
         }
         let plain = format!("{did}.");
@@ -125,7 +125,7 @@ impl Teller<'_> {
             .into_iter()
             .find(|&other| !history.record(other).precedes(record) && scene.is_forgotten(other, at));
         if let Some(value) = gone.and_then(|other| left(scene.telling, other)) {
-            return fit([format!("{did}, and {} is gone.", self.words.value(value)), plain]);
+            return fit([format!("{did}, and {} is lost.", self.words.value(value)), plain]);
         }
         if left(scene.telling, id).is_none() || matches!(record.operation, Operation::Claim(_)) {
             let lacks = self.lacking(service.node, answered.min(call));
@@ -163,21 +163,24 @@ impl Teller<'_> {
             .collect();
         let is_applied = holders.iter().all(|&node| scene.lack(node, id, at).is_none())
             && hidden.iter().all(|&node| scene.has_later(node, id, at));
+        // A follower may have the write in its log while it still shows the previous value.
+        let is_logged = holders.iter().any(|&node| !scene.shows(node, id, at));
+        let logged = if is_logged { " logged" } else { "" };
         let all = scene.telling.nodes.len();
         let said = match holders.as_slice() {
             [] if is_later || !hidden.is_empty() || !scene.nodes().any(|node| scene.keeps(node)) => {
                 String::new()
             }
-            [] => "but no server keeps it".to_owned(),
+            [] => "but no node stores it".to_owned(),
             some if some.len() == all && all > 1 => {
-                format!("and {}all servers have it", if lands { "soon " } else { "" })
+                format!("and {}all nodes have{logged} it", if lands { "soon " } else { "" })
             }
             [only] if scene.look(*only, at).role == "resource" => String::new(),
             some => {
                 let have = if some.len() == 1 { "has" } else { "have" };
                 let names = self.words.nodes(some);
                 if lands {
-                    let soon = format!("and soon {names} {have} it");
+                    let soon = format!("and soon {names} {have}{logged} it");
                     let left = match others.as_slice() {
                         [other] if hidden.is_empty() => format!(", but not {}", self.words.node(*other)),
                         _ => String::new(),
@@ -185,14 +188,14 @@ impl Teller<'_> {
                     return [soon.clone() + &left, soon];
                 }
                 if !hidden.is_empty() && !is_applied {
-                    return [format!("and {names} {have} it"), String::new()];
+                    return [format!("and {names} {have}{logged} it"), String::new()];
                 }
                 let so_far = if is_later { "so far " } else { "" };
                 let only = if some.len() == 1 { "only " } else { "" };
-                let applied = if hidden.is_empty() { "" } else { " applied" };
+                let applied = if hidden.is_empty() { logged } else { " applied" };
                 let told = |names: &str| format!("and {so_far}{only}{names} {have}{applied} it");
                 let is_long = some.len() > 2 && hidden.is_empty();
-                let short = is_long.then(|| told(&format!("{} servers", number(some.len()))));
+                let short = is_long.then(|| told(&format!("{} nodes", number(some.len()))));
                 return [told(&names), short.unwrap_or_default()];
             }
         };
@@ -237,14 +240,14 @@ impl Teller<'_> {
         match left(self.scene.telling, id) {
             Some(value) if self.scene.has(node, id, at) => {
                 format!(
-                    "{name} has {}, but its answer to {client} is lost.",
+                    "{name} has {}, but its response to {client} is lost.",
                     self.words.assigned(record.key, value)
                 )
             }
             None if self.scene.has(node, id, at) => {
-                format!("{name} has done it, but its answer to {client} is lost.")
+                format!("{name} has accepted the request, but its response to {client} is lost.")
             }
-            _ => format!("{name}'s answer to {client} is lost."),
+            _ => format!("{name}'s response to {client} is lost."),
         }
     }
 
@@ -257,9 +260,9 @@ impl Teller<'_> {
                 format!("{} ({})", self.words.client(record.client), self.words.asked(record))
             };
             return fit([
-                format!("{} get no result.", list(&records().map(asked).collect::<Vec<_>>())),
+                format!("{} receive no result.", list(&records().map(asked).collect::<Vec<_>>())),
                 format!(
-                    "{} get no result.",
+                    "{} receive no result.",
                     list(&records().map(|record| self.words.client(record.client)).collect::<Vec<_>>())
                 ),
             ]);
@@ -267,7 +270,7 @@ impl Teller<'_> {
         let record = history.record(*id);
         let (client, noun) = (self.words.client(record.client), noun(record));
         if record.outcome == Outcome::Failed {
-            return format!("{client} is told that its {noun} failed.");
+            return format!("{client}'s {noun} fails.");
         }
         let heard = self.scene.journeys.answers(record.client, *id);
         let heard: Vec<(NodeId, &Journey<'_>)> =
@@ -277,14 +280,17 @@ impl Teller<'_> {
         if let Some((node, _)) =
             last.filter(|(_, last)| gives_up && last.summary.kind == "unknown" && last.arrived() == Some(at))
         {
-            return format!("{} can't tell {client} whether its {noun} happened.", self.words.node(*node));
+            return format!(
+                "{} responds that the outcome of {client}'s {noun} is unknown.",
+                self.words.node(*node)
+            );
         }
         if gives_up && !heard.is_empty() && heard.iter().all(|(_, journey)| journey.is_answer()) {
-            let late = format!("Each answer to {client} comes too late");
+            let late = format!("Every response to {client} arrives too late");
             return if record.operation.is_read() {
                 format!("{late}.")
             } else {
-                format!("{late}: its {noun} may have happened.")
+                format!("{late}: its {noun} may have taken effect.")
             };
         }
         // Who was asked and said nothing may still have done it.
@@ -297,25 +303,27 @@ impl Teller<'_> {
             && !heard.is_empty()
             && heard.iter().all(|(_, journey)| journey.summary.kind == "refused");
         let said = match (gives_up, is_refused, heard.is_empty()) {
-            (true, true, _) => "gets only refusals",
-            (false, true, _) => return format!("{client}'s {noun} has met only refusals so far."),
-            (true, _, true) => "gets no answer",
-            (false, ..) => return format!("{client}'s {noun} has no result yet."),
-            _ => "gets no clear answer",
+            (true, true, _) => "is rejected on every attempt",
+            (false, true, _) => {
+                return format!("{client}'s {noun} has been rejected on every attempt so far.");
+            }
+            (true, _, true) => "times out",
+            (false, ..) => return format!("{client}'s {noun} is still pending."),
+            _ => "receives no definite response",
         };
         let rest = match record.operation.is_read() {
-            true if gives_up && is_refused => ", and gives up".to_owned(),
-            false if gives_up => format!(": its {noun} may have happened"),
+            true if gives_up && is_refused => " and gives up".to_owned(),
+            false if gives_up => format!(": its {noun} may have taken effect"),
             _ => String::new(),
         };
         format!("{client} {said}{rest}.")
     }
 }
 
-/// What a client waits for: `write`, `change`.
+/// What a client waits for: `write`, `compare-and-set`.
 fn noun(record: &Record) -> &'static str {
     match &record.operation {
-        Operation::CompareAndSet { .. } => "change",
+        Operation::CompareAndSet { .. } => "compare-and-set",
         Operation::Transaction(_) => "transaction",
         Operation::Acquire | Operation::Dequeue => "request",
         other => other.name(),

@@ -42,7 +42,7 @@ impl Teller<'_> {
             all(&seen),
             all(&own),
             all(&seen[..seen.len().min(1)]),
-            "Something fails.".to_owned(),
+            "A fault is injected.".to_owned(),
         ])
     }
 
@@ -60,7 +60,7 @@ impl Teller<'_> {
         let before = VirtualTime(at.0.saturating_sub(1));
         let led = nodes.iter().any(|&node| scene.look(node, before).leads);
         let leads = scene.nodes().any(|node| scene.look(node, at).leads);
-        let rest = if led && !leads && !all { ", and no server leads" } else { "" };
+        let rest = if led && !leads && !all { ", leaving no leader" } else { "" };
         format!("{who} {crash}{rest}.")
     }
 
@@ -78,7 +78,7 @@ impl Teller<'_> {
         fit([
             both.filter(|_| !still).unwrap_or_default(),
             if still { String::new() } else { format!("{apart} can reach {rest} again.") },
-            "One cut is over.".to_owned(),
+            "One of the partitions heals.".to_owned(),
         ])
     }
 
@@ -97,11 +97,11 @@ impl Teller<'_> {
     /// A fault without a crash, as a clause.
     fn fault(&self, fault: &Disturbance<'_>) -> String {
         if let Some(both) = self.pair(fault) {
-            return format!("{both} are cut off from each other");
+            return format!("{both} are partitioned from each other");
         }
         if !fault.separates.is_empty() {
             let (apart, rest) = self.sides(fault);
-            return format!("A cut separates {apart} from {rest}");
+            return format!("A partition separates {apart} from {rest}");
         }
         self.cut(fault).unwrap_or_else(|| self.label(fault))
     }
@@ -125,10 +125,10 @@ impl Teller<'_> {
             return None;
         }
         if from == to && cuts(&from, &to) {
-            return Some(format!("{} can't reach each other", self.words.nodes(&from)));
+            return Some(format!("{} cannot reach each other", self.words.nodes(&from)));
         }
         if !from.iter().any(|node| to.contains(node)) && cuts(&from, &to) {
-            return Some(format!("{} can't reach {}", self.words.nodes(&from), self.words.nodes(&to)));
+            return Some(format!("{} cannot reach {}", self.words.nodes(&from), self.words.nodes(&to)));
         }
         // Both ways between two sides: the smaller one is cut off from the other.
         let beyond = |node: NodeId| -> Vec<NodeId> {
@@ -140,7 +140,7 @@ impl Teller<'_> {
         let (few, many) = if one.len() <= other.len() { (&one, &other) } else { (&other, &one) };
         let are = if few.len() == 1 { "is" } else { "are" };
         (is_all && cuts(&one, &other) && cuts(&other, &one))
-            .then(|| format!("{} {are} cut off from {}", self.words.nodes(few), self.words.nodes(many)))
+            .then(|| format!("{} {are} partitioned from {}", self.words.nodes(few), self.words.nodes(many)))
     }
 
     /// What the story calls a fault.
@@ -149,7 +149,7 @@ impl Teller<'_> {
         let names = self.scene.nodes().map(|node| self.words.node(node));
         let is_name = names.into_iter().any(|name| label.starts_with(&name));
         if count(&label) < 3 && !fault.cuts.is_empty() {
-            return "Some servers can't reach each other".to_owned();
+            return "Some nodes cannot reach each other".to_owned();
         }
         if is_name { label } else { capital(&label) }
     }
@@ -160,17 +160,17 @@ impl Teller<'_> {
         let who = if all { everyone(nodes.len()) } else { self.words.nodes(nodes) };
         let at_once = nodes.iter().all(|&node| scene.restarts.contains(&(at, node)));
         let starts = match (at_once, nodes.len()) {
-            (true, 1) => "starts",
-            (true, _) => "start",
-            (false, 1) => "has started",
-            (false, _) => "have started",
+            (true, 1) => "restarts",
+            (true, _) => "restart",
+            (false, 1) => "has restarted",
+            (false, _) => "have restarted",
         };
         if let Some(value) = scene.forgotten(nodes, at).and_then(|id| left(scene.telling, id)) {
-            return format!("{who} {starts} again, and {} is gone.", self.words.value(value));
+            return format!("{who} {starts}, and {} is lost.", self.words.value(value));
         }
         let lost = |&node: &NodeId| scene.lost_with(node, at);
         let lost = nodes.iter().find_map(lost).filter(|_| nodes.len() == 1);
         let but = lost.map(|id| format!(", but it {}", self.words.lacks(id, Lack::Lost)));
-        format!("{who} {starts} again{}.", but.unwrap_or_default())
+        format!("{who} {starts}{}.", but.unwrap_or_default())
     }
 }

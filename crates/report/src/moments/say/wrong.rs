@@ -1,17 +1,17 @@
-//! What is wrong with the wrong answer.
+//! The caption of the step that shows the anomaly.
 //!
 //! ```text
-//! B read 5 after 10 had been written.                  the headline, where it says only what clients saw
-//! But by all other answers, x was 0.                   where it says what an object held: a server may hold something else
+//! B read 5 after 10 had been written.                    the explanation's headline, if it is short enough
+//! But the history implies that milk was not in cart.     a state that the checker inferred, which the nodes may not show
 //! ```
 
-use anachron_checker::explain::AnomalyKind;
+use anachron_checker::explain::{AnomalyKind, Fact};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::count;
 use crate::Part;
-use crate::account::{split, words};
-use crate::clash::Tone;
+use crate::account::{capital, split, words};
+use crate::clash::{Tone, facts};
 use crate::moments::scene::left;
 use crate::moments::{LONGEST_SENTENCE, Teller};
 
@@ -41,11 +41,12 @@ impl Teller<'_> {
         let kind = telling.explanation.map(|explanation| explanation.kind);
         let inferred = match kind {
             _ if told.is_none_or(is_whole) => None,
-            Some(AnomalyKind::FlipFlop) => back_and_forth(&headline),
+            Some(AnomalyKind::FlipFlop) => told.and_then(|id| self.reverted(id)),
+            Some(AnomalyKind::FalseRefusal | AnomalyKind::DoubleWinner) => {
+                told.and_then(|id| self.compare_and_set(id)).or_else(|| inferred_state(&headline))
+            }
             Some(AnomalyKind::ImpossibleValue) => self.never_asked_for(told),
-            // What it should have been follows from the other answers; the servers may hold something else.
-            _ => split(&headline, ", though ")
-                .map(|[_, though]| said(&[("But by all other answers, ", &though)])),
+            _ => inferred_state(&headline),
         };
         if let Some(said) = inferred.filter(|said| is_short(said)) {
             return said;
@@ -54,19 +55,58 @@ impl Teller<'_> {
             return headline;
         }
         // Of transactions in a ring none is more wrong than the others.
+        let title = kind.map_or("Violation", AnomalyKind::title);
         if let (None, [one, other]) = (clash.wrong, clash.numbered) {
             let (one, other) = (client(*one), client(*other));
-            return vec![Part::plain(format!("{one} and {other} did not see each other's writes."))];
+            return vec![Part::plain(format!(
+                "{title}: the transactions of {one} and {other} cannot be serialized."
+            ))];
         }
-        // What a transaction missed says it without the reason.
-        let missed = split(&headline, ", though ").map(|[did, _]| said(&[("", &did), (".", &[])]));
-        if let Some(missed) = missed.filter(|missed| is_short(missed)) {
-            return missed;
+        // The main clause of a long headline still states the result.
+        let result = main_and_contrast(&headline).map(|[did, _]| said(&[("", &did), (".", &[])]));
+        if let Some(result) = result.filter(|result| is_short(result)) {
+            return result;
         }
         vec![Part::plain(match told {
-            Some(wrong) => format!("{}'s answer fits in no order.", client(wrong)),
-            None => "These answers fit in no order.".to_owned(),
+            Some(wrong) => {
+                format!("{title}: {}'s result contradicts the rest of the history.", client(wrong))
+            }
+            None => format!("{title}: these results contradict each other."),
         })]
+    }
+
+    /// Describes a value that came back after it was overwritten.
+    fn reverted(&self, id: OperationId) -> Option<Vec<Part>> {
+        let telling = self.scene.telling;
+        let (value, middle) = facts(telling).find_map(|(_, fact)| match fact {
+            Fact::BackAndForth { value, middle, .. } => Some((value, middle)),
+            _ => None,
+        })?;
+        let object = self.words.object(telling.history.record(id).key, "register");
+        let from = middle.as_ref().map(|middle| format!(" from {}", self.words.value(middle)));
+        Some(vec![
+            Part::plain(format!("In this history, {object} reverts{} to ", from.unwrap_or_default())),
+            Part { text: self.words.value(value), tone: Tone::Got },
+            Part::plain(" without another write."),
+        ])
+    }
+
+    /// Describes a compare-and-set that failed or succeeded when it should not have.
+    fn compare_and_set(&self, id: OperationId) -> Option<Vec<Part>> {
+        let record = self.scene.telling.history.record(id);
+        let Operation::CompareAndSet { expected, .. } = &record.operation else { return None };
+        let client = self.words.client(record.client);
+        let (object, expected) = (self.words.object(record.key, "register"), self.words.value(expected));
+        let sentence = if record.outcome == Outcome::Ok(Reply::Answer(false)) {
+            format!(
+                "{client}'s compare-and-set failed, but no other write explains why {object} was not {expected}."
+            )
+        } else {
+            format!(
+                "{client}'s compare-and-set also succeeded, but nothing had set {object} back to {expected}."
+            )
+        };
+        Some(vec![Part::plain(capital(&sentence))])
     }
 
     /// The headline of a violation; an object that goes without saying is left out.
@@ -75,7 +115,9 @@ impl Teller<'_> {
         let numbered = telling.clash().numbered;
         let key = numbered.first().map(|&id| telling.history.key_name(telling.history.record(id).key));
         let mut parts = self.headline.to_vec();
-        if let Some(key) = key.filter(|key| !key.is_empty() && !self.words.several) {
+        // A numeric key follows the word `key`, which would be left in front of the value.
+        let is_name = |key: &&str| !key.chars().all(|c| c.is_ascii_digit());
+        if let Some(key) = key.filter(is_name).filter(|_| !self.words.several) {
             for place in 1..parts.len() {
                 let is_value = parts[place].tone != Tone::Plain;
                 let before = &mut parts[place - 1].text;
@@ -104,7 +146,7 @@ impl Teller<'_> {
             vec![
                 Part::plain(format!("{client} read ")),
                 Part { text: self.words.assigned(wrong.key, got), tone: Tone::Got },
-                Part::plain(format!(", but {failed} was told that writing it failed.")),
+                Part::plain(format!(", but {failed}'s write of that value had failed.")),
             ]
         })
     }
@@ -121,21 +163,20 @@ impl Teller<'_> {
             _ => 0,
         };
         let asked: i64 = history.records.iter().map(raised).sum();
-        let sentence =
-            format!("{} got {got}, more than clients have asked to add.", self.words.client(record.client));
+        let sentence = format!(
+            "{} received {got}, which is more than the sum of all increments.",
+            self.words.client(record.client)
+        );
         (got > asked).then(|| vec![Part::plain(sentence)])
     }
 }
 
-/// `x became 3 once, but these answers say 3, then 2, then 3.`
-fn back_and_forth(headline: &[Part]) -> Option<Vec<Part>> {
-    let [object, rest] = split(headline, " was ")?;
-    let [turns, but] = split(&rest, " again, but ")?;
-    let [value, _] = split(&turns, ", then ")?;
-    let say = " but these answers say ";
-    Some(if words(&but).starts_with("it became ") {
-        said(&[("", &object), (" became ", &value), (&format!(" once,{say}"), &turns), (".", &[])])
-    } else {
-        said(&[("Nothing made ", &object), (" ", &value), (&format!(" again,{say}"), &turns), (".", &[])])
-    })
+/// Splits a headline into what a client observed and the fact that contradicts it.
+fn main_and_contrast(headline: &[Part]) -> Option<[Vec<Part>; 2]> {
+    [", though ", ", although ", ", even though "].into_iter().find_map(|between| split(headline, between))
+}
+
+/// Attributes the second half of a headline to the history, because the nodes may store something else.
+fn inferred_state(headline: &[Part]) -> Option<Vec<Part>> {
+    main_and_contrast(headline).map(|[_, state]| said(&[("But the history implies that ", &state)]))
 }
