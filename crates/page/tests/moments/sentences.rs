@@ -113,14 +113,17 @@ impl Sentences<'_, '_> {
         if name.chars().all(|c| c.is_ascii_digit()) { format!("client {name}") } else { name.to_owned() }
     }
 
-    /// The changes that left a value, as a sentence shows it: `10`, `x=10`.
+    /// The changes that left a value, as a sentence shows it: `10`, `x=10`, `A's update`.
     pub(crate) fn changes(&self, shown: &str) -> Vec<OperationId> {
         let history = self.see.telling.history;
         let is_it = |value: &Value, key: &str| {
             let value = text::value(value, Style::default());
             shown == value || shown == format!("{key}={value}")
         };
-        let all = history.iter().filter(|(_, record)| {
+        let all = history.iter().filter(|(id, record)| {
+            if let Some(client) = shown.strip_suffix("'s update") {
+                return client == self.client(*id) && !record.operation.is_read();
+            }
             left(&record.operation).is_some_and(|value| is_it(value, history.key_name(record.key)))
         });
         all.map(|(id, _)| id).collect()
@@ -166,8 +169,8 @@ impl Sentences<'_, '_> {
             }),
             ("does not have ", &|id| !ever(id) && !reached(id, at)),
             ("has not yet applied ", &|id| {
-                let value = left(&see.record(id).operation).expect("it was found by its value");
-                (see.has(node, id, at) || see.is_reached(node, id, at)) && !see.shows(node, id, value, at)
+                let shows = left(&see.record(id).operation).is_some_and(|value| see.shows(node, id, value, at));
+                (see.has(node, id, at) || see.is_reached(node, id, at)) && !shows
             }),
             ("no longer has ", &|id| see.had_before(node, id, at) && !see.has(node, id, at)),
             ("discarded ", &|id| reached(id, at) && !ever(id)),

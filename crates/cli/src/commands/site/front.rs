@@ -11,15 +11,15 @@ use crate::source::{self, Source};
 
 /// The groups of stories, in the order in which the first page has them, each with a sentence.
 const THEMES: [(&str, &str); 9] = [
-    ("The leader dies, and a write with it", "Confirmed, perhaps read, and then gone."),
-    ("A copy lags behind", "The answer was right a moment ago."),
-    ("Two writes at the same time", "No node puts them in order, so one is lost or both stay."),
-    ("Quorums that are not enough", "Reads and writes meet, and still miss each other."),
-    ("Locks and leases", "Two holders, each sure of its right."),
-    ("Who leads?", "Elections, terms, and what a new leader has to wait for."),
-    ("The effect before its cause", "An answer comes before its question."),
-    ("Asked twice, done twice", "A request that is repeated needs a name."),
-    ("Several objects at once", "Each change is fine alone. Together they are not."),
+    ("Failover and lost writes", "An acknowledged write disappears when the leader changes."),
+    ("Replication lag and stale reads", "A replica serves a value that has already been overwritten."),
+    ("Concurrent writes", "Without a common order, one write is lost or both versions are kept."),
+    ("The limits of quorums", "Quorum reads and writes alone do not guarantee linearizability."),
+    ("Locks and leases", "Two clients each believe that they hold the lock."),
+    ("Leader election and availability", "Elections, terms, and when a new leader can safely serve requests."),
+    ("Causality violations", "A client observes an effect before its cause."),
+    ("Retries and duplicates", "A retried request needs an ID, or it may be applied twice."),
+    ("Transactions", "Transactions that are each correct in isolation interfere when they run concurrently."),
 ];
 
 /// The run of the first page: it stands at the moment when the "ok" has been said and one server has the 10.
