@@ -9,7 +9,6 @@ use anachron_history::{History, TimeUnit, get_no_answer, write_json_lines};
 use anachron_report::moments::Moments;
 use anachron_report::number::count;
 use anachron_report::{Account, Clash, Part, Style, Telling, text};
-use anachron_scenario::Scenario;
 use anachron_vocabulary::{OperationId, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -34,10 +33,7 @@ pub(crate) fn report(page: &Page<'_>) -> Json {
 /// What the page's reader can change, and the engine runs or judges again.
 fn source(source: &Source<'_>) -> Json {
     match source {
-        Source::Story { text, name } => match normalized(text) {
-            Some(text) => json!({ "kind": "story", "text": text, "name": name, "normalized": true }),
-            None => json!({ "kind": "story", "text": text, "name": name }),
-        },
+        Source::Story { text, name } => json!({ "kind": "story", "text": text, "name": name }),
         Source::History { history, options } => {
             let mut text = Vec::new();
             write_json_lines(history, &mut text).expect("a vector takes everything");
@@ -50,17 +46,6 @@ fn source(source: &Source<'_>) -> Json {
             })
         }
     }
-}
-
-/// Returns a scenario in canonical form if the editor cannot use its text, which must be strict JSON with a list of named variants.
-///
-/// Any other text is embedded unchanged, so that links and `--set` options refer to the fields of the user's file.
-fn normalized(text: &str) -> Option<String> {
-    let is_editable = serde_json::from_str::<Json>(text).is_ok_and(|json| {
-        let is_complete = |variant: &Json| variant["name"].is_string() && variant["strategy"].is_object();
-        json["variants"].as_array().is_some_and(|variants| variants.iter().all(is_complete))
-    });
-    if is_editable { None } else { Scenario::parse(text).ok()?.to_json().ok() }
 }
 
 /// The times of a view count from its first moment, so that they stay exact as JavaScript's numbers.
@@ -321,13 +306,6 @@ fn footnote(telling: &Telling<'_>, account: &Account) -> String {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-
-    #[test]
-    fn a_scenario_in_strict_json_is_embedded_unchanged() {
-        let text = include_str!("../../../scenarios/lost-acked-write-on-failover.json");
-        let embedded = super::source(&crate::Source::Story { text, name: "failover" });
-        assert_eq!(embedded, json!({ "kind": "story", "text": text, "name": "failover" }));
-    }
 
     /// A right-to-left override in a name would show the rest of its sentence from the right.
     #[test]

@@ -81,7 +81,7 @@ pub struct Ruling {
 pub enum Source<'a> {
     /// A story.
     Story {
-        /// The text of its file.
+        /// The scenario as strict JSON, with a list of `variants`. The editor reads it with `JSON.parse`.
         text: &'a str,
         /// How a command line names it.
         name: &'a str,

@@ -150,7 +150,7 @@ impl Staged {
         let scenario = Scenario::parse(&run.story).map_err(|errors| {
             let said: Vec<String> =
                 errors.iter().map(|error| format!("{}: {}", error.path, error.message)).collect();
-            said.join("; ")
+            said.join("\n")
         })?;
         let sizes = [
             ("nodes", scenario.cluster.nodes.len(), MOST_NODES),

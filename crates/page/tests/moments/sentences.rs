@@ -169,7 +169,8 @@ impl Sentences<'_, '_> {
             }),
             ("does not have ", &|id| !ever(id) && !reached(id, at)),
             ("has not yet applied ", &|id| {
-                let shows = left(&see.record(id).operation).is_some_and(|value| see.shows(node, id, value, at));
+                let shows =
+                    left(&see.record(id).operation).is_some_and(|value| see.shows(node, id, value, at));
                 (see.has(node, id, at) || see.is_reached(node, id, at)) && !shows
             }),
             ("no longer has ", &|id| see.had_before(node, id, at) && !see.has(node, id, at)),

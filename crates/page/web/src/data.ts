@@ -197,7 +197,7 @@ export interface View {
 
 /** What can be changed: the text of a story's file, or a recorded history. */
 export type Source =
-  | { kind: "story"; text: string; name: string; normalized?: boolean }
+  | { kind: "story"; text: string; name: string }
   | { kind: "history"; text: string; model: string; initial: unknown; any_initial: boolean };
 
 export interface Report {

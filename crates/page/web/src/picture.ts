@@ -478,10 +478,10 @@ class Drawing {
     // What a transaction did is long. No label reaches into the servers' columns.
     const isLong = label.verb === "txn";
     const edge = this.upright ? Math.min(this.width, ...[...this.lanes.nodes.values()].map((lane) => lane.start - 4)) : this.width;
-    const value = fit(label.value, isLong ? Math.min(340, edge - TIMES) : 120, size, 500);
+    const counted = number === "" ? 0 : textWidth(number, size, 500) + 5;
+    const value = fit(label.value, isLong ? Math.min(340, edge - TIMES - counted) : 120, size, 500);
     const gap = value === "" || isShort ? 0 : 4;
     const was = this.extra.old.get(index) ?? "";
-    const counted = number === "" ? 0 : textWidth(number, size, 500) + 5;
     const width = counted + textWidth(verb, size) + gap + textWidth(value, size, 500) + (was === "" ? 0 : textWidth(was, size) + 5);
     const inside = { x: box.x + 7, y: box.y + (box.height - 16) / 2, width, height: 16 };
     const middle = Math.max(TIMES, Math.min(box.x + (box.width - width) / 2, edge - width));

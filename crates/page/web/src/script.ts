@@ -135,7 +135,7 @@ export class Story implements Script {
     if (leavesOut(edits) && isObject(file)) {
       // Texts may speak of an operation that is no longer there: `{B#2}`.
       const mute = (of: Record<string, Json>): void => {
-        for (const name of ["story", "setup", "notice"]) if (typeof of[name] === "string") of[name] = of[name].replace(/\{[^}]*\}/g, "…");
+        for (const name of ["story", "notice"]) if (typeof of[name] === "string") of[name] = of[name].replace(/\{[^}]*\}/g, "…");
       };
       mute(file);
       if (Array.isArray(file.variants)) for (const variant of file.variants) if (isObject(variant)) mute(variant);

@@ -239,10 +239,8 @@ export class Studio {
     const { live, original } = this;
     if (!live.changed || !(live.script instanceof Story)) return original.command;
     const seed = live.edits.seed ?? original.seed;
-    // The paths of a normalized scenario may not exist in the user's file, so `--set` cannot express its edits.
-    const { source } = this.report;
-    const options = source?.kind === "story" && source.normalized === true ? undefined : live.script.options(live.edits);
-    const name = options !== undefined && source?.kind === "story" ? source.name : `${this.file}.json`;
+    const options = live.script.options(live.edits);
+    const name = options !== undefined && this.report.source?.kind === "story" ? this.report.source.name : `${this.file}.json`;
     return `anachron run ${name} --variant ${original.name} --seed ${shown(seed)}${options ?? "  # download the file with “Save scenario”"}`;
   }
 

@@ -52,7 +52,7 @@ test("the page of another workload has its judge's words, and every message at h
   assert.equal(await page.textContent(VIOLATION), openingHeadline(file));
   const violations = await page.getByRole("region", { name: "Violations" }).locator("li").allTextContents();
   assert.deepEqual(violations, openingView(file).proof);
-  assert.match(violations.join(" "), /offset/i);
+  assert.match(violations.join(" "), /has two messages/);
   await page.keyboard.press("ArrowRight");
   await page.waitForSelector(".state");
   assert.deepEqual(troubles, []);

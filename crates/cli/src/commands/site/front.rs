@@ -16,7 +16,10 @@ const THEMES: [(&str, &str); 9] = [
     ("Concurrent writes", "Without a common order, one write is lost or both versions are kept."),
     ("The limits of quorums", "Quorum reads and writes alone do not guarantee linearizability."),
     ("Locks and leases", "Two clients each believe that they hold the lock."),
-    ("Leader election and availability", "Elections, terms, and when a new leader can safely serve requests."),
+    (
+        "Leader election and availability",
+        "Elections, terms, and when a new leader can safely serve requests.",
+    ),
     ("Causality violations", "A client observes an effect before its cause."),
     ("Retries and duplicates", "A retried request needs an ID, or it may be applied twice."),
     ("Transactions", "Transactions that are each correct in isolation interfere when they run concurrently."),

@@ -118,11 +118,11 @@ impl Teller<'_> {
         // A numeric key follows the word `key`, which would be left in front of the value.
         let is_name = |key: &&str| !key.chars().all(|c| c.is_ascii_digit());
         if let Some(key) = key.filter(is_name).filter(|_| !self.words.several) {
+            let name = format!("{key}=");
             for place in 1..parts.len() {
                 let is_value = parts[place].tone != Tone::Plain;
                 let before = &mut parts[place - 1].text;
-                let named = [format!("{key}="), format!("{key} → ")];
-                if let Some(name) = named.iter().find(|name| is_value && before.ends_with(name.as_str())) {
+                if is_value && before.ends_with(&name) {
                     before.truncate(before.len() - name.len());
                 }
             }
