@@ -22,7 +22,7 @@ const MARGIN: i64 = 12;
 pub(crate) fn report(page: &Page<'_>) -> Json {
     json!({
         "v": 1,
-        "title": text::sentence(&page.title, Style::default()),
+        "title": text::sentence(page.shown_title(), Style::default()),
         "open": page.open,
         "engine": ENGINE,
         "source": page.source.as_ref().map(source),
@@ -80,7 +80,7 @@ fn deck(summary: &str, telling: &Telling<'_>) -> String {
         return summary.to_owned();
     }
     let troubles = telling.troubles().iter().map(|said| format!(" {said}."));
-    std::iter::once(summary.to_owned()).chain(troubles).collect()
+    std::iter::once(summary.to_owned()).chain(troubles).collect::<String>().trim_start().to_owned()
 }
 
 /// A view; `origin` is the moment from which its times count, if that is not to be its own first one.
@@ -114,12 +114,12 @@ pub(crate) fn view(view: &View<'_>, origin: Option<i64>) -> Json {
             },
         },
         "judged": view.ruling.as_ref().map(|ruling| match ruling.is_right {
-            Some(false) => "What is wrong",
-            _ => "The rule",
+            Some(false) => "Violations",
+            _ => "Checked property",
         }),
         "headline": match &*unanswered {
             [] => parts(&account.headline),
-            names => json!([{ "text": format!("{}, so nothing wrong was said", get_no_answer(names)), "tone": "" }]),
+            names => json!([{ "text": format!("Linearizable, but {}", get_no_answer(names)), "tone": "" }]),
         },
         "unanswered": unanswered,
         "deck": deck(if seen.summary.is_empty() { &view.summary } else { &seen.summary }, telling),
@@ -286,16 +286,16 @@ fn footnote(telling: &Telling<'_>, account: &Account) -> String {
             let (few, all) = (core.operations.len(), count(part.operations as u64, "operation"));
             // Those that the sentences don't name have no number in the picture.
             let proven = if telling.clash().numbered.len() == few {
-                format!("{few} of {all} prove it (checked).")
+                format!("The counterexample uses {few} of {all} and has been verified.")
             } else {
-                "The proof was checked.".to_owned()
+                "The counterexample has been verified.".to_owned()
             };
             proven + &account.extent.as_ref().map(|said| format!(" {said}")).unwrap_or_default()
         }
         None if telling.judgement.decision() == Decision::Linearizable => {
             let unanswered = telling.history.records.iter().any(|record| record.outcome == Outcome::Unknown);
-            let later = if unanswered { ", or later if no answer came" } else { "" };
-            format!("Each takes effect at one moment between its start and its end{later}.")
+            let later = if unanswered { ", or at any later time if its outcome is unknown" } else { "" };
+            format!("Each operation takes effect at a single instant between its call and its return{later}.")
         }
         None => String::new(),
     };

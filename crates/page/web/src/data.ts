@@ -163,7 +163,7 @@ export interface View {
   nodes: Node[];
   labels: Label[];
   operations: Operations;
-  /** The operations of the proof, or of an order that works: the first is ①. */
+  /** The operations of the proof, or of an order that works: the first is `op1`. */
   numbered: number[];
   tones: Tone[];
   /** For an order that works: when each of `numbered` takes effect. */

@@ -274,7 +274,7 @@ export class Story implements Script {
         const operation = typeof item.f === "string" ? `${shown(client)}: ${item.f} ${shown(item.arg)}`.trimEnd() : undefined;
         name = label ?? operation ?? (shown(client) || name);
       }
-      if (value === null) return `Without “${name}”`;
+      if (value === null) return `Removed “${name}”`;
       if (isObject(value)) return `Added “${name}”`;
       return was === undefined ? `${name}: ${told(value)}` : `${name}: ${told(was)} → ${told(value)}`;
     });
@@ -344,7 +344,7 @@ export class Recording implements Script {
 
   told(edits: Edits): string[] {
     const lines = new Set(Object.keys(edits).map((path) => path.replace(/\/.*/, "")));
-    return [...lines].map((line) => `${edits[line] === null ? "Without" : "Moved"} the operation of line ${Number(line) + 1}`);
+    return [...lines].map((line) => `${edits[line] === null ? "Removed" : "Moved"} the operation on line ${Number(line) + 1}`);
   }
 }
 
