@@ -111,9 +111,9 @@ impl Cell {
         if started.elapsed() < WORTH_REPEATING {
             for _ in 1..RUNS {
                 prepared = prepare(self.checker, self.family.model, self.history(), limits)
-                    .expect("it could express it before");
+                    .expect("the first run converted the same history");
                 let (time, again) = prepared();
-                assert_eq!(again, answer, "the same history, the same verdict");
+                assert_eq!(again, answer, "the verdict changed between runs");
                 fastest = fastest.min(time);
             }
         }
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn the_same_seed_gives_the_same_history_and_another_seed_another() {
-        let history = |seed| crate::family::family("cas").expect("it is there").history(5, 500, seed);
+        let history = |seed| crate::family::family("cas").expect("the family exists").history(5, 500, seed);
         assert_eq!(fingerprint(&history(1)), fingerprint(&history(1)));
         assert_ne!(fingerprint(&history(1)), fingerprint(&history(2)));
     }

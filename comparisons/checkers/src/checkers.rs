@@ -64,25 +64,29 @@ impl Checker {
     pub fn describe(self) -> &'static str {
         match self {
             Self::Anachron => {
-                "This project, through the function that `anachron check` calls: objects apart, a thread a core. Its \
-                 time includes the certificate: the order, or the core of operations that no order explains."
+                "This project, called through the same function as `anachron check`. Checks each key \
+                 separately, with one thread per core. The time includes producing a certificate: a \
+                 linearization or a counterexample."
             }
             Self::PorcupineRs => {
-                "Wing, Gong and Lowe's search with a cache, a port of Go's Porcupine. `check_operations` without \
-                 a time limit of its own; keys through its `partition_operations`, a thread a key. A verdict only. \
-                 An unknown outcome returns at the end of time, and its step accepts every state, as Porcupine's \
-                 models do."
+                "A port of Go's Porcupine, which uses the Wing-Gong search with Lowe's memoization. Called \
+                 through `check_operations` with no internal time limit. Splits keys with \
+                 `partition_operations` and uses one thread per key. Returns only a verdict. As in \
+                 Porcupine's models, an operation with an unknown outcome returns after all others and is \
+                 valid in any state."
             }
             Self::Stateright => {
-                "`LinearizabilityTester::is_consistent`: depth first over the threads, without a cache; it copies what \
-                 remains at each step. Recording the events is not timed. It knows no keys: the history is split for \
-                 it. It gives an order. An unknown outcome stays in flight, which it provides for. It recurses once \
-                 an operation and gets a stack of 2 GiB."
+                "`LinearizabilityTester::is_consistent`, a depth-first search over client threads that has \
+                 no memoization and copies the remaining history at each step. Recording the events is not \
+                 timed. Has no support for keys, so the history is split beforehand. Returns a \
+                 linearization. Operations with unknown outcomes are left in flight, which it supports. \
+                 Recurses once per operation, so it runs with a 2 GiB stack."
             }
             Self::TodcUtils => {
-                "`WGLChecker`: the same search as Porcupine's, with a list of flags as the cache's key and a history \
-                 in a vector. It knows no keys: the history is split for it. A verdict only. It insists on a response \
-                 to every call: an unknown outcome gets one at the end, as in its own etcd example."
+                "`WGLChecker`, the same algorithm as Porcupine, with the history in a vector and a list of \
+                 flags as the cache key. Has no support for keys, so the history is split beforehand. \
+                 Returns only a verdict. Requires a response to every call, so operations with unknown \
+                 outcomes return at the end of the history, as in its etcd example."
             }
         }
     }
@@ -98,14 +102,11 @@ impl fmt::Display for Checker {
 pub const NOT_COMPARED: &[(&str, &str)] = &[
     (
         "porcupine 0.2.4",
-        "No checker: a wrapper around the Win32 API. Go's Porcupine is not on crates.io; its published figures are \
-         below.",
+        "An unrelated wrapper around the Win32 API. Go's Porcupine is not on crates.io; separate \
+         measurements are at the end of this report.",
     ),
-    ("linearize 0.1.8", "No checker: types whose values can be numbered, and maps over them."),
-    (
-        "lincheck 0.2.1",
-        "Runs a data structure in memory under `loom` and judges what it runs; it takes no recorded history.",
-    ),
+    ("linearize 0.1.8", "An unrelated crate for enumerable types and maps keyed by them."),
+    ("lincheck 0.2.1", "Tests in-memory data structures under `loom`, and cannot check a recorded history."),
 ];
 
 /// What a checker said.
@@ -179,7 +180,7 @@ pub fn prepare(checker: Checker, model: Model, history: History, limits: Limits)
 fn for_peer<S: Sequential>(checker: Checker, model: Model, history: &History) -> Option<Prepared> {
     let calls: Vec<Call<S>> = calls(history, &initial(model))?;
     Some(match checker {
-        Checker::Anachron => unreachable!("it has its own form"),
+        Checker::Anachron => unreachable!("Anachron takes the history without conversion"),
         Checker::PorcupineRs => porcupine_rs::prepare(calls),
         Checker::Stateright => stateright::prepare(by_key(calls)),
         Checker::TodcUtils => todc_utils::prepare(by_key(calls)),

@@ -1,6 +1,6 @@
-//! Writes the end of the report: where Anachron is ahead, where not, and why not.
+//! Renders the report's summary: how often Anachron is the fastest checker, and the exceptions.
 //!
-//! Rows are found by comparison alone. The reasons stand in `reasons.txt`; a row without one says so.
+//! The exceptions are computed from the measurements. Their explanations come from `reasons.txt`.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -53,15 +53,19 @@ fn write_with(rows: &[Row], reasons: &str) -> String {
         rows.iter().filter(|row| row.outcomes.values().all(|outcome| outcome.time().is_none())).collect();
     let ahead = rows.len() - behind.len() - undecided.len();
     let mut text = format!(
-        "## Conclusion\n\nOf {} rows, Anachron decided {decided}, {alone} of them alone, and is ahead of every peer in \
-         {ahead}.\n",
+        "## Summary\n\n\
+         Anachron decided {decided} of {} histories within the limits. It was the fastest checker on \
+         {ahead}, including {alone} that no other checker decided.\n",
         rows.len()
     );
     if behind.is_empty() {
-        text.push_str("\nNo peer decided a row that Anachron did not, or in less time.\n");
+        text.push_str("\nNo other checker matched or beat Anachron on any history.\n");
     } else {
         text.push_str(
-            "\nNot ahead in:\n\n| family | concurrency | operations | Anachron | best peer | ours / theirs |\n|---|---|---|---|---|---|\n",
+            "\n\
+             Another checker matched or beat Anachron on these histories:\n\n\
+             | family | concurrency | operations | Anachron | fastest other checker | time ratio |\n\
+             |---|---|---|---|---|---|\n",
         );
         for Behind { row, peer, theirs, ours } in &behind {
             let _ = writeln!(
@@ -70,22 +74,22 @@ fn write_with(rows: &[Row], reasons: &str) -> String {
                 row.family.title,
                 row.concurrency,
                 figures::count(row.operations),
-                ours.map_or("gave up".to_owned(), figures::time),
+                ours.map_or("no verdict".to_owned(), figures::time),
                 figures::time(*theirs),
                 ours.map_or("–".to_owned(), |ours| figures::ratio(ours, *theirs)),
             );
         }
-        text.push_str("\nWhy:\n\n");
+        text.push_str("\nReasons:\n\n");
         let mut families: Vec<_> = behind.iter().map(|behind| behind.row.family).collect();
         families.dedup_by_key(|family| family.name);
         for family in families {
             let why = reason(reasons, family.name)
-                .unwrap_or("**not explained yet; the place for it is `comparisons/checkers/reasons.txt`.**");
-            let _ = writeln!(text, "- {}: {why}", family.title);
+                .unwrap_or("No reason recorded. Add one to `comparisons/checkers/reasons.txt`.");
+            let _ = writeln!(text, "- **{}.** {why}", family.title);
         }
     }
     if !undecided.is_empty() {
-        text.push_str("\nNobody decided:\n\n");
+        text.push_str("\nNo checker decided these histories within the limits:\n\n");
         for row in undecided {
             let operations = figures::count(row.operations);
             let _ = writeln!(
@@ -114,7 +118,7 @@ mod tests {
 
     fn row(operations: usize, ours: Outcome, theirs: Outcome) -> Row {
         let outcomes = BTreeMap::from([(Checker::Anachron, ours), (Checker::PorcupineRs, theirs)]);
-        Row { family: family("cas").expect("it is there"), concurrency: 5, operations, outcomes }
+        Row { family: family("cas").expect("the family exists"), concurrency: 5, operations, outcomes }
     }
 
     #[test]
@@ -127,23 +131,22 @@ mod tests {
             row(5, Outcome::GaveUp(GaveUp::Time), Outcome::NotTried),
         ];
         let text = write_with(&rows, "");
-        assert!(
-            text.contains("Of 5 rows, Anachron decided 3, 1 of them alone, and is ahead of every peer in 2.")
-        );
+        assert!(text.contains("Anachron decided 3 of 5 histories"), "{text}");
+        assert!(text.contains("fastest checker on 2, including 1 that no other checker decided."), "{text}");
         assert!(text.contains("| 5 | 2 | 4.0 ms | porcupine-rs 2.0 ms | ×2.0 |"), "{text}");
-        assert!(text.contains("| 5 | 4 | gave up | porcupine-rs 3.0 ms | – |"), "{text}");
-        assert!(text.contains("not explained yet"), "{text}");
+        assert!(text.contains("| 5 | 4 | no verdict | porcupine-rs 3.0 ms | – |"), "{text}");
+        assert!(text.contains("No reason recorded"), "{text}");
         assert!(text.contains("- CAS register, five values, concurrency 5, 5 operations\n"), "{text}");
         let explained = write_with(&rows, "# why\ncas: the moon\n");
-        assert!(explained.contains("- CAS register, five values: the moon\n"), "{explained}");
-        assert!(!explained.contains("not explained yet"));
+        assert!(explained.contains("- **CAS register, five values.** the moon\n"), "{explained}");
+        assert!(!explained.contains("No reason recorded"));
     }
 
     #[test]
     fn being_ahead_everywhere_is_said() {
         let text = write_with(&[row(1, decided(1), decided(2))], "");
-        assert!(text.contains("No peer decided a row that Anachron did not, or in less time."), "{text}");
-        assert!(!text.contains("Not ahead"));
+        assert!(text.contains("No other checker matched or beat Anachron on any history."), "{text}");
+        assert!(!text.contains("Another checker"));
     }
 
     #[test]

@@ -81,11 +81,11 @@ const CAS_30: Family = Family { values: 30, ..CAS };
 /// Every family, in the order of the report.
 pub const FAMILIES: &[Family] = &[
     REGISTER,
-    REGISTER.pending("register-pending-1", "Register, unique values, 1 % of outcomes unknown", 10),
-    REGISTER.pending("register-pending-5", "Register, unique values, 5 % of outcomes unknown", 50),
+    REGISTER.pending("register-pending-1", "Register, unique values, 1% unknown outcomes", 10),
+    REGISTER.pending("register-pending-5", "Register, unique values, 5% unknown outcomes", 50),
     CAS,
-    CAS.pending("cas-pending-1", "CAS register, five values, 1 % of outcomes unknown", 10),
-    CAS.pending("cas-pending-5", "CAS register, five values, 5 % of outcomes unknown", 50),
+    CAS.pending("cas-pending-1", "CAS register, five values, 1% unknown outcomes", 10),
+    CAS.pending("cas-pending-5", "CAS register, five values, 5% unknown outcomes", 50),
     KEY_VALUE,
     ONE_KEY,
     QUEUE,
@@ -96,10 +96,10 @@ pub const FAMILIES: &[Family] = &[
         Planted::StaleAnswers(1),
     ),
     // With so few values, and the more so at high concurrency, one stale read is excused by what overlaps it.
-    CAS.planted("cas-stale", "CAS register, five values, with thirty stale reads", Planted::StaleAnswers(30)),
+    CAS.planted("cas-stale", "CAS register, five values, with 30 stale reads", Planted::StaleAnswers(30)),
     CAS_30.pending("", "", 50).planted(
         "cas-30-lost",
-        "CAS register, 30 values, 5 % of outcomes unknown, with three lost changes",
+        "CAS register, 30 values, 5% unknown outcomes, with three lost writes",
         Planted::LostChanges(3),
     ),
     Family {
@@ -111,7 +111,11 @@ pub const FAMILIES: &[Family] = &[
             Planted::LostChanges(1),
         )
     },
-    QUEUE.planted("queue-stale", "Queue, unique values, with a wrong dequeue", Planted::StaleAnswers(1)),
+    QUEUE.planted(
+        "queue-stale",
+        "Queue, unique values, with an incorrect dequeue result",
+        Planted::StaleAnswers(1),
+    ),
     MUTEX.planted("mutex-lost", "Mutex, with a lost acquire or release", Planted::LostChanges(1)),
 ];
 
@@ -142,7 +146,11 @@ impl Family {
                 (0..changes).all(|change| lose_a_change(&mut history, seed + change).is_some())
             }
         };
-        assert!(has_room, "{} of {operations} operations has no room for a violation", self.name);
+        assert!(
+            has_room,
+            "cannot inject a violation into a `{}` history of {operations} operations",
+            self.name
+        );
         history
     }
 }

@@ -10,52 +10,52 @@ use anachron_peers::cell::Cell;
 use anachron_peers::checkers::{Checker, Limits};
 use anachron_peers::family::{FAMILIES, Family, family};
 use anachron_peers::figures;
-use anachron_peers::race::{Course, GaveUp, Outcome};
+use anachron_peers::race::{Course, Outcome};
 use anachron_peers::report::{self, Circumstances};
 use anachron_peers::whole::{self, usual_program};
 use clap::{Args, Parser, Subcommand};
 
-/// Runs Anachron's judge and the published linearizability checkers on the same histories, and writes a report.
+/// Benchmark Anachron against other linearizability checkers and write a report
 #[derive(Parser, Debug)]
 #[command(name = "anachron-peers", version, after_help = after_help())]
 struct Arguments {
     #[command(subcommand)]
     subcommand: Option<Mode>,
-    /// Where the report goes; `-` for standard output [default: reports/checker-benchmarks.md of the repository]
+    /// Report file, or `-` for standard output [default: reports/checker-benchmarks.md in the repository]
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Small histories and a limit of one second: to see that everything works
+    /// Run a smoke test with small histories and a one-second time limit
     #[arg(long)]
     quick: bool,
-    /// Only this family; may be repeated
+    /// Run only this family of histories (repeatable)
     #[arg(long = "family", value_name = "NAME", value_parser = parse_family)]
     families: Vec<&'static Family>,
-    /// Only this checker; may be repeated
+    /// Run only this checker (repeatable)
     #[arg(long = "checker", value_name = "NAME", value_parser = parse_checker)]
     checkers: Vec<Checker>,
-    /// These concurrencies instead of each family's own
+    /// Comma-separated numbers of concurrent clients [default: depends on the family]
     #[arg(long, value_name = "N", value_delimiter = ',')]
     concurrency: Vec<usize>,
-    /// These sizes instead of each family's own
+    /// Comma-separated history sizes, in operations [default: depends on the family]
     #[arg(long, value_name = "N", value_delimiter = ',')]
     operations: Vec<usize>,
-    /// The `anachron` that is timed from a file [default: the repository's release build]
+    /// The `anachron` binary for end-to-end timings [default: the repository's release build]
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
     #[command(flatten)]
     spend: Spend,
 }
 
-/// What every cell has in common.
+/// Options shared by all runs.
 #[derive(Args, Clone, Copy, Debug)]
 struct Spend {
-    /// The seed of every history
+    /// Seed for generating histories
     #[arg(long, default_value_t = 1, global = true)]
     seed: u64,
-    /// Seconds for one check [default: 5; 1 with --quick]
+    /// Time limit per check [default: 5, or 1 with --quick]
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, global = true)]
     time_limit: Option<Duration>,
-    /// Resident memory of one check's process, in MiB
+    /// Resident memory limit per check, in MiB
     #[arg(long, value_name = "MIB", default_value_t = 6144, global = true)]
     memory_limit: u64,
 }
@@ -69,17 +69,17 @@ impl Spend {
 
 #[derive(Subcommand, Clone, Debug)]
 enum Mode {
-    /// Runs one cell in this process, as the comparison does for each
+    /// Run one checker on one history, in this process
     Cell {
-        /// The checker
+        /// Checker to run
         #[arg(value_parser = parse_checker)]
         checker: Checker,
-        /// The family
+        /// Family of histories
         #[arg(value_parser = parse_family)]
         family: &'static Family,
-        /// How many clients at once
+        /// Number of concurrent clients
         concurrency: usize,
-        /// How many operations
+        /// Number of operations
         operations: usize,
     },
 }
@@ -97,18 +97,20 @@ fn after_help() -> String {
 }
 
 fn parse_family(name: &str) -> Result<&'static Family, String> {
-    family(name).ok_or_else(|| format!("it is one of {}", names(FAMILIES.iter().map(|family| family.name))))
+    family(name)
+        .ok_or_else(|| format!("expected one of {}", names(FAMILIES.iter().map(|family| family.name))))
 }
 
 fn parse_checker(name: &str) -> Result<Checker, String> {
-    Checker::from_name(name)
-        .ok_or_else(|| format!("it is one of {}", names(Checker::ALL.iter().map(|checker| checker.name()))))
+    Checker::from_name(name).ok_or_else(|| {
+        format!("expected one of {}", names(Checker::ALL.iter().map(|checker| checker.name())))
+    })
 }
 
 fn parse_seconds(text: &str) -> Result<Duration, String> {
-    let seconds: f64 = text.parse().map_err(|_| "it is a number of seconds")?;
+    let seconds: f64 = text.parse().map_err(|_| "expected a number of seconds")?;
     let time = Duration::try_from_secs_f64(seconds).map_err(|error| error.to_string())?;
-    if time.is_zero() { Err("no check is done in no time".to_owned()) } else { Ok(time) }
+    if time.is_zero() { Err("the time limit must be greater than zero".to_owned()) } else { Ok(time) }
 }
 
 fn main() -> ExitCode {
@@ -149,12 +151,13 @@ fn compare(arguments: &Arguments) -> Result<(), String> {
     let timed_whole = checkers.contains(&Checker::Anachron) && !arguments.quick;
     if timed_whole && !judge.is_file() {
         return Err(format!(
-            "there is no {}: `cargo build --release` builds it, --program names another",
+            "`{}` not found\nhint: run `cargo build --release`, or pass `--program <FILE>`",
             judge.display()
         ));
     }
     let course = Course {
-        program: std::env::current_exe().map_err(|error| format!("where is this program? {error}"))?,
+        program: std::env::current_exe()
+            .map_err(|error| format!("cannot locate the current executable: {error}"))?,
         checkers,
         families,
         concurrencies: or_all(&arguments.concurrency, &[5, 20]),
@@ -185,18 +188,20 @@ fn compare(arguments: &Arguments) -> Result<(), String> {
     let text = report::write(&rows, &course.checkers, &whole, &circumstances);
     let place = match &arguments.output {
         Some(file) if file == Path::new("-") => {
-            io::stdout().write_all(text.as_bytes()).map_err(|error| format!("standard output: {error}"))?;
+            io::stdout()
+                .write_all(text.as_bytes())
+                .map_err(|error| format!("cannot write to standard output: {error}"))?;
             "standard output".to_owned()
         }
         Some(file) => save(file, &text)?,
         None => save(&root().join("reports/checker-benchmarks.md"), &text)?,
     };
-    eprintln!("{}; written to {place}", report::summary(&rows));
+    eprintln!("{}; report written to {place}", report::summary(&rows));
     Ok(())
 }
 
 fn save(file: &Path, text: &str) -> Result<String, String> {
-    fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))?;
+    fs::write(file, text).map_err(|error| format!("cannot write `{}`: {error}", file.display()))?;
     Ok(file.display().to_string())
 }
 
@@ -209,10 +214,7 @@ fn brief(outcome: &Outcome) -> String {
         Outcome::Decided { answer, time, peak } => {
             format!("{answer}, {}, {}", figures::time(*time), figures::memory(*peak))
         }
-        Outcome::GaveUp(GaveUp::Died(how)) => format!("died: {how}"),
-        Outcome::GaveUp(why) => format!("gave up: {why:?}"),
-        Outcome::CanNotExpress => "can't express it".to_owned(),
-        Outcome::NotTried => "not tried".to_owned(),
+        other => report::cell(other, None),
     }
 }
 

@@ -153,7 +153,10 @@ impl Course {
             if let Some(given) = given
                 && *fingerprint.get_or_insert(given) != given
             {
-                return Err(format!("{} was not given the same history as the others.", name(&cell)));
+                return Err(format!(
+                    "{}: the history differs from the one that the other checkers received",
+                    name(&cell)
+                ));
             }
             agree(&row, &cell, &outcome)?;
             if !matches!(outcome, Outcome::Decided { .. }) {
@@ -176,7 +179,7 @@ fn ascending(chosen: &[usize], usual: &[usize]) -> Vec<usize> {
 /// A cell in words, with its seed.
 fn name(cell: &Cell) -> String {
     let Cell { checker, family, concurrency, operations, seed } = cell;
-    format!("{checker} on {}, concurrency {concurrency}, {operations} operations, seed {seed}", family.name)
+    format!("{checker} on {} (concurrency {concurrency}, {operations} operations, seed {seed})", family.name)
 }
 
 /// Holds a new verdict against the others of its row and against what is known of the history.
@@ -184,7 +187,7 @@ fn agree(row: &Row, cell: &Cell, outcome: &Outcome) -> Result<(), String> {
     let Outcome::Decided { answer, .. } = outcome else {
         return match outcome {
             Outcome::GaveUp(GaveUp::Died(how)) if cell.checker == Checker::Anachron => {
-                Err(format!("{} died: {how}", name(cell)))
+                Err(format!("{}: the checker crashed ({how})", name(cell)))
             }
             _ => Ok(()),
         };
@@ -194,12 +197,12 @@ fn agree(row: &Row, cell: &Cell, outcome: &Outcome) -> Result<(), String> {
         _ => None,
     });
     let known = (cell.family.planted == Planted::Nothing && *answer != Answer::Linearizable)
-        .then_some(("the way in which the history was made", Answer::Linearizable));
+        .then_some(("the history generator", Answer::Linearizable));
     match others.or(known) {
         None => Ok(()),
         Some((who, theirs)) => Err(format!(
-            "verdicts disagree: {} says {answer}, {who} says {theirs}. One cell again: anachron-peers cell {} {} {} {} \
-             --seed {}",
+            "verdicts disagree: {} reports {answer}, but {who} reports {theirs}\n\
+             hint: to reproduce, run `anachron-peers cell {} {} {} {} --seed {}`",
             name(cell),
             cell.checker,
             cell.family.name,
@@ -234,7 +237,7 @@ fn run(program: &Path, cell: &Cell, limits: Limits) -> Result<(Outcome, Option<u
         .stderr(Stdio::piped())
         .spawn()
         .map(Running)
-        .map_err(|error| format!("{} does not start: {error}", name(cell)))?;
+        .map_err(|error| format!("cannot start {}: {error}", name(cell)))?;
     let said = lines(child.0.stdout.take().expect("it is piped"));
     let complaints = lines(child.0.stderr.take().expect("it is piped"));
     let process = child.0.id().to_string();
@@ -251,7 +254,7 @@ fn run(program: &Path, cell: &Cell, limits: Limits) -> Result<(Outcome, Option<u
                 Some(Said::Done { answer, time, peak }) => {
                     return Ok((judged(answer, time, peak, limits), fingerprint));
                 }
-                None => return Err(format!("{} said `{line}`, which means nothing.", name(cell))),
+                None => return Err(format!("{}: unexpected output `{line}`", name(cell))),
             },
             Err(TryRecvError::Disconnected) => {
                 let status = child.0.wait().map_err(|error| format!("{}: {error}", name(cell)))?;
@@ -322,12 +325,12 @@ mod tests {
     }
 
     fn cell(checker: Checker, name: &str) -> Cell {
-        let family = family(name).expect("it is there");
+        let family = family(name).expect("the family exists");
         Cell { checker, family, concurrency: 5, operations: 1_000, seed: 7 }
     }
 
     fn row(name: &str, outcomes: &[(Checker, Outcome)]) -> Row {
-        let family = family(name).expect("it is there");
+        let family = family(name).expect("the family exists");
         Row { family, concurrency: 5, operations: 1_000, outcomes: outcomes.iter().cloned().collect() }
     }
 
@@ -338,8 +341,9 @@ mod tests {
         let error = agree(&row("mutex-lost", &ours), &theirs, &decided(Answer::Linearizable)).unwrap_err();
         assert_eq!(
             error,
-            "verdicts disagree: todc-utils on mutex-lost, concurrency 5, 1000 operations, seed 7 says linearizable, \
-             anachron says not linearizable. One cell again: anachron-peers cell todc-utils mutex-lost 5 1000 --seed 7"
+            "verdicts disagree: todc-utils on mutex-lost (concurrency 5, 1000 operations, seed 7) reports \
+             linearizable, but anachron reports not linearizable\n\
+             hint: to reproduce, run `anachron-peers cell todc-utils mutex-lost 5 1000 --seed 7`"
         );
         assert_eq!(agree(&row("mutex-lost", &ours), &theirs, &decided(Answer::NotLinearizable)), Ok(()));
         assert_eq!(agree(&row("mutex-lost", &ours), &theirs, &Outcome::GaveUp(GaveUp::Time)), Ok(()));
@@ -349,7 +353,7 @@ mod tests {
     fn nobody_may_find_a_violation_where_there_is_none() {
         let first = cell(Checker::Anachron, "mutex");
         let error = agree(&row("mutex", &[]), &first, &decided(Answer::NotLinearizable)).unwrap_err();
-        assert!(error.contains("the way in which the history was made says linearizable"), "{error}");
+        assert!(error.contains("the history generator reports linearizable"), "{error}");
         assert_eq!(agree(&row("mutex", &[]), &first, &decided(Answer::Linearizable)), Ok(()));
     }
 

@@ -1,7 +1,6 @@
-//! Times the program itself, from a file to the verdict.
+//! Measures `anachron check FILE` end to end, including process startup and parsing.
 //!
-//! The tables time the check alone, so that checkers that read no files can be compared. `anachron check FILE` also
-//! starts a process, reads and parses.
+//! The other tables time only the check, because the other checkers do not read files.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -16,30 +15,28 @@ use anachron_history::write_json_lines;
 use crate::family::{Family, family};
 use crate::figures;
 
-/// A history of which is known how long it may take.
-struct Goal {
+/// A history to time.
+struct Case {
     family: &'static str,
     concurrency: usize,
     operations: usize,
-    /// The time that was set as a goal, before anything was measured.
-    within: Duration,
 }
 
-const fn goal(family: &'static str, concurrency: usize, operations: usize, seconds: u64) -> Goal {
-    Goal { family, concurrency, operations, within: Duration::from_secs(seconds) }
+const fn case(family: &'static str, concurrency: usize, operations: usize) -> Case {
+    Case { family, concurrency, operations }
 }
 
-const GOALS: &[Goal] = &[
-    goal("register", 5, 1_000_000, 1),
-    goal("register", 10, 1_000_000, 1),
-    goal("register", 20, 1_000_000, 1),
-    goal("register", 50, 1_000_000, 1),
-    goal("cas", 20, 100_000, 1),
-    goal("cas", 50, 10_000, 2),
-    goal("cas-pending-1", 20, 10_000, 1),
-    goal("cas-30-lost", 10, 1_000, 10),
-    goal("queue", 20, 100_000, 2),
-    goal("key-value", 50, 1_000_000, 2),
+const CASES: &[Case] = &[
+    case("register", 5, 1_000_000),
+    case("register", 10, 1_000_000),
+    case("register", 20, 1_000_000),
+    case("register", 50, 1_000_000),
+    case("cas", 20, 100_000),
+    case("cas", 50, 10_000),
+    case("cas-pending-1", 20, 10_000),
+    case("cas-30-lost", 10, 1_000),
+    case("queue", 20, 100_000),
+    case("key-value", 50, 1_000_000),
 ];
 
 /// How often each is run, for the fastest.
@@ -51,7 +48,6 @@ pub struct Whole {
     family: &'static Family,
     concurrency: usize,
     operations: usize,
-    within: Duration,
     /// In bytes.
     size: u64,
     verdict: &'static str,
@@ -70,17 +66,17 @@ pub fn usual_program(root: &Path) -> PathBuf {
 /// When a file can't be written, or the program can't be run or answers with anything but a verdict.
 pub fn measure(program: &Path, families: &[&'static Family], seed: u64) -> Result<Vec<Whole>, String> {
     let file = std::env::temp_dir().join(format!("anachron-peers-{}.jsonl", std::process::id()));
-    let goals = GOALS.iter().filter(|goal| families.iter().any(|family| family.name == goal.family));
-    let found = goals.map(|goal| one(goal, program, seed, &file)).collect();
+    let cases = CASES.iter().filter(|case| families.iter().any(|family| family.name == case.family));
+    let found = cases.map(|case| one(case, program, seed, &file)).collect();
     // What was written is of no more use, whatever came of it.
     let _ = fs::remove_file(&file);
     found
 }
 
-fn one(goal: &Goal, program: &Path, seed: u64, file: &Path) -> Result<Whole, String> {
-    let &Goal { family: name, concurrency, operations, within } = goal;
-    let family = family(name).expect("goals are of families that exist");
-    let at = |error: std::io::Error| format!("{}: {error}", file.display());
+fn one(case: &Case, program: &Path, seed: u64, file: &Path) -> Result<Whole, String> {
+    let &Case { family: name, concurrency, operations } = case;
+    let family = family(name).expect("every case names a known family");
+    let at = |error: std::io::Error| format!("cannot write `{}`: {error}", file.display());
     let history = family.history(concurrency, operations, seed);
     write_json_lines(&history, BufWriter::new(File::create(file).map_err(at)?)).map_err(at)?;
     let mut arguments = vec!["check".to_owned(), "--model".to_owned(), family.model.name().to_owned()];
@@ -97,52 +93,45 @@ fn one(goal: &Goal, program: &Path, seed: u64, file: &Path) -> Result<Whole, Str
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .status()
-            .map_err(|error| format!("{}: {error}", program.display()))?;
+            .map_err(|error| format!("cannot run `{}`: {error}", program.display()))?;
         let time = started.elapsed();
         let verdict = match status.code() {
             Some(0) => "linearizable",
             Some(1) => "not linearizable",
             Some(3) => "undecided",
-            _ => return Err(format!("{} ended with {status} on {name}", program.display())),
+            _ => return Err(format!("`{}` failed on family `{name}` ({status})", program.display())),
         };
         if fastest.is_none_or(|(before, _)| time < before) {
             fastest = Some((time, verdict));
         }
     }
-    let (time, verdict) = fastest.expect("it was run");
-    Ok(Whole { family, concurrency, operations, within, size, verdict, time })
+    let (time, verdict) = fastest.expect("`RUNS` is not zero");
+    Ok(Whole { family, concurrency, operations, size, verdict, time })
 }
 
 /// The report's section.
 pub fn table(rows: &[Whole]) -> String {
     let mut text = format!(
-        "## From a file, parsing included\n\n\
-         `anachron check --model M FILE`, a history as JSON Lines, from the start of the process to its end; the fastest of \
-         {RUNS}. *Goal*: what was set before anything was measured.\n\n\
-         | history | concurrency | operations | file | verdict | time | goal | |\n|---|---|---|---|---|---|---|---|\n"
+        "## End-to-end time\n\n\
+         Wall-clock time of `anachron check --model MODEL FILE` on a JSON Lines file, including process \
+         startup and parsing. Each figure is the fastest of {RUNS} runs.\n\n\
+         | family | concurrency | operations | file size | verdict | time |\n\
+         |---|---|---|---|---|---|\n"
     );
     for row in rows {
         let _ = writeln!(
             text,
-            "| {} | {} | {} | {} | {} | {} | {} | {} |",
+            "| {} | {} | {} | {} | {} | {} |",
             row.family.title,
             row.concurrency,
             figures::count(row.operations),
             figures::memory(row.size >> 10),
             row.verdict,
             figures::time(row.time),
-            figures::time(row.within),
-            if row.is_reached() { "reached" } else { "**not reached**" },
         );
     }
     text.push('\n');
     text
-}
-
-impl Whole {
-    fn is_reached(&self) -> bool {
-        self.verdict != "undecided" && self.time < self.within
-    }
 }
 
 #[cfg(test)]
@@ -150,28 +139,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_goal_is_reached_in_time_and_with_a_verdict() {
+    fn a_row_shows_file_size_verdict_and_time() {
         let row = |verdict, milliseconds| Whole {
-            family: family("register").expect("it is there"),
+            family: family("register").expect("the family exists"),
             concurrency: 5,
             operations: 1_000_000,
-            within: Duration::from_secs(1),
             size: 30 << 20,
             verdict,
             time: Duration::from_millis(milliseconds),
         };
-        assert!(row("linearizable", 999).is_reached());
-        assert!(!row("linearizable", 1_000).is_reached());
-        assert!(!row("undecided", 10).is_reached());
-        assert!(table(&[row("linearizable", 640)]).ends_with(
-            "| Register, unique values | 5 | 1,000,000 | 30 MB | linearizable | 640 ms | 1.0 s | reached |\n\n"
-        ));
+        assert!(
+            table(&[row("linearizable", 640)])
+                .ends_with("| Register, unique values | 5 | 1,000,000 | 30 MB | linearizable | 640 ms |\n\n")
+        );
     }
 
     #[test]
-    fn goals_are_of_families_that_exist() {
-        for goal in GOALS {
-            assert!(family(goal.family).is_some(), "{}", goal.family);
+    fn every_case_names_a_known_family() {
+        for case in CASES {
+            assert!(family(case.family).is_some(), "{}", case.family);
         }
     }
 }

@@ -1,21 +1,21 @@
-//! Runs one small protocol in Anachron's simulator, in turmoil and in madsim, and prints how fast each of them is. Then it
-//! prints how many whole Raft runs Anachron makes and judges, and where their instructions go.
+//! Benchmarks Anachron's simulator against turmoil and madsim on a small protocol, then measures the throughput and
+//! instruction profile of complete Raft runs, including the check.
 //!
 //! ```text
 //! cd comparisons/simulators && cargo run --release
 //! ```
 //!
-//! The protocol: every node asks its peers in turn, some questions at a time, and answers each question with the same 32
-//! bytes. Links take 1 to 10 ms and lose one message in a hundred. Each simulator counts the messages that reached a node.
-//! The figures are messages per second of CPU time, on one core.
+//! Each node sends batches of requests to its peers in turn and echoes the 32-byte payload of every request that it
+//! receives. Links have a latency of 1 to 10 ms and drop 1% of messages. The result is the number of messages delivered
+//! per CPU second, on one core.
 //!
-//! What differs, because the simulators do:
-//! - Anachron hashes every event into the run's fingerprint; the others have none.
-//! - turmoil moves time in steps, here its usual 1 ms, and draws latencies from its usual exponential curve.
-//! - madsim waits for a moment at every call on a socket, and runs tasks in a random order.
+//! The simulators differ in these ways:
+//! - Anachron hashes every event into the run's fingerprint. The others do not compute one.
+//! - turmoil advances time in ticks (1 ms, its default) and samples latencies from its default exponential distribution.
+//! - madsim adds a short delay to every socket call and schedules tasks in random order.
 //!
-//! The loads are so light that all three deliver the same number of messages: with a hundred questions a millisecond,
-//! turmoil delivers a third of what Anachron does, and madsim hardly any.
+//! The workloads are light enough that all three deliver the same number of messages. At 100 requests per millisecond,
+//! turmoil delivers a third as many as Anachron, and madsim almost none.
 
 mod anachron;
 mod madsim_engine;
@@ -73,11 +73,11 @@ fn main() {
     };
     let loads = [
         ("5 busy nodes", load(5, 10, 2, 100)),
-        ("5 calm nodes", load(5, 100, 1, 200)),
-        ("100 calm nodes", load(100, 100, 1, 5)),
-        ("100 quiet nodes", load(100, 1_000, 1, 2)),
+        ("5 lightly loaded nodes", load(5, 100, 1, 200)),
+        ("100 lightly loaded nodes", load(100, 100, 1, 5)),
+        ("100 nearly idle nodes", load(100, 1_000, 1, 2)),
     ];
-    println!("{:<16}{:<16}{:>12}{:>10}{:>14}", "load", "engine", "messages", "CPU s", "messages/s");
+    println!("{:<26}{:<16}{:>12}{:>10}{:>14}", "load", "simulator", "messages", "CPU s", "messages/s");
     let start = Instant::now();
     for (name, load) in loads {
         for (engine, run) in ENGINES {
@@ -89,7 +89,7 @@ fn main() {
                 took = (cpu_time(start) - before).as_secs_f64();
             }
             let (speed, took) = (messages as f64 / took, took / f64::from(runs));
-            println!("{name:<16}{engine:<16}{:>12}{took:>10.4}{speed:>14.0}", messages / u64::from(runs));
+            println!("{name:<26}{engine:<16}{:>12}{took:>10.4}{speed:>14.0}", messages / u64::from(runs));
         }
     }
     println!("\nRaft, 5 nodes, 200 operations, 10 s:");
@@ -97,5 +97,8 @@ fn main() {
     let mut bench = Command::new("cargo");
     bench.args(["bench", "--quiet", "-p", "anachron-experiment", "--bench", "raft_runs"]);
     let status = bench.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).status();
-    assert!(status.is_ok_and(|status| status.success()), "the benchmark `raft_runs` of the root fails");
+    assert!(
+        status.is_ok_and(|status| status.success()),
+        "the `raft_runs` benchmark in the main workspace failed"
+    );
 }

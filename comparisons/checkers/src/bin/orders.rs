@@ -1,13 +1,12 @@
-//! Explores small worlds with Anachron, and one of them with stateright as well, and prints how many states each sees in a second of
-//! processor time.
+//! Benchmarks Anachron's model checker against stateright, in states per CPU second.
 //!
 //! ```text
 //! cargo run --release --manifest-path comparisons/checkers/Cargo.toml --bin orders > reports/exploration.md
 //! ```
 //!
-//! The world: three servers keep a register with the protocol of Attiya, Bar-Noy and Dolev (1995), and each of two clients writes and
-//! then reads. Links keep the order of their messages, because stateright's model of them does. stateright runs the model of the
-//! protocol that stands below; Anachron runs the replica that its simulator runs.
+//! The shared benchmark is a three-node ABD register (Attiya, Bar-Noy and Dolev, 1995) with two clients, each of which writes and then
+//! reads. Links deliver messages in order, as they do in stateright. stateright explores the model in this file, while Anachron explores
+//! the implementation that its simulator runs.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -195,15 +194,15 @@ const RAFT: &str = r#"{
 
 /// States, and whether nothing is wrong in any of them.
 fn anachron(story: &str, settings: Settings, most: usize) -> (usize, bool) {
-    let scenario = Scenario::parse(story).expect("a story of this file");
+    let scenario = Scenario::parse(story).expect("the built-in scenario is valid");
     let found = explore(&STRATEGIES, &scenario, &scenario.variants[0], settings, &mut |far| far.states < most);
-    let report = found.expect("a small world").report;
+    let report = found.expect("the scenario can be model-checked").report;
     (report.progress.states, !matches!(report.outcome, Outcome::Wrong(..)))
 }
 
 /// How long this process and its threads have had a processor: the kernel counts hundredths of a second.
 fn cpu_time() -> f64 {
-    let told = std::fs::read_to_string("/proc/self/stat").expect("Linux tells");
+    let told = std::fs::read_to_string("/proc/self/stat").expect("this benchmark requires `/proc/self/stat` (Linux)");
     let after_name = told.rsplit(')').next().expect("it is there");
     let ticks = after_name.split_whitespace().skip(11).take(2).map(|ticks| ticks.parse::<u32>().expect("a number"));
     f64::from(ticks.sum::<u32>()) / 100.0
@@ -214,7 +213,7 @@ fn measured(run: &dyn Fn() -> (usize, bool)) -> (usize, f64) {
     let before = cpu_time();
     for runs in 1_u32.. {
         let (states, is_sound) = run();
-        assert!(is_sound, "nothing is wrong in these worlds");
+        assert!(is_sound, "the model checker found an unexpected violation");
         let took = cpu_time() - before;
         if took >= 0.5 {
             return (states, took / f64::from(runs));
@@ -228,7 +227,7 @@ fn machine() -> String {
     let processors = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
     let model = processors.lines().find_map(|line| line.strip_prefix("model name")?.split(": ").nth(1));
     let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    format!("{}, {cores} cores", model.unwrap_or("an unknown processor"))
+    format!("{}, {cores} cores", model.unwrap_or("unknown processor"))
 }
 
 const HEAD: &str = "# Model checker performance
