@@ -52,19 +52,19 @@ const OFFENCES: &[(&str, &str)] = &[
 
 /// Compiles the offending crate and compares what clippy reports with the list.
 pub(crate) fn check(root: &Path) -> Result<(), String> {
-    let list =
-        fs::read_to_string(root.join("clippy.toml")).map_err(|error| format!("clippy.toml: {error}"))?;
+    let list = fs::read_to_string(root.join("clippy.toml"))
+        .map_err(|error| format!("cannot read `clippy.toml`: {error}"))?;
     let listed: Vec<&str> =
         list.lines().filter_map(|line| line.trim().strip_prefix("{ path = \"")?.split('"').next()).collect();
     for path in &listed {
         if !OFFENCES.iter().any(|(used, _)| used == path) {
-            return Err(format!("nothing in xtask/src/clippy_list.rs uses {path}; add a line that does"));
+            return Err(format!("`{path}` is in clippy.toml but has no test case"));
         }
     }
     for (path, _) in OFFENCES {
         if !listed.contains(path) {
             return Err(format!(
-                "{path} is no longer in clippy.toml; take it out of xtask/src/clippy_list.rs too"
+                "`{path}` has a test case but is not in clippy.toml\nhint: remove the test case, or restore the rule"
             ));
         }
     }
@@ -83,15 +83,15 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
         .env("CLIPPY_CONF_DIR", root)
         .env("CARGO_TARGET_DIR", place.join("target"))
         .output()
-        .map_err(|error| format!("clippy does not start: {error}"))?;
+        .map_err(|error| format!("cannot run `cargo clippy`: {error}"))?;
     let report = String::from_utf8_lossy(&output.stderr);
     for (index, (path, _)) in OFFENCES.iter().enumerate() {
         let position = format!("lib.rs:{}:", index + 2);
         let reported = report.lines().any(|line| line.contains(&position) && line.contains("disallowed"));
         if !reported {
-            return Err(format!("clippy does not report {path}. It said:\n{report}"));
+            return Err(format!("clippy did not report the use of `{path}`; its output was:\n{report}"));
         }
     }
-    println!("   {} entries, all reported", OFFENCES.len());
+    println!("   all {} rules are enforced", OFFENCES.len());
     Ok(())
 }

@@ -43,7 +43,7 @@ pub(crate) fn check(root: &Path) -> Result<(), String> {
     sources(&packages)?;
     reasons(root)?;
     let checked = licences(root)?;
-    println!("   {checked} packages from outside, {} in Cargo.lock", packages.len());
+    println!("   checked {checked} third-party packages ({} packages in Cargo.lock)", packages.len());
     Ok(())
 }
 
@@ -55,7 +55,8 @@ struct Package {
 }
 
 fn lock(root: &Path) -> Result<Vec<Package>, String> {
-    let text = fs::read_to_string(root.join("Cargo.lock")).map_err(|error| format!("Cargo.lock: {error}"))?;
+    let text = fs::read_to_string(root.join("Cargo.lock"))
+        .map_err(|error| format!("cannot read `Cargo.lock`: {error}"))?;
     let value = |block: &str, key: &str| {
         let line = block.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(" = \""))?;
         Some(line.trim_end_matches('"').to_owned())
@@ -78,14 +79,14 @@ fn duplicates(packages: &[Package]) -> Result<(), String> {
     for (name, versions) in versions.iter().filter(|(_, versions)| versions.len() > 1) {
         if !TWICE.iter().any(|(allowed, _)| allowed == name) {
             return Err(format!(
-                "{name} is there in versions {}; see `cargo tree --duplicates`",
+                "Cargo.lock has multiple versions of `{name}`: {}\nhint: run `cargo tree --duplicates`",
                 versions.join(", ")
             ));
         }
     }
     for (name, _) in TWICE {
         if versions.get(name).is_none_or(|versions| versions.len() < 2) {
-            return Err(format!("{name} is no longer there twice: take it out of TWICE"));
+            return Err(format!("unused duplicate exception for `{name}`\nhint: remove it from `TWICE`"));
         }
     }
     Ok(())
@@ -95,7 +96,9 @@ fn sources(packages: &[Package]) -> Result<(), String> {
     for package in packages {
         match package.source.as_deref() {
             None | Some("registry+https://github.com/rust-lang/crates.io-index") => {}
-            Some(other) => return Err(format!("{} comes from {other}, not from crates.io", package.name)),
+            Some(other) => {
+                return Err(format!("`{}` comes from `{other}`, but only crates.io is allowed", package.name));
+            }
         }
     }
     Ok(())
@@ -103,10 +106,10 @@ fn sources(packages: &[Package]) -> Result<(), String> {
 
 /// Every outside dependency that the workspace names has to be in ARCHITECTURE.md's table.
 fn reasons(root: &Path) -> Result<(), String> {
-    let manifest =
-        fs::read_to_string(root.join("Cargo.toml")).map_err(|error| format!("Cargo.toml: {error}"))?;
+    let manifest = fs::read_to_string(root.join("Cargo.toml"))
+        .map_err(|error| format!("cannot read `Cargo.toml`: {error}"))?;
     let architecture = fs::read_to_string(root.join("ARCHITECTURE.md"))
-        .map_err(|error| format!("ARCHITECTURE.md: {error}"))?;
+        .map_err(|error| format!("cannot read `ARCHITECTURE.md`: {error}"))?;
     let manifests = crate_manifests(root)?;
     let section = manifest.split("[workspace.dependencies]").nth(1).unwrap_or_default();
     let section = section.split("\n[").next().unwrap_or_default();
@@ -114,24 +117,28 @@ fn reasons(root: &Path) -> Result<(), String> {
     for name in names.filter(|name| !name.starts_with('#') && !name.starts_with("anachron-")) {
         if !architecture.lines().any(|line| line.starts_with(&format!("| `{name}` |"))) {
             return Err(format!(
-                "ARCHITECTURE.md has no line `| `{name}` | …` that says why {name} is needed"
+                "dependency `{name}` is not listed in ARCHITECTURE.md\nhint: add a table row that explains why it is needed"
             ));
         }
         let uses =
             |text: &String| text.lines().any(|line| line.trim_start().starts_with(&format!("{name}.")));
         if !manifests.iter().any(uses) {
-            return Err(format!("no crate uses {name}: take it out of Cargo.toml and ARCHITECTURE.md"));
+            return Err(format!(
+                "unused dependency `{name}`\nhint: remove it from Cargo.toml and ARCHITECTURE.md"
+            ));
         }
     }
     Ok(())
 }
 
 fn crate_manifests(root: &Path) -> Result<Vec<String>, String> {
-    let folders = fs::read_dir(root.join("crates")).map_err(|error| format!("crates: {error}"))?;
+    let folders =
+        fs::read_dir(root.join("crates")).map_err(|error| format!("cannot read `crates`: {error}"))?;
     folders
         .map(|folder| {
-            let path = folder.map_err(|error| format!("crates: {error}"))?.path().join("Cargo.toml");
-            fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))
+            let path =
+                folder.map_err(|error| format!("cannot read `crates`: {error}"))?.path().join("Cargo.toml");
+            fs::read_to_string(&path).map_err(|error| format!("cannot read `{}`: {error}", path.display()))
         })
         .collect()
 }
@@ -142,7 +149,7 @@ fn licences(root: &Path) -> Result<usize, String> {
         .args(["tree", "--workspace", "--locked", "--edges", "normal,build,dev", "--prefix", "none"])
         .args(["--format", "{p}|{l}"])
         .output()
-        .map_err(|error| format!("cargo tree does not start: {error}"))?;
+        .map_err(|error| format!("cannot run `cargo tree`: {error}"))?;
     if !output.status.success() {
         return Err(String::from_utf8_lossy(&output.stderr).into_owned());
     }
@@ -156,7 +163,7 @@ fn licences(root: &Path) -> Result<usize, String> {
     for line in &outside {
         let (package, licence) = line.split_once('|').unwrap_or((line, ""));
         if !allowed(licence) {
-            return Err(format!("{package} has the licence `{licence}`, which is not on the list"));
+            return Err(format!("the licence of `{package}` is not allowed: `{licence}`"));
         }
     }
     Ok(outside.len())

@@ -28,9 +28,10 @@ pub(crate) fn build(root: &Path, quick: bool) -> Result<(), String> {
     pack.args(["run", "--quiet", "--locked", "-p", "anachron-page", "--example", "pack", "--"]);
     // The compiler may be another one for this target: RUSTC names it.
     pack.env_remove("RUSTC").arg(module).arg("crates/page/engine");
-    program(&mut compile)
-        .map_err(|why| format!("{why}\n`rustup target add {TARGET}` brings what this needs"))?;
+    program(&mut compile).map_err(|why| {
+        format!("{why}\nhint: if the target is not installed, run `rustup target add {TARGET}`")
+    })?;
     program(&mut pack)?;
-    println!("crates/page/engine/ is new: commit it");
+    println!("updated crates/page/engine/; commit the result");
     Ok(())
 }

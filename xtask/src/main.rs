@@ -1,9 +1,7 @@
-//! The project's own commands: `cargo xtask test`, `bench`, `renew`, `engine`, `bless`.
+//! Development tasks: `cargo xtask test`, `bench`, `renew`, `engine` and `bless`.
 //!
-//! Why it exists: one command passes or fails everything, on a laptop as in CI, and says what to do next. It needs
-//! nothing but Rust; where a tool is missing it names the command that installs it.
-//!
-//! Left out on purpose: dependencies. This crate is the first thing that a fresh machine builds.
+//! `cargo xtask test` runs the same checks locally and in CI. If a tool is missing, it prints the command that installs
+//! it. This crate has no dependencies, because it is the first thing that a new checkout builds.
 
 mod clippy_list;
 mod dependencies;
@@ -20,13 +18,20 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 const HELP: &str = "\
-cargo xtask test [STEP…]  everything that has to pass: format, lints, dependencies, tests, documentation;
-                          or the steps with such a word in their names
-cargo xtask bench         every benchmark
-cargo xtask renew [STEP…]  write again all that is generated: the pages' script and engine, golden files, docs, reports;
-                          or the steps with such a word in their names. All of it takes hours, `texts` some minutes
-cargo xtask engine        the engine inside the page alone; needs `rustup target add wasm32-unknown-unknown`
-cargo xtask bless         the golden files alone; look at the difference before you commit it
+Development tasks for Anachron
+
+Usage: cargo xtask <COMMAND>
+
+Commands:
+  test [STEP]...    Check formatting, dependencies, lints and documentation, and run all tests
+  bench [ARG]...    Run the benchmarks, passing any arguments to `cargo bench`
+  renew [STEP]...   Regenerate the web bundle, WebAssembly module, golden files, docs and reports
+  engine [--quick]  Rebuild the WebAssembly module that HTML reports embed
+  bless [ARG]...    Regenerate the golden files, passing any arguments to `cargo test`
+
+STEP selects the steps whose names contain that word, as in `cargo xtask test lints`.
+A full `renew` takes hours; `renew texts` takes a few minutes. Review the diff before committing.
+`engine` requires `rustup target add wasm32-unknown-unknown`.
 ";
 
 fn main() -> ExitCode {
@@ -45,7 +50,7 @@ fn main() -> ExitCode {
             ExitCode::SUCCESS
         }
         other => {
-            eprint!("xtask does not know `{}`.\n\n{HELP}", other.join(" "));
+            eprint!("error: unknown command `{}`\n\n{HELP}", other.join(" "));
             ExitCode::from(2)
         }
     }
@@ -53,7 +58,7 @@ fn main() -> ExitCode {
 
 /// The workspace's root.
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask lies in the workspace").to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask is inside the workspace").to_owned()
 }
 
 /// Where cargo puts what it builds.
@@ -78,7 +83,7 @@ fn exit(result: Result<(), String>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(why) => {
-            eprintln!("{why}");
+            eprintln!("error: {why}");
             ExitCode::FAILURE
         }
     }

@@ -30,9 +30,7 @@ const TOOLS: [Tool; 3] = [
 
 pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     if let Some(missing) = tools::missing(&TOOLS) {
-        skipped(&format!(
-            "the page of a run: {missing} missing; `apt-get install {missing}` brings what this needs"
-        ));
+        skipped(&format!("browser tests: required tools not found; run `apt-get install {missing}`"));
         return Ok(());
     }
     let web = root.join("crates/page/web");
@@ -42,7 +40,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let folder = target(root).join("page");
     fresh(&web, &folder.join("dist"))?;
     let pages = folder.join("pages");
-    fs::create_dir_all(&pages).map_err(|error| format!("{}: {error}", pages.display()))?;
+    fs::create_dir_all(&pages).map_err(|error| format!("cannot create `{}`: {error}", pages.display()))?;
     write_pages(root, &pages)?;
     let site = folder.join("site");
     // What an older site had must not make a link work.
@@ -58,7 +56,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
             .map(|name| format!("test/{name}.test.mjs")),
     );
     let output =
-        test.stderr(Stdio::inherit()).output().map_err(|error| format!("node does not start: {error}"))?;
+        test.stderr(Stdio::inherit()).output().map_err(|error| format!("cannot run `node`: {error}"))?;
     let said = String::from_utf8_lossy(&output.stdout);
     let count = |name: &str| {
         let line = said.lines().rev().find_map(|line| line.strip_prefix(name));
@@ -73,7 +71,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
         return Ok(());
     }
     println!("{said}");
-    Err("the page is not as it should be".to_owned())
+    Err("the browser tests did not pass".to_owned())
 }
 
 /// The committed bundle is what the sources give.
@@ -81,11 +79,11 @@ fn fresh(web: &Path, target: &Path) -> Result<(), String> {
     program(Command::new("node").current_dir(web).arg("build.mjs").arg(target))?;
     let digests = ["page.js.sha256", "loader.js.sha256", "style.css.sha256"];
     for name in ["page.js", "loader.js", "style.css", "site.js", "site.css"].into_iter().chain(digests) {
-        let read = |path: PathBuf| fs::read(&path).map_err(|error| format!("{}: {error}", path.display()));
+        let read = |path: PathBuf| {
+            fs::read(&path).map_err(|error| format!("cannot read `{}`: {error}", path.display()))
+        };
         if read(web.join("dist").join(name))? != read(target.join(name))? {
-            return Err(format!(
-                "crates/page/web/dist/{name} is stale; `npm run build` in crates/page/web writes it"
-            ));
+            return Err(format!("`crates/page/web/dist/{name}` is out of date"));
         }
     }
     Ok(())
@@ -99,12 +97,12 @@ fn write_pages(root: &Path, pages: &Path) -> Result<(), String> {
         let page = pages.join(format!("{name}.html"));
         let mut command = Command::new(&program);
         command.current_dir(pages).args(arguments).arg("--report").arg(&page).stdout(Stdio::null());
-        // A violation is what most of these show, so code 1 is as good as 0.
-        match command.status().map(|status| status.code()) {
-            Ok(Some(0 | 1)) => Ok(()),
-            other => {
-                Err(format!("`anachron {} --report {name}.html` ended with {other:?}", arguments.join(" ")))
-            }
+        let shown = format!("anachron {} --report {name}.html", arguments.join(" "));
+        // Most of these runs find a violation, so exit code 1 is expected.
+        match command.status() {
+            Ok(status) if matches!(status.code(), Some(0 | 1)) => Ok(()),
+            Ok(status) => Err(format!("`{shown}` did not succeed ({status})")),
+            Err(error) => Err(format!("cannot run `{shown}`: {error}")),
         }
     };
     for story in STORIES {
@@ -112,12 +110,13 @@ fn write_pages(root: &Path, pages: &Path) -> Result<(), String> {
     }
     anachron(&["run", STORIES[0], "--small"], "small")?;
     let catalogue = pages.join("catalogue");
-    fs::create_dir_all(&catalogue).map_err(|error| format!("{}: {error}", catalogue.display()))?;
+    fs::create_dir_all(&catalogue)
+        .map_err(|error| format!("cannot create `{}`: {error}", catalogue.display()))?;
     for story in stories(root)? {
         anachron(&["run", &story, "--small"], &format!("catalogue/{story}"))?;
     }
     let write = |name: &str, text: String| {
-        fs::write(pages.join(name), text).map_err(|error| format!("{name}: {error}"))
+        fs::write(pages.join(name), text).map_err(|error| format!("cannot write `{name}`: {error}"))
     };
     write("hostile.jsonl", HOSTILE.to_owned())?;
     anachron(&["check", "hostile.jsonl"], "hostile")?;
@@ -130,7 +129,8 @@ fn write_pages(root: &Path, pages: &Path) -> Result<(), String> {
 /// The names of all stories of the catalogue.
 fn stories(root: &Path) -> Result<Vec<String>, String> {
     let folder = root.join("scenarios");
-    let files = fs::read_dir(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let files =
+        fs::read_dir(&folder).map_err(|error| format!("cannot read `{}`: {error}", folder.display()))?;
     let files = files.filter_map(|file| file.ok()?.file_name().into_string().ok());
     let names = files.filter_map(|file| Some(file.strip_suffix(".json")?.to_owned()));
     Ok(names.filter(|name| name != "schema").collect())
@@ -159,7 +159,7 @@ fn huge() -> String {
             }
             _ => format!(r#""f":"read","ret":{written},"call":{call},"return":{}"#, call + 5),
         };
-        writeln!(text, r#"{{"client":{client},"key":"x",{line}}}"#).expect("a string takes everything");
+        writeln!(text, r#"{{"client":{client},"key":"x",{line}}}"#).expect("writing to a string cannot fail");
     }
     text
 }

@@ -22,14 +22,14 @@ const SERVERS: [Tool; 5] = [
 
 pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     if tools::missing(&PYTHON).is_some() {
-        skipped("the Python package: python3 is missing; `apt-get install python3 python3-venv` brings it");
+        skipped("Python tests: `python3` not found; run `apt-get install python3 python3-venv`");
         return Ok(());
     }
     let folder = target(root).join("python");
     let quiet =
         |command: &mut Command| command.stdout(Stdio::null()).status().is_ok_and(|status| status.success());
     if !quiet(Command::new("python3").args(["-m", "venv"]).arg(&folder)) {
-        skipped("the Python package: python3 has no venv; `apt-get install python3-venv` brings it");
+        skipped("Python tests: cannot create a virtual environment; run `apt-get install python3-venv`");
         return Ok(());
     }
     let python = |arguments: &[&str]| {
@@ -39,7 +39,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     };
     let libraries = ["-m", "pip", "install", "--quiet", "--no-compile", "--disable-pip-version-check", "-r"];
     if !quiet(python(&libraries).arg("python/tests/requirements.txt")) {
-        skipped("the Python package: pip can't install python/tests/requirements.txt");
+        skipped("Python tests: pip failed to install `python/tests/requirements.txt`");
         return Ok(());
     }
     tools::missing(&SERVERS); // the tests say which are not there
@@ -53,13 +53,13 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
         .env("ANACHRON_PROGRAM", anachron)
         .stderr(Stdio::inherit())
         .output()
-        .map_err(|error| format!("pytest does not start: {error}"))?;
+        .map_err(|error| format!("cannot run `pytest`: {error}"))?;
     let said = String::from_utf8_lossy(&output.stdout);
     println!("{said}");
     let (passed, failed) = counted(&said);
     counts.passed += passed;
     counts.failed += failed;
-    if output.status.success() { Ok(()) } else { Err("the Python package is not as it should be".to_owned()) }
+    if output.status.success() { Ok(()) } else { Err("the Python tests did not pass".to_owned()) }
 }
 
 /// Runs the notebook in `docs/` and keeps what it shows, with the libraries that the step of the tests has installed.

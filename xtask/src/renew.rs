@@ -11,8 +11,8 @@ use crate::{cargo, engine, python, target};
 
 const STEPS: &[Step] = &[
     Step {
-        name: "script of the pages",
-        next: "crates/page/web needs Node and npm",
+        name: "script bundle for HTML pages",
+        next: "building crates/page/web requires Node.js and npm",
         run: |root, _| {
             let npm = |arguments: &[&str]| {
                 program(Command::new("npm").current_dir(root.join("crates/page/web")).args(arguments))
@@ -22,23 +22,23 @@ const STEPS: &[Step] = &[
         },
     },
     Step {
-        name: "engine in the pages",
-        next: "rustup target add wasm32-unknown-unknown",
+        name: "WebAssembly engine for HTML pages",
+        next: "see the build output above",
         run: |root, _| engine::build(root, false),
     },
     Step {
-        name: "texts in tests/, docs/ and reports/",
-        next: "a test that fails although its text is new has found a mistake",
+        name: "generated texts in tests/, docs/ and reports/",
+        next: "the golden files were updated, so any remaining test failure needs a fix",
         run: |root, _| texts(root, &[]),
     },
     Step {
         name: "notebook in docs/",
-        next: "see CONTRIBUTING.md, Change the Python package",
+        next: "see the section on the Python package in CONTRIBUTING.md",
         run: python::notebook,
     },
     Step {
-        name: "long reports: mutants, campaign, reproductions",
-        next: "run the command in the head of the report",
+        name: "long-running reports: mutants, campaign, reproductions",
+        next: "to regenerate one report, run the command at the top of it",
         run: long_reports,
     },
 ];
@@ -50,19 +50,19 @@ pub(crate) fn run(root: &Path, words: &[&str]) -> ExitCode {
     if steps.is_empty() {
         let names: Vec<&str> = STEPS.iter().map(|step| step.name).collect();
         eprintln!(
-            "nothing that is renewed has {} in its name; there are:\n{}",
-            words.join(" or "),
-            names.join("\n")
+            "error: no step matches `{}`\nhint: the steps are:\n  {}",
+            words.join("` or `"),
+            names.join("\n  ")
         );
         return ExitCode::from(2);
     }
     match run_all(&steps, &[], root).1 {
         Ok(()) => {
-            println!("look at the difference before you commit it: git diff --stat");
+            println!("review the changes with `git diff --stat` before committing");
             ExitCode::SUCCESS
         }
         Err(why) => {
-            println!("\n   {why}");
+            println!("\nerror: {why}");
             ExitCode::FAILURE
         }
     }

@@ -32,7 +32,7 @@ static SKIPPED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 /// Notes that something was left out: it is told at the end, where nobody overlooks it. It is no failure, since the machine is the cause.
 pub(crate) fn skipped(what: &str) {
     println!("   skipped: {what}");
-    SKIPPED.lock().expect("no holder panics").push(what.to_owned());
+    SKIPPED.lock().expect("the lock is not poisoned").push(what.to_owned());
 }
 
 /// Runs steps up to the first that fails. Then says how long each took, and what was skipped. `asides` wait more than they compute: they
@@ -52,29 +52,29 @@ pub(crate) fn run_all(steps: &[&Step], asides: &[&Step], root: &Path) -> (Counts
         let seconds = started.elapsed().as_secs_f64();
         let cpu = cpu_seconds()
             .zip(cpu_before)
-            .map_or(String::new(), |(now, before)| format!("{:>8.1} s of processor time", now - before));
+            .map_or(String::new(), |(now, before)| format!("{:>8.1} s CPU", now - before));
         times.push(format!("{seconds:>8.1} s{cpu}  {}", step.name));
         if let Err(why) = ended {
-            result = Err(format!("{} failed: {why}\n   next: {}", step.name, step.next));
+            result = Err(format!("step `{}` failed: {why}\nhint: {}", step.name, step.next));
             break;
         }
     }
     for (name, aside) in running {
-        let output = aside.join().expect("it only waits");
+        let output = aside.join().expect("the waiting thread does not panic");
         let said = output.as_ref().map(|output| String::from_utf8_lossy(&output.stdout)).unwrap_or_default();
         print!("{said}");
         let its = totals(&said);
         (counts.passed, counts.failed) = (counts.passed + its.passed, counts.failed + its.failed);
         let left_out = said.lines().filter_map(|line| line.strip_prefix("   skipped: "));
-        SKIPPED.lock().expect("no holder panics").extend(left_out.map(str::to_owned));
+        SKIPPED.lock().expect("the lock is not poisoned").extend(left_out.map(str::to_owned));
         if !output.as_ref().is_ok_and(|output| output.status.success()) && result.is_ok() {
-            result = Err(format!("{name} failed: see above"));
+            result = Err(format!("step `{name}` failed\nhint: see its output above"));
         }
     }
-    println!("── how long it took\n{}", times.join("\n"));
-    let skipped = SKIPPED.lock().expect("no holder panics");
+    println!("── timings\n{}", times.join("\n"));
+    let skipped = SKIPPED.lock().expect("the lock is not poisoned");
     if !skipped.is_empty() {
-        println!("── skipped, and not tested: {}\n   {}", skipped.len(), skipped.join("\n   "));
+        println!("── skipped checks ({})\n   {}", skipped.len(), skipped.join("\n   "));
     }
     (counts, result)
 }
@@ -106,8 +106,8 @@ fn cpu_seconds() -> Option<f64> {
 
 /// Runs a program to its end; its output goes where ours goes.
 pub(crate) fn program(command: &mut Command) -> Result<(), String> {
-    let status = command.status().map_err(|error| format!("{} does not start: {error}", shown(command)))?;
-    if status.success() { Ok(()) } else { Err(format!("`{}` ended with {status}", shown(command))) }
+    let status = command.status().map_err(|error| format!("cannot run `{}`: {error}", shown(command)))?;
+    if status.success() { Ok(()) } else { Err(format!("`{}` did not succeed ({status})", shown(command))) }
 }
 
 /// Runs a program that runs tests: its output goes on as it comes, and the tests are counted from it.
@@ -119,13 +119,13 @@ pub(crate) fn tests(command: &mut Command, counts: &mut Counts) -> Result<(), St
     // A test that can't do its work here says so in this file: what passing tests print is not shown.
     let notes = env::temp_dir().join(format!("anachron-skipped-{}", std::process::id()));
     command.env("ANACHRON_SKIPPED", &notes);
-    let mut child = command.spawn().map_err(|error| format!("{} does not start: {error}", shown(command)))?;
+    let mut child = command.spawn().map_err(|error| format!("cannot run `{}`: {error}", shown(command)))?;
     let seen = Arc::new(Mutex::new(Counts::default()));
     let (out, err) = (child.stdout.take().expect("piped"), child.stderr.take().expect("piped"));
     let readers = [pass_on(out, io::stdout(), seen.clone()), pass_on(err, io::stderr(), seen.clone())];
     let status = child.wait().map_err(|error| error.to_string())?;
     for reader in readers {
-        reader.join().expect("a reader only copies");
+        reader.join().expect("the reader thread does not panic");
     }
     let seen = *seen.lock().expect("no reader panicked");
     counts.passed += seen.passed;
@@ -135,9 +135,10 @@ pub(crate) fn tests(command: &mut Command, counts: &mut Counts) -> Result<(), St
     let mut times = BTreeMap::new();
     said.lines().for_each(|why| *times.entry(why).or_insert(0) += 1);
     for (why, times) in times {
-        skipped(&format!("{times} tests: {why}"));
+        let noun = if times == 1 { "test" } else { "tests" };
+        skipped(&format!("{times} {noun}: {why}"));
     }
-    if status.success() { Ok(()) } else { Err(format!("`{}` ended with {status}", shown(command))) }
+    if status.success() { Ok(()) } else { Err(format!("`{}` did not succeed ({status})", shown(command))) }
 }
 
 fn pass_on(
@@ -210,7 +211,7 @@ mod tests {
     #[test]
     fn the_last_line_of_a_step_beside_is_understood() {
         let counts = |passed, failed| Counts { passed, failed };
-        assert_eq!(totals("── the Python package\n100 passed, 1 failed\n"), counts(100, 1));
+        assert_eq!(totals("── Python package\n100 passed, 1 failed\n"), counts(100, 1));
         assert_eq!(totals(""), counts(0, 0));
     }
 

@@ -11,53 +11,57 @@ use crate::tools::Tool;
 use crate::{cargo, clippy_list, dependencies, page, python, target, tools};
 
 const STEPS: &[Step] = &[
-    Step { name: "tools", next: "install what is missing, then run this again", run: needed_tools },
+    Step { name: "tools", next: "install the missing tool and try again", run: needed_tools },
     Step {
         name: "format",
-        next: "cargo fmt --all",
+        next: "run `cargo fmt --all`",
         run: |root, _| program(cargo(root).args(["fmt", "--all", "--check"])),
     },
     Step {
         name: "dependencies",
-        next: "see xtask/src/dependencies.rs: the policy and its exceptions stand there",
+        next: "see xtask/src/dependencies.rs for the dependency policy and its exceptions",
         run: |root, _| dependencies::check(root),
     },
     Step {
-        name: "the determinism list bites",
-        next: "clippy.toml names something that clippy can't find",
+        name: "determinism rules in clippy.toml",
+        next: "every path in clippy.toml must exist and have a test case in xtask/src/clippy_list.rs",
         run: |root, _| clippy_list::check(root),
     },
     Step {
         name: "lints",
-        next: "fix what clippy says; an `#[allow]` needs its reason beside it",
+        next: "fix clippy's warnings, or add an `#[allow]` with a comment that justifies it",
         run: |root, _| {
             let mut command = cargo(root);
             command.args(["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"]);
             program(&mut command)
         },
     },
-    Step { name: "documentation", next: "cargo doc --workspace --no-deps", run: documentation },
+    Step {
+        name: "documentation",
+        next: "run `cargo doc --workspace --no-deps` and fix the warnings",
+        run: documentation,
+    },
     Step {
         name: "tests",
-        next: "run the failing test alone: cargo test -p CRATE NAME; a golden file that may change: cargo xtask bless",
+        next: "rerun one test with `cargo test -p <CRATE> <NAME>`, or update golden files with `cargo xtask bless`",
         run: all_tests,
     },
     Step {
-        name: "the program as it is installed makes the same runs",
-        next: "a run must not depend on the build profile; see crates/experiment/tests/it/determinism.rs",
+        name: "release build determinism",
+        next: "simulation results must not depend on the build profile; see crates/experiment/tests/it/determinism.rs",
         run: release_runs,
     },
     Step {
-        name: "the page of a run",
-        next: "see crates/page/web/test; `npm run build` in crates/page/web writes the bundle anew",
+        name: "HTML report and site pages",
+        next: "the tests are in crates/page/web/test; to rebuild the bundle, run `npm run build` in crates/page/web",
         run: page::run,
     },
 ];
 
 /// Steps that wait more than they compute. They run beside the last of [`STEPS`].
 const ASIDES: &[Step] = &[Step {
-    name: "the Python package",
-    next: "see CONTRIBUTING.md, Change the Python package",
+    name: "Python package",
+    next: "see the section on the Python package in CONTRIBUTING.md",
     run: python::run,
 }];
 
@@ -72,12 +76,16 @@ pub(crate) fn run(root: &Path, words: &[&str]) -> ExitCode {
     }
     if steps.is_empty() {
         let names: Vec<&str> = STEPS.iter().chain(ASIDES).map(|step| step.name).collect();
-        eprintln!("no step has {} in its name; there are:\n{}", words.join(" or "), names.join("\n"));
+        eprintln!(
+            "error: no step matches `{}`\nhint: the steps are:\n  {}",
+            words.join("` or `"),
+            names.join("\n  ")
+        );
         return ExitCode::from(2);
     }
     let (counts, result) = run_all(&steps, &asides, root);
     if let Err(why) = &result {
-        println!("\n   {why}");
+        println!("\nerror: {why}");
     }
     // A step that is not a test counts as one failure.
     println!("{} passed, {} failed", counts.passed, counts.failed.max(u64::from(result.is_err())));
@@ -101,14 +109,14 @@ fn needed_tools(root: &Path, _: &mut Counts) -> Result<(), String> {
         (["clippy", "--version"], "rustup component add clippy"),
     ] {
         if !has(root, &arguments) {
-            return Err(format!("`cargo {}` is missing; `{install}` installs it", arguments[0]));
+            return Err(format!("`cargo {}` not found\nhint: run `{install}`", arguments[0]));
         }
     }
     if cfg!(target_os = "linux")
         && let Some(missing) = tools::missing(&NEEDED)
     {
         return Err(format!(
-            "{missing} is missing: tests run programs in it; `apt-get install {missing}` brings it"
+            "`{missing}` not found, but the tests require it\nhint: run `apt-get install {missing}`"
         ));
     }
     // Tests that want one of these say so, and are skipped.
@@ -116,9 +124,9 @@ fn needed_tools(root: &Path, _: &mut Counts) -> Result<(), String> {
     let runner = if has_nextest(root) {
         "cargo nextest"
     } else {
-        "cargo test (cargo nextest would be faster; not needed)"
+        "cargo test (install cargo-nextest for faster runs)"
     };
-    println!("   tests run with {runner}");
+    println!("   test runner: {runner}");
     Ok(())
 }
 
@@ -126,7 +134,7 @@ fn needed_tools(root: &Path, _: &mut Counts) -> Result<(), String> {
 /// same way: by clippy's driver, with the arguments of the step "lints".
 fn documentation(root: &Path, _: &mut Counts) -> Result<(), String> {
     let output = Command::new("rustc").args(["--print", "sysroot"]).current_dir(root).output();
-    let sysroot = output.map_err(|error| format!("rustc does not start: {error}"))?.stdout;
+    let sysroot = output.map_err(|error| format!("cannot run `rustc`: {error}"))?.stdout;
     let driver = PathBuf::from(String::from_utf8_lossy(&sysroot).trim()).join("bin/clippy-driver");
     let mut command = cargo(root);
     command.args(["doc", "--workspace", "--no-deps", "--document-private-items", "--locked", "--quiet"]);
@@ -162,7 +170,7 @@ fn nextest(root: &Path, chosen: &str) -> Command {
 
 fn all_tests(root: &Path, counts: &mut Counts) -> Result<(), String> {
     if !root.join("../shared").is_dir() {
-        skipped("tests on recordings with known verdicts: ../shared is not there");
+        skipped("tests on recorded histories with known verdicts: `../shared` not found");
     }
     if !has_nextest(root) {
         let mut command = cargo(root);
@@ -179,12 +187,13 @@ fn all_tests(root: &Path, counts: &mut Counts) -> Result<(), String> {
 fn release_runs(root: &Path, counts: &mut Counts) -> Result<(), String> {
     program(cargo(root).args(["build", "--release", "--locked"]))?;
     let program = target(root).join("release").join(format!("anachron{}", std::env::consts::EXE_SUFFIX));
-    let report = fs::read_to_string(root.join("reports/stories.md")).map_err(|error| error.to_string())?;
+    let report = fs::read_to_string(root.join("reports/stories.md"))
+        .map_err(|error| format!("cannot read `reports/stories.md`: {error}"))?;
     let runs: Vec<Run> = report.lines().filter_map(Run::from_row).collect();
     let mut differ = Vec::new();
     for run in &runs {
         let output = Command::new(&program).args(&run.arguments).output();
-        let said = output.map_err(|error| format!("{}: {error}", program.display()))?.stdout;
+        let said = output.map_err(|error| format!("cannot run `{}`: {error}", program.display()))?.stdout;
         if !String::from_utf8_lossy(&said).contains(&run.result) {
             differ.push(run.arguments.join(" "));
         }
@@ -195,9 +204,13 @@ fn release_runs(root: &Path, counts: &mut Counts) -> Result<(), String> {
     counts.passed += (runs.len() - differ.len()) as u64;
     counts.failed += differ.len() as u64;
     match runs.len() {
-        0 => Err("reports/stories.md has no runs".to_owned()),
+        0 => Err("no runs found in `reports/stories.md`".to_owned()),
         _ if differ.is_empty() => Ok(()),
-        number => Err(format!("{} of {number} runs differ:\n{}", differ.len(), differ.join("\n"))),
+        number => Err(format!(
+            "{} of {number} runs differ from `reports/stories.md`:\n{}",
+            differ.len(),
+            differ.join("\n")
+        )),
     }
 }
 
