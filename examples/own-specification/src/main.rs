@@ -1,21 +1,20 @@
-//! A type of one's own, judged by Anachron's checker: bank accounts that can't be overdrawn.
+//! Checks histories against a custom data type: bank accounts that cannot be overdrawn.
 //!
-//! Everything that the checker has to know of a bank stands between the two rules below, in about thirty lines. The rest
-//! is what a test of a real bank would have: what its clients saw, and what to tell of the verdict.
+//! The checker needs only the [`Specification`] implementation for [`Bank`]. The rest of this file builds two histories,
+//! as a test of a real bank would record them, and prints their verdicts.
 //!
-//! `cargo run -p own-specification`
+//! Run it with `cargo run -p own-specification`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use anachron_checker::{Budget, Event, Kept, Specification, Verdict, check_specification};
 
-// ---------------------------------------------------------------------------------------------------------------------
-
+/// The sequential specification of a bank.
 struct Bank;
 
-/// What is asked, of which account.
-type Ask = (&'static str, Request);
+/// An account name and a request on that account.
+type Operation = (&'static str, Request);
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Request {
@@ -25,123 +24,138 @@ enum Request {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum Told {
+enum Reply {
     Done,
-    Refused,
+    Rejected,
     Balance(u64),
 }
 
 impl Specification for Bank {
     type State = BTreeMap<&'static str, u64>;
-    type Operation = Ask;
-    type Reply = Told;
+    type Operation = Operation;
+    type Reply = Reply;
 
     fn initial(&self) -> Self::State {
         BTreeMap::new()
     }
 
-    /// The state after the operation, or nothing if it can't have been answered like that.
+    /// Returns the next state, or `None` if the operation cannot return `reply` in this state.
+    /// A `reply` of `None` means that the outcome is unknown, so any result is valid.
     fn step(
         &self,
         state: &Self::State,
-        (account, request): &Ask,
-        told: Option<&Told>,
+        (account, request): &Operation,
+        reply: Option<&Reply>,
     ) -> Option<Self::State> {
         let before = state.get(account).copied().unwrap_or(0);
-        let (after, answer) = match request {
-            Request::Deposit(amount) => (before + amount, Told::Done),
+        let (after, expected) = match request {
+            Request::Deposit(amount) => (before + amount, Reply::Done),
             Request::Withdraw(amount) => match before.checked_sub(*amount) {
-                Some(after) => (after, Told::Done),
-                None => (before, Told::Refused),
+                Some(after) => (after, Reply::Done),
+                None => (before, Reply::Rejected),
             },
-            Request::Balance => (before, Told::Balance(before)),
+            Request::Balance => (before, Reply::Balance(before)),
         };
         let mut state = state.clone();
         state.insert(account, after);
-        told.is_none_or(|told| *told == answer).then_some(state)
+        reply.is_none_or(|reply| *reply == expected).then_some(state)
     }
 
-    // Two hints, which may be left out: they make the check cheaper, and change nothing else.
+    // The next two methods are optional. They speed up the check without affecting the verdict.
 
-    fn is_observer(&self, (_, request): &Ask, told: Option<&Told>) -> bool {
-        *request == Request::Balance || told == Some(&Told::Refused)
+    /// Identifies operations that never change the state.
+    fn is_observer(&self, (_, request): &Operation, reply: Option<&Reply>) -> bool {
+        *request == Request::Balance || reply == Some(&Reply::Rejected)
     }
 
-    fn part(&self, (account, _): &Ask) -> Option<u64> {
+    /// Accounts are independent, so each can be checked separately.
+    fn part(&self, (account, _): &Operation) -> Option<u64> {
         Some(account.bytes().fold(0, |number, byte| number * 256 + u64::from(byte)))
     }
 }
 
-// ---------------------------------------------------------------------------------------------------------------------
-
-/// What clients saw: the request, the answer (nothing if it never came), the call, the return.
-fn saw(account: &'static str, request: Request, told: Option<Told>, call: i64, returned: i64) -> Event<Bank> {
-    Event { operation: (account, request), reply: told, call, returned }
+/// Records one operation with its call and return times. `reply` is `None` if the operation timed out.
+fn event(
+    account: &'static str,
+    request: Request,
+    reply: Option<Reply>,
+    call: i64,
+    returned: i64,
+) -> Event<Bank> {
+    Event { operation: (account, request), reply, call, returned }
 }
 
-/// Two withdrawals at once, of which the money suffices for one only.
-fn history(second: Told) -> Vec<Event<Bank>> {
+/// Builds a history with two concurrent withdrawals from an account that can cover only one.
+fn history(second: Reply) -> Vec<Event<Bank>> {
     use Request::{Balance, Deposit, Withdraw};
     vec![
-        saw("ann", Deposit(100), Some(Told::Done), 0, 10),
-        saw("bob", Deposit(5), Some(Told::Done), 0, 12),
-        saw("ann", Withdraw(80), Some(Told::Done), 20, 40),
-        saw("ann", Withdraw(80), Some(second), 25, 45),
-        saw("bob", Deposit(7), None, 30, 0),
-        saw("ann", Balance, Some(Told::Balance(20)), 50, 55),
-        saw("bob", Balance, Some(Told::Balance(12)), 50, 56),
+        event("ann", Deposit(100), Some(Reply::Done), 0, 10),
+        event("bob", Deposit(5), Some(Reply::Done), 0, 12),
+        event("ann", Withdraw(80), Some(Reply::Done), 20, 40),
+        event("ann", Withdraw(80), Some(second), 25, 45),
+        event("bob", Deposit(7), None, 30, 0),
+        event("ann", Balance, Some(Reply::Balance(20)), 50, 55),
+        event("bob", Balance, Some(Reply::Balance(12)), 50, 56),
     ]
 }
 
-/// An operation in words.
-fn told(event: &Event<Bank>) -> String {
+/// Formats an operation for display.
+fn describe(event: &Event<Bank>) -> String {
     let (account, request) = &event.operation;
     match &event.reply {
         Some(reply) => format!("{account}: {request:?} -> {reply:?} ({} to {})", event.call, event.returned),
-        None => format!("{account}: {request:?} -> no answer ({} on)", event.call),
+        None => format!("{account}: {request:?} -> no response (called at {})", event.call),
     }
 }
 
-/// A string takes everything.
-const WRITES: &str = "a string takes everything";
+const INFALLIBLE: &str = "writing to a string cannot fail";
 
-/// Judges a history, and says why.
-fn judge(events: &[Event<Bank>]) -> String {
+/// Checks a history and explains the verdict.
+fn check(events: &[Event<Bank>]) -> String {
     match check_specification(&Bank, events, &mut Budget::default()) {
         Verdict::Linearizable(order) => {
-            let lines = order.0.iter().map(|id| format!("  {}\n", told(&events[id.index()])));
-            format!("linearizable: it may have happened in this order\n{}", lines.collect::<String>())
+            let lines = order.0.iter().map(|id| format!("  {}\n", describe(&events[id.index()])));
+            format!("linearizable, in this order:\n{}", lines.collect::<String>())
         }
-        Verdict::NotLinearizable(core) => {
-            let mut said = "NOT linearizable: these operations have no order\n".to_owned();
-            for kept in &core.operations {
-                writeln!(said, "  {}", told(&events[kept.id.index()])).expect(WRITES);
+        Verdict::NotLinearizable(counterexample) => {
+            let mut text = "NOT linearizable. Counterexample:\n".to_owned();
+            for kept in &counterexample.operations {
+                writeln!(text, "  {}", describe(&events[kept.id.index()])).expect(INFALLIBLE);
             }
-            // As far as an order goes, and why it goes no further.
+            // Replay the longest partial linearization, then list the operations that cannot extend it.
             let mut state = Bank.initial();
-            for id in &core.longest_order {
+            for id in &counterexample.longest_order {
                 let event = &events[id.index()];
-                state =
-                    Bank.step(&state, &event.operation, event.reply.as_ref()).expect("it is a legal order");
+                state = Bank
+                    .step(&state, &event.operation, event.reply.as_ref())
+                    .expect("a partial linearization is valid");
             }
-            let placed = core.longest_order.len();
-            writeln!(said, "{placed} of them have one, which leaves {state:?}; then").expect(WRITES);
-            for kept in core.operations.iter().filter(|kept| !core.longest_order.contains(&kept.id)) {
+            let placed = counterexample.longest_order.len();
+            writeln!(
+                text,
+                "The longest partial linearization has length {placed} and ends in state {state:?}."
+            )
+            .expect(INFALLIBLE);
+            for kept in counterexample
+                .operations
+                .iter()
+                .filter(|kept| !counterexample.longest_order.contains(&kept.id))
+            {
                 let event = &events[kept.id.index()];
                 let reply = event.reply.as_ref().filter(|_| kept.kept != Kept::AsUnknown);
                 if Bank.step(&state, &event.operation, reply).is_none() {
-                    writeln!(said, "  this can't come next: {}", told(event)).expect(WRITES);
+                    writeln!(text, "  cannot come next: {}", describe(event)).expect(INFALLIBLE);
                 }
             }
-            said
+            text
         }
-        Verdict::Undecided(progress) => format!("not decided: {} was reached\n", progress.limit),
+        Verdict::Undecided(progress) => format!("undecided: {} was reached\n", progress.limit),
     }
 }
 
 fn main() {
-    println!("One of two withdrawals is refused:\n{}", judge(&history(Told::Refused)));
-    println!("Both are paid:\n{}", judge(&history(Told::Done)));
+    println!("One of two concurrent withdrawals is rejected:\n{}", check(&history(Reply::Rejected)));
+    println!("Both withdrawals succeed:\n{}", check(&history(Reply::Done)));
 }
 
 #[cfg(test)]
@@ -149,11 +163,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn money_that_is_not_there_is_not_paid() {
-        let fine = judge(&history(Told::Refused));
-        assert!(fine.starts_with("linearizable") && fine.contains("no answer"), "{fine}");
-        let overdrawn = judge(&history(Told::Done));
+    fn an_overdraft_is_not_linearizable() {
+        let fine = check(&history(Reply::Rejected));
+        assert!(fine.starts_with("linearizable") && fine.contains("no response"), "{fine}");
+        let overdrawn = check(&history(Reply::Done));
         assert!(overdrawn.starts_with("NOT linearizable"), "{overdrawn}");
-        assert!(!overdrawn.contains("bob") && overdrawn.contains("this can't come next: ann"), "{overdrawn}");
+        assert!(!overdrawn.contains("bob") && overdrawn.contains("cannot come next: ann"), "{overdrawn}");
     }
 }
