@@ -97,7 +97,10 @@ fn sources(packages: &[Package]) -> Result<(), String> {
         match package.source.as_deref() {
             None | Some("registry+https://github.com/rust-lang/crates.io-index") => {}
             Some(other) => {
-                return Err(format!("`{}` comes from `{other}`, but only crates.io is allowed", package.name));
+                return Err(format!(
+                    "`{}` comes from `{other}`, but only crates.io is allowed",
+                    package.name
+                ));
             }
         }
     }
