@@ -286,7 +286,10 @@ impl<'a> Reader<'a> {
                 self.tell(
                     time,
                     Some(Endpoint::Node(*node)),
-                    format!("invariant violated ({invariant}): {text}"),
+                    format!(
+                        "invariant violated ({}): {text}",
+                        anachron_experiment::watch::invariant_title(invariant)
+                    ),
                 );
             }
             Happening::FaultBegins { fault, label, nodes, separates, cuts } => {
@@ -353,7 +356,7 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let (name, value) =
-                (property.shown(&self.names), datum.as_ref().map(|datum| datum.shown(&self.names)));
+                (property.label(&self.names), datum.as_ref().map(|datum| datum.shown(&self.names)));
             self.fact(time, node, &name, value);
         }
         if has_log {

@@ -267,7 +267,7 @@ fn remarks(tally: &Tally, weakening: Option<&str>, output: &mut Output) -> Resul
         .collect();
     if tally.graded > 0 {
         let (promise, holds, graded) =
-            (tally.mode.promise.name(), thousands(tally.holds), thousands(tally.graded));
+            (tally.mode.promise.label(), thousands(tally.holds), thousands(tally.graded));
         output.line(&format!(
             "{}: its guarantee ({promise}) holds in {holds} of {graded} runs",
             tally.mode.name
@@ -283,7 +283,7 @@ fn remarks(tally: &Tally, weakening: Option<&str>, output: &mut Output) -> Resul
         said.push(finding.decision.to_string());
     }
     if let Some(state) = finding.level.filter(|state| *state != State::Holds) {
-        said.push(format!("its guarantee ({}) is {}", tally.mode.promise.name(), state.name()));
+        said.push(format!("its guarantee ({}) is {}", tally.mode.promise.label(), state.name()));
     }
     said.extend(finding.broken.iter().cloned());
     if !finding.at_rest {

@@ -185,7 +185,7 @@ fn as_table(compared: &[&Mode], numbers: &[Vec<Statistic>], output: &Output) -> 
         let [read, write, messages, completed, minority, stale] = COMPARED.map(|(name, _)| cell(name));
         rows.push([
             mode.name.to_owned(),
-            mode.promise.name().to_owned(),
+            mode.promise.label().to_owned(),
             read,
             write,
             messages,

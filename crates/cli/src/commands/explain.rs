@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::Level;
 use anachron_experiment::strategy::STRATEGIES;
-use anachron_experiment::watch::{INVARIANTS, Invariant};
+use anachron_experiment::watch::{INVARIANTS, Invariant, invariant_title};
 use anachron_report::{Style, jsonl, text};
 use anachron_scenario::{Expectation, ExpectedLevel, Scenario, Variant};
 use serde_json::json;
@@ -43,7 +43,7 @@ pub(crate) fn explain(args: &ExplainArgs, output: &mut Output) -> Result<Exit, F
         output.text(&paragraph("  ", &words, output.style))?;
         output.line("")?;
         output.line("Invariants:")?;
-        let names: Vec<&str> = invariants().map(|invariant| invariant.name).collect();
+        let names: Vec<&str> = invariants().map(|invariant| invariant_title(invariant.name)).collect();
         output.text(&paragraph("  ", &names.join(", "), output.style))?;
         output.line("")?;
         let more = "Run `anachron explain <TOPIC>` for any of these, or for a scenario from `anachron list`.";
@@ -61,8 +61,11 @@ pub(crate) fn explain(args: &ExplainArgs, output: &mut Output) -> Result<Exit, F
         return Ok(Exit::Fine);
     }
     let asked = topic.to_str().map(glossary::plain);
-    if let Some(invariant) = invariants().find(|known| asked.as_ref() == Some(&glossary::plain(known.name))) {
-        output.text(&paragraph("", invariant.name, output.style))?;
+    let is_asked = |name| asked.as_ref() == Some(&glossary::plain(name));
+    if let Some(invariant) =
+        invariants().find(|known| is_asked(known.name) || is_asked(invariant_title(known.name)))
+    {
+        output.text(&paragraph("", invariant_title(invariant.name), output.style))?;
         output.text(&paragraph("  ", invariant.says, output.style))?;
         output.line("")?;
         output.text(&paragraph("Source: ", invariant.source, output.style))?;
@@ -78,7 +81,7 @@ pub(crate) fn explain(args: &ExplainArgs, output: &mut Output) -> Result<Exit, F
         let mut names = source::story_ids();
         names.extend(AnomalyKind::ALL.iter().map(|kind| kind.name()));
         names.extend(glossary::words());
-        names.extend(invariants().map(|invariant| invariant.name));
+        names.extend(invariants().map(|invariant| invariant_title(invariant.name)));
         let hint = match STRATEGIES.iter().find(|entry| topic == entry.name) {
             Some(entry) => {
                 format!("\nhint: `{0}` is a strategy; try `anachron list --strategies {0}`", entry.name)

@@ -141,7 +141,9 @@ fn print_outcome(found: &Exploration, args: &ExploreArgs, output: &mut Output) -
             let violation = match (&found.failure, wrong) {
                 (Some(failure), _) => failure.to_string(),
                 (None, Wrong::Answers) => "linearizability violation".to_owned(),
-                (None, Wrong::Invariant { name, .. }) => format!("violation of {name}"),
+                (None, Wrong::Invariant { name, .. }) => {
+                    format!("violation of {}", anachron_experiment::watch::invariant_title(name))
+                }
             };
             let length = count(steps.len() as u64, "step");
             output.line(&format!("{} {violation} after {length} ({bounds})", mark(output, false)))?;

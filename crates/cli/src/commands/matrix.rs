@@ -230,7 +230,7 @@ fn at_length(row: &Row, seeds: u64, output: &mut Output) -> Result<(), Failure> 
     let style = output.style;
     output.line("")?;
     let title =
-        format!("{} (strategy: {}, guarantee: {})", row.mode.name, row.entry.name, row.mode.promise.name());
+        format!("{} (strategy: {}, guarantee: {})", row.mode.name, row.entry.name, row.mode.promise.label());
     output.text(&paragraph("", &title, style))?;
     for (guarantee, cell) in row.columns() {
         let said = if style.ascii && cell.answer == Answer::NotDefined { "-" } else { &cell.said };

@@ -108,7 +108,7 @@ impl<'a> Proof<'a> {
                 let mut text = verdict::linearizable_since(origin, history, &self.telling.orders(), style);
                 if !self.account.causes.is_empty() {
                     text.push('\n');
-                    text.push_str(&verdict::story(&self.account.causes, style));
+                    text.push_str(&verdict::key_events(&self.account.causes, style));
                 }
                 text
             }

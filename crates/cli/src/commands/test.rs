@@ -234,9 +234,12 @@ impl Lab<'_> {
         let explanation = for_level.as_ref().and_then(|(_, explanation)| explanation.as_ref());
         let telling =
             anachron_report::Telling { explanation: explanation.or(telling.explanation), ..telling };
-        output.text(&Proof { telling, account: &telling.account(style) }.text(style))?;
+        let text = Proof { telling, account: &telling.account(style) }.text(style);
+        let (verdict, evidence) = anachron_report::verdict::split(&text);
+        output.text(verdict)?;
         output.line("")?;
         output.text(&timeline(&telling.picture(Window::Auto, style)))?;
+        output.text(evidence)?;
         output.line("")?;
         Ok(())
     }

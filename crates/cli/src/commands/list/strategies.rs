@@ -71,7 +71,7 @@ pub(super) fn modes(output: &mut Output) -> Result<(), Failure> {
     let mut rows = vec![["mode", "strategy", "guarantee"].map(str::to_owned)];
     for entry in &STRATEGIES {
         rows.extend(
-            entry.modes.iter().map(|mode| [mode.name, entry.name, mode.promise.name()].map(str::to_owned)),
+            entry.modes.iter().map(|mode| [mode.name, entry.name, mode.promise.label()].map(str::to_owned)),
         );
     }
     output.text(&table(&rows, output.style))?;
@@ -154,7 +154,7 @@ fn mode_description(figures: &Figures, style: Style) -> String {
     let cost =
         |figure: Figure| format!("messages: {}; round trips: {}", figure.messages(), figure.round_trips());
     let rows = [
-        ("guarantee", mode.promise.name().to_owned()),
+        ("guarantee", mode.promise.label().to_owned()),
         ("tolerates", faults),
         ("write", cost(figures.write())),
         ("read", cost(figures.read())),

@@ -124,7 +124,7 @@ reads that register.
             .collect();
         put(
             page,
-            format_args!("| [{mode}](#{mode}) | {} | {} |", row.mode.promise.name(), cells.join(" | ")),
+            format_args!("| [{mode}](#{mode}) | {} | {} |", row.mode.promise.label(), cells.join(" | ")),
         );
     }
     put(page, format_args!("\n### Evidence\n"));
@@ -147,7 +147,7 @@ seeds, pass `--seeds` to `anachron sweep {}` or `anachron matrix`.\n",
                 row.entry.name,
                 row.mode.options,
                 row.entry.summary.trim_end_matches('.'),
-                row.mode.promise.name()
+                row.mode.promise.label()
             ),
         );
         put(page, format_args!("| guarantee | result | command |"));

@@ -194,7 +194,7 @@ impl Stream<'_> {
             }
         }
         let (summary, operations) = self.describe(certain);
-        output.text(&paragraph("", &format!("NOT linearizable  {summary}"), output.style))?;
+        output.text(&paragraph("", &format!("NOT LINEARIZABLE: {summary}"), output.style))?;
         for (marker, operation) in operations {
             output.text(&paragraph(marker, &operation, output.style))?;
         }
