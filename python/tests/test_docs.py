@@ -88,7 +88,7 @@ def test_postgresql_example_replicates(root: Path, lab: an.Lab) -> None:
     raise AssertionError("the table never came to the standby")
 
 
-VARIES = re.compile(r"anachron \d[\w.]*|(took|in) [\d.,]+ [mµn]?s(, [\d,]+ a second)?")
+VARIES = re.compile(r"anachron \d[\w.]*|(took|in) [\d.,]+ [mµn]?s(, [\d,]+ per second)?")
 """Matches the version and timings."""
 
 

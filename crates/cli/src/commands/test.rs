@@ -239,6 +239,7 @@ impl Lab<'_> {
         output.text(verdict)?;
         output.line("")?;
         output.text(&timeline(&telling.picture(Window::Auto, style)))?;
+        output.line("")?;
         output.text(evidence)?;
         output.line("")?;
         Ok(())

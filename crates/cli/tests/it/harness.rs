@@ -268,7 +268,7 @@ pub(crate) fn steady(line: &str) -> String {
         " messages up to ",
         "computed in ",
         "checking took ",
-        " a second",
+        " per second",
         " operations  ",
         " operation  ",
         " rows in ",
@@ -284,7 +284,7 @@ pub(crate) fn steady(line: &str) -> String {
 fn without_times(line: &str) -> String {
     let is_unit = |word: &str| ["µs", "us", "ms", "s", "min"].contains(&word.trim_end_matches([',', '.']));
     let is_number = |word: &str| word.parse::<f64>().is_ok();
-    let is_rate = |words: &[&str]| words.len() > 2 && words[1] == "a" && words[2] == "second";
+    let is_rate = |words: &[&str]| words.len() > 2 && words[1] == "per" && words[2] == "second";
     let words: Vec<&str> = line.split(' ').collect();
     let mut out: Vec<&str> = Vec::new();
     let mut at = 0;
@@ -357,7 +357,7 @@ fn what_changes_from_run_to_run_is_left_out() {
         "✓ linearizable  a  85 operations <time>"
     );
     assert_eq!(steady("642 µs"), "<time>");
-    assert_eq!(steady("10 runs in 1.2 s, 8,000 a second"), "10 runs in <time>, <rate> a second");
+    assert_eq!(steady("10 runs in 1.2 s, 8,000 per second"), "10 runs in <time>, <rate> per second");
     assert_eq!(steady("   finished at 10.1 ms."), "   finished at 10.1 ms.");
     assert_eq!(steady("run 42269c10163dd9edec96bc6bd8e68acc"), "run <fingerprint>");
     assert_eq!(steady("{\"check_ms\":0.5e-3}"), "{\"check_ms\":<time>}");
