@@ -60,7 +60,7 @@ pub(crate) use initials::initials;
 pub(crate) use records::Records;
 use replay::Replay;
 use search::{Found, legal_order};
-pub(crate) use transactions::Transactions;
+pub(crate) use transactions::{Transactions, inferred_initials};
 pub use with_others::{Held, Moment};
 
 /// How much the check of a core may take: configurations times the operations looked at in each.

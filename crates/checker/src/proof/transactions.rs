@@ -29,7 +29,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 use super::records::Records;
 use super::{CoreOperation, Flaw, Kept};
 use crate::CheckOptions;
-use initial::premature_reads;
+pub(crate) use initial::inferred_initials;
 
 /// A core has no more transactions than a word has bits.
 const MOST: usize = 64;
@@ -39,10 +39,10 @@ static NOTHING: Value = Value::Null;
 /// The transactions of a core, ready for the check of it and of every part of it.
 #[derive(Debug)]
 pub(crate) struct Transactions<'h> {
-    /// `None` if each register may have held anything that no transaction wrote, or its value in `premature`.
+    /// `None` if each register may have held anything that no transaction wrote, unless it is in `inferred`.
     initial: Option<&'h Value>,
-    /// Initial values that transactions also write; see [`premature_reads`].
-    premature: BTreeMap<&'h str, &'h Value>,
+    /// Initial values that transactions also write; see [`inferred_initials`].
+    inferred: BTreeMap<&'h str, &'h Value>,
     records: SortedMap<OperationId, &'h Record>,
     /// For each value of a register that the core wrote or saw: the transactions that wrote it. `None` stands for one that the
     /// core lacks.
@@ -119,8 +119,19 @@ impl<'h> Transactions<'h> {
         let starts_as_list = matches!(initial, None | Some(Value::Null | Value::List(_)));
         let is_mixed = |register: &&&str| written.contains(*register) || !starts_as_list;
         let mixed = lists.iter().filter(is_mixed).copied().collect();
-        let premature = if initial.is_none() { premature_reads(object, &registers) } else { BTreeMap::new() };
-        Self { initial, premature, records, writers, aborted, lists, mixed }
+        let inferred = match initial {
+            Some(_) => BTreeMap::new(),
+            None => inferred_initials(
+                object.iter().map(|(id, record)| -> (_, &'h Record) { (id, record) }),
+                |register| registers.contains(&register),
+            ),
+        };
+        Self { initial, inferred, records, writers, aborted, lists, mixed }
+    }
+
+    /// Returns the initial value of a register, if it is given or inferred.
+    fn initial(&self, register: &str) -> Option<&'h Value> {
+        self.initial.or_else(|| self.inferred.get(register).copied())
     }
 
     /// Returns whether no transaction wrote a value that the core mentions, not even one that aborted.
@@ -162,8 +173,11 @@ impl<'h> Transactions<'h> {
             .collect();
         let mut start = State::new();
         for register in self.lists.iter().filter(|register| !self.mixed.contains(*register)) {
-            let held =
-                self.initial.map_or(&[][..], elements).iter().filter(|element| counts(register, element));
+            let held = self
+                .initial(register)
+                .map_or(&[][..], elements)
+                .iter()
+                .filter(|element| counts(register, element));
             start.insert(register, held.collect());
         }
         self.search(&candidates, start, effort)
@@ -171,8 +185,9 @@ impl<'h> Transactions<'h> {
 
     /// Splits a list into the elements that an unknown initial state must account for, and the rest.
     fn split_initial(&self, register: &'h str, list: &'h Value) -> (&'h [Value], &'h [Value]) {
-        let is_initial =
-            |element: &&'h Value| self.initial.is_none() && self.is_unwritten(register, plain(element));
+        let is_initial = |element: &&'h Value| {
+            self.initial(register).is_none() && self.is_unwritten(register, plain(element))
+        };
         elements(list).split_at(elements(list).iter().take_while(is_initial).count())
     }
 
@@ -284,12 +299,12 @@ impl<'h> Transactions<'h> {
                 }
                 Does::Append(register, value) => after.entry(register).or_default().push(value),
                 Does::Find(register, wanted) => {
-                    let held = match (after.get(register), self.initial) {
+                    let held = match (after.get(register), self.initial(register)) {
                         (Some(held), _) => held.clone(),
                         (None, Some(initial)) => vec![plain(initial)],
                         // The first read tells what was there, unless a transaction wrote that.
                         (None, None) if self.is_unwritten(register, wanted[0]) => wanted.clone(),
-                        (None, None) => vec![self.premature.get(register).copied().unwrap_or(&NOTHING)],
+                        (None, None) => vec![&NOTHING],
                     };
                     if held != *wanted {
                         return None;

@@ -58,12 +58,6 @@ fn options(part: &Part<'_>) -> CheckOptions {
     if part.any_initial { options.any_initial() } else { options }
 }
 
-/// Returns whether the verifier finds that a core has no serial order.
-pub(super) fn is_confirmed(part: &Part<'_>, core: &Core) -> bool {
-    let (records, options) = (Records::of(part.history, part.key), options(part));
-    Transactions::new(&records, &options, &core.operations).check(&core.operations, EFFORT).is_ok()
-}
-
 /// Minimizes a core with the verifier.
 fn verified(part: &Part<'_>, mut operations: Vec<CoreOperation>, budget: &mut Budget<'_>) -> Option<Core> {
     let options = options(part);

@@ -1,11 +1,13 @@
 //! Numbers the transactions, keys and writes of a history, and finds writes by value.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_history::{History, Record};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 
 use crate::CheckOptions;
+use crate::proof::inferred_initials;
 use crate::table::{Interner, count};
 
 /// The absence of a transaction, key, write or node.
@@ -37,7 +39,7 @@ pub(super) struct Key<'h> {
     pub(super) name: &'h str,
     /// Whether transactions append to the key instead of overwriting it.
     pub(super) is_list: bool,
-    /// The initial value, or `None` if it has to be inferred from the reads.
+    /// The initial value, or `None` if it may be anything that no transaction wrote.
     pub(super) initial: Option<&'h Value>,
 }
 
@@ -119,6 +121,16 @@ impl<'h> Index<'h> {
             values: Interner::default(),
             last_writes: Vec::new(),
         };
+        // The objects of a history are independent, even if their keys have the same names.
+        let mut objects: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for transaction in index.transactions.iter().filter(|_| options.any_initial) {
+            let record = history.record(transaction.id);
+            objects.entry(record.key).or_default().push((transaction.id, record));
+        }
+        let inferred: BTreeMap<_, _> = objects
+            .into_iter()
+            .map(|(object, records)| (object, inferred_initials(records.into_iter(), |_| true)))
+            .collect();
         let mut names = Interner::default();
         // For each key: its latest update, and whether anything but a list is stored in it.
         let mut latest: Vec<(u32, bool)> = Vec::new();
@@ -129,7 +141,10 @@ impl<'h> Index<'h> {
                 let name = &**step.register();
                 let key = names.number((record.key, name));
                 if key as usize == index.keys.len() {
-                    let initial = (!options.any_initial).then(|| options.initial_of(record.key));
+                    let initial = match inferred.get(&record.key) {
+                        Some(inferred) => inferred.get(name).copied(),
+                        None => Some(options.initial_of(record.key)),
+                    };
                     index.keys.push(Key { name, is_list: false, initial });
                     latest.push((NONE, initial.is_some_and(|value| elements(value).is_none())));
                 }

@@ -80,15 +80,13 @@ impl IsolationChecker<'_> {
 
 /// Runs the general linearizability search, which treats equal timestamps as concurrent even within a session.
 fn search(part: &Part<'_>, budget: &mut Budget<'_>) -> PartVerdict {
-    let searched = part.search_transactions(budget);
+    // The search starts all keys with one value. If that was not given, finding no order proves nothing.
+    let searched = part.check_by_model(budget);
     match &searched.verdict {
         Verdict::Linearizable(order) if !respects_sessions(part.history, order) => {
             undecided(part, Limit::Configurations)
         }
-        // The search starts all keys with the same value, but each may have had its own.
-        Verdict::NotLinearizable(core) if part.any_initial && !super::core::is_confirmed(part, core) => {
-            undecided(part, Limit::Configurations)
-        }
+        Verdict::NotLinearizable(_) if part.any_initial => undecided(part, Limit::Configurations),
         _ => searched,
     }
 }

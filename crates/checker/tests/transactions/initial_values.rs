@@ -52,6 +52,18 @@ fn serial_executions_pass_even_if_they_write_the_initial_values_again() {
 }
 
 #[test]
+fn an_initial_value_is_inferred_if_nothing_else_explains_a_read() {
+    for transactions in [
+        "1 0 1 :ok [[:r x 1] [:w x nil]]\n1 2 3 :ok [[:r x nil] [:w x 1]]",
+        "1 0 9 :ok [[:r x 100] [:w x 90]]\n2 1 8 :ok [[:r x 90] [:w x 100]]",
+        "1 0 1 :ok [[:r x 100]]\n1 1 2 :ok [[:w x 100]]",
+        "1 0 1 :ok [[:r x [1]]]\n1 2 3 :ok [[:append x 1]]\n1 4 5 :ok [[:r x [1 1]]]",
+    ] {
+        assert_eq!(verdict(&history(transactions), &any_initial()), Decision::Linearizable, "{transactions}");
+    }
+}
+
+#[test]
 fn a_key_has_only_one_initial_value() {
     for transactions in [
         "1 0 1 :ok [[:r x 1]]\n1 2 3 :ok [[:r x 2]]\n2 4 5 :ok [[:w x 1]]\n2 6 7 :ok [[:w x 2]]",

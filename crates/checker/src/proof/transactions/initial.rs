@@ -1,54 +1,139 @@
-//! Finds initial values that transactions also write, for histories whose initial state is unknown.
+//! Infers initial values that transactions also write, for histories whose initial state is unknown.
+//!
+//! A value that is read but never written is plainly an initial value. This module covers the other case: a key whose reads
+//! cannot all be traced back to writes. The result is part of the question that is asked, so the checker and the verifier share it.
+//!
+//! ```text
+//! [r x 100, w x 90]  [r x 90, w x 100]     each read depends on the other, so x starts as 100
+//! ```
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
-use anachron_sorted::SortedSet;
 use anachron_vocabulary::{OperationId, Step, Value};
 
-use super::{plain, session_rank, steps};
-use crate::proof::records::Records;
+use super::{plain, precedes_in_session, session_rank, steps};
 
-/// For each register, returns the first value that was read before any other transaction that writes it was called.
-///
-/// Only the initial state explains such a read. A register has no entry if a read of null, or of a value that was never
-/// written, shows its initial state already.
-pub(super) fn premature_reads<'r: 'h, 'h>(
-    object: &Records<'r>,
-    registers: &SortedSet<&'h str>,
+/// The most initial values that are tried for one register.
+const MAX_CANDIDATES: usize = 8;
+
+type Transaction<'h> = (OperationId, &'h Record);
+
+/// A read that the transaction's own writes do not explain.
+struct Read<'h> {
+    reader: Transaction<'h>,
+    value: &'h Value,
+}
+
+struct Write<'h> {
+    writer: Transaction<'h>,
+    value: &'h Value,
+    /// The transaction's latest read of the key before this write.
+    after: Option<usize>,
+}
+
+/// The accesses to one key, in the order in which their transactions were called.
+#[derive(Default)]
+struct Accesses<'h> {
+    reads: Vec<Read<'h>>,
+    writes: Vec<Write<'h>>,
+    is_list: bool,
+}
+
+/// Returns the initial values that the history requires of the selected keys, apart from null and unwritten values.
+pub(crate) fn inferred_initials<'h>(
+    transactions: impl Iterator<Item = Transaction<'h>>,
+    is_selected: impl Fn(&'h str) -> bool,
 ) -> BTreeMap<&'h str, &'h Value> {
-    let mut records: Vec<(OperationId, &'h Record)> = object.iter().collect();
-    records.sort_by_key(|&record| session_rank(record));
-    // The writers of each value, in the order of their calls.
-    let mut writers: BTreeMap<(&str, &Value), Vec<(OperationId, &Record)>> = BTreeMap::new();
-    let mut reads = Vec::new();
-    for &(id, record) in &records {
-        for (step, result) in steps(record).filter(|(step, _)| registers.contains(&&**step.register())) {
-            let register = &**step.register();
-            let Some(value) = step.value().or(result).map(plain) else { continue };
-            let writers = writers.entry((register, value)).or_default();
-            if writers.last().is_some_and(|&(writer, _)| writer == id) {
-                continue;
-            }
-            match step {
-                Step::Read(_) => reads.push((id, record, register, value)),
-                Step::Write(..) | Step::Append(..) => writers.push((id, record)),
+    let mut transactions: Vec<Transaction<'h>> = transactions.collect();
+    transactions.sort_by_key(|&transaction| session_rank(transaction));
+    let mut keys: BTreeMap<&'h str, Accesses<'h>> = BTreeMap::new();
+    for transaction in transactions {
+        for (step, result) in steps(transaction.1).filter(|(step, _)| is_selected(step.register())) {
+            let key = keys.entry(step.register()).or_default();
+            key.is_list |= matches!(step, Step::Append(..));
+            let has_written = key.writes.last().is_some_and(|write| write.writer.0 == transaction.0);
+            match (step.value(), result) {
+                (Some(value), _) => {
+                    let after = key
+                        .reads
+                        .len()
+                        .checked_sub(1)
+                        .filter(|&last| key.reads[last].reader.0 == transaction.0);
+                    key.writes.push(Write { writer: transaction, value: plain(value), after });
+                }
+                (None, Some(value)) if !has_written => {
+                    key.reads.push(Read { reader: transaction, value: plain(value) })
+                }
+                (None, _) => {}
             }
         }
     }
-    let (mut premature, mut is_known) = (BTreeMap::new(), BTreeSet::new());
-    for (id, record, register, value) in reads {
-        let writers = &writers[&(register, value)];
-        if *value == Value::Null || writers.is_empty() {
-            is_known.insert(register);
-        } else if writers
+    let initial = |key: &Accesses<'h>| if key.is_list { key.initial_list() } else { key.initial_value() };
+    keys.into_iter().filter_map(|(name, key)| Some((name, initial(&key)?))).collect()
+}
+
+impl<'h> Accesses<'h> {
+    /// Returns a list that was read before anything could have been appended to it.
+    fn initial_list(&self) -> Option<&'h Value> {
+        let read = self.reads.first().filter(|read| matches!(read.value, Value::List(_)))?;
+        self.writes.iter().all(|write| !can_see(read.reader, write.writer)).then_some(read.value)
+    }
+
+    /// Returns the first value from which every read can be traced, if null is not such a value.
+    fn initial_value(&self) -> Option<&'h Value> {
+        let written: BTreeSet<&Value> = self.writes.iter().map(|write| write.value).collect();
+        if self.reads.iter().any(|read| *read.value != Value::Null && !written.contains(read.value)) {
+            return None;
+        }
+        let mut seen = BTreeSet::new();
+        let mut candidates = self.untraceable(&Value::Null);
+        candidates.retain(|&value| seen.insert(value));
+        let exact = candidates.iter().take(MAX_CANDIDATES).find(|value| self.untraceable(value).is_empty());
+        // Otherwise there is a violation in any case, and it is more likely to involve the later reads.
+        let reads_null = self.reads.iter().any(|read| *read.value == Value::Null);
+        exact.or(candidates.first().filter(|_| !reads_null)).copied()
+    }
+
+    /// Returns the values of the reads that no chain of writes and reads connects to `initial` or to a blind write.
+    fn untraceable(&self, initial: &Value) -> Vec<&'h Value> {
+        let mut is_traced: Vec<bool> = self.reads.iter().map(|read| read.value == initial).collect();
+        // The untraced reads of each value, with the latest return last.
+        let mut waiting: BTreeMap<&Value, Vec<usize>> = BTreeMap::new();
+        for (number, read) in self.reads.iter().enumerate().filter(|&(number, _)| !is_traced[number]) {
+            waiting.entry(read.value).or_default().push(number);
+        }
+        for reads in waiting.values_mut() {
+            reads.sort_by_key(|&number| self.reads[number].reader.1.returned());
+        }
+        let (mut ready, mut blocked) = (Vec::new(), vec![Vec::new(); self.reads.len()]);
+        for write in self.writes.iter().rev() {
+            match write.after {
+                Some(read) if !is_traced[read] => blocked[read].push(write),
+                _ => ready.push(write),
+            }
+        }
+        while let Some(write) = ready.pop() {
+            let Some(reads) = waiting.get_mut(write.value) else { continue };
+            let too_early =
+                reads.partition_point(|&number| self.reads[number].reader.1.precedes(write.writer.1));
+            for number in
+                reads.extract_if(too_early.., |&mut number| can_see(self.reads[number].reader, write.writer))
+            {
+                is_traced[number] = true;
+                ready.append(&mut blocked[number]);
+            }
+        }
+        self.reads
             .iter()
-            .find(|&&(writer, _)| writer != id)
-            .is_none_or(|(_, one)| record.precedes(one))
-        {
-            premature.entry(register).or_insert(value);
-        }
+            .zip(is_traced)
+            .filter(|&(_, is_traced)| !is_traced)
+            .map(|(read, _)| read.value)
+            .collect()
     }
-    premature.retain(|register, _| !is_known.contains(register));
-    premature
+}
+
+/// Returns whether real time and session order allow one transaction to see the writes of another.
+fn can_see(reader: Transaction<'_>, writer: Transaction<'_>) -> bool {
+    reader.0 != writer.0 && !reader.1.precedes(writer.1) && !precedes_in_session(reader, writer)
 }

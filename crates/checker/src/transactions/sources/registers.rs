@@ -1,4 +1,4 @@
-//! Matches reads of registers to writes, and infers the initial values that were not given.
+//! Matches reads of registers to writes.
 
 use anachron_vocabulary::Value;
 
@@ -103,43 +103,17 @@ impl<'a, 'h> Registers<'a, 'h> {
     }
 }
 
-/// Returns the initial value of each key.
-///
-/// An unknown one is the first value read that no transaction wrote. Failing that, it is null if null was read, or else
-/// the first value that was read before any other transaction that writes it had been called.
+/// Returns the initial value of each key. An unknown one is the first value read that no transaction wrote, or else null.
 fn initial_values<'h>(index: &Index<'h>, reads: &[ExternalRead<'h>]) -> Vec<&'h Value> {
-    let mut initials: Vec<Option<&Value>> =
-        index.keys.iter().map(|key| key.initial.map(normalized)).collect();
-    if initials.iter().any(Option::is_none) {
-        let mut values = Interner::default();
-        // For each distinct value: the first two transactions that wrote it.
-        let mut first_writers: Vec<Vec<u32>> = Vec::new();
-        let mut is_premature = |read: &ExternalRead<'h>| {
-            let value = values.number((read.key, read.value)) as usize;
-            if value == first_writers.len() {
-                let writes = index.writes_of(read.key, read.value);
-                let mut writers: Vec<u32> = writes.map(|write| index.writer(write).number).collect();
-                writers.dedup();
-                first_writers.push(writers.into_iter().rev().take(2).collect());
-            }
-            let transaction = |number: u32| &index.transactions[number as usize];
-            let mut others = first_writers[value].iter().filter(|&&writer| writer != read.transaction);
-            others.all(|&writer| transaction(read.transaction).returned < transaction(writer).call)
-        };
-        let mut infer = |is_initial: &mut dyn FnMut(&ExternalRead<'h>) -> bool| {
-            for read in reads {
-                if initials[read.key as usize].is_none() && is_initial(read) {
-                    initials[read.key as usize] = Some(read.value);
-                }
-            }
-        };
-        infer(&mut |read| {
-            *read.value != Value::Null && index.writes_of(read.key, read.value).next().is_none()
-        });
-        infer(&mut |read| *read.value == Value::Null);
-        infer(&mut |read| !index.keys[read.key as usize].is_list && is_premature(read));
+    let mut initials: Vec<&Value> =
+        index.keys.iter().map(|key| key.initial.map_or(&Value::Null, normalized)).collect();
+    for read in reads.iter().filter(|read| index.keys[read.key as usize].initial.is_none()) {
+        let initial = &mut initials[read.key as usize];
+        if **initial == Value::Null && index.writes_of(read.key, read.value).next().is_none() {
+            *initial = read.value;
+        }
     }
-    initials.into_iter().map(|initial| initial.unwrap_or(&Value::Null)).collect()
+    initials
 }
 
 fn commit_times(index: &Index<'_>) -> Vec<Vec<Time>> {
