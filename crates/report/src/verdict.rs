@@ -247,7 +247,7 @@ fn linearization(origin: Timestamp, history: &History, placed: &[Placed<'_>], st
     }
     if unknown > 0 {
         let text = format!(
-            "{} timed out; the linearization includes {} and omits {}.",
+            "{} had an unknown outcome; the linearization includes {} and omits {}.",
             count(unknown as u64, "operation"),
             thousands(assumed as u64),
             thousands((unknown - assumed) as u64)
@@ -272,7 +272,12 @@ pub fn no_answer(history: &History, unanswered: &[String], placed: &[Placed<'_>]
     };
     let mut out =
         vec![style.paint(Ink::Unknown, &format!("{} LINEARIZABLE, BUT UNAVAILABLE", style.no_answer()))];
-    paragraph(&mut out, &format!("{clients} received no successful response."), Ink::Plain, style);
+    paragraph(
+        &mut out,
+        &format!("{clients} had requests that received no successful response."),
+        Ink::Plain,
+        style,
+    );
     format!("{}\n{}", finish(&out), linearization(Timestamp(0), history, placed, style))
 }
 

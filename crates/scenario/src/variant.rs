@@ -243,10 +243,10 @@ impl Expectation {
     /// What becomes of answers, if some are missing.
     pub fn missing_answers(&self) -> Option<&'static str> {
         if self.progresses == Some(false) {
-            return Some("nothing completes any more, not even after healing");
+            return Some("no operation completes, even after healing");
         }
         let is_cut_off = self.available.iter().any(|available| available.completes == Completes::None);
-        is_cut_off.then_some("some answers come late or never")
+        is_cut_off.then_some("unavailable to some clients during the run")
     }
 
     /// True if nothing bad happens: the history is linearizable, replicas agree and work goes on once faults are over.

@@ -37,7 +37,7 @@ impl Ratio {
     pub fn new(numerator: u32, denominator: u32) -> Result<Self, RatioError> {
         if denominator == 0 || numerator > denominator {
             return Err(RatioError(format!(
-                "{numerator}/{denominator} is not a probability between 0/1 and 1/1"
+                "expected a probability from 0 to 1, found {numerator}/{denominator}"
             )));
         }
         Ok(Self { numerator, denominator })

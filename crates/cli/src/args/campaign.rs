@@ -50,7 +50,7 @@ Examples:
   anachron matrix abd chain --seeds 0..1000
   anachron matrix --report reports
 
-Exit codes: 0 all claimed guarantees held, 1 one was violated, 2 invalid input,
+Exit codes: 0 all claimed guarantees held, 1 violation, 2 invalid input,
 3 undecided";
 
 const COLUMNS: &str = "\

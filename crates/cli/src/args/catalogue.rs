@@ -20,7 +20,7 @@ Examples:
 #[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
 #[derive(Args, Debug)]
 pub(crate) struct ListArgs {
-    /// List only matching scenarios, or with `--strategies`, describe these strategies
+    /// Words to filter scenarios by, or strategy names with `--strategies`
     ///
     /// A scenario matches if its name, title or topic contains every word. `course` selects the scenarios of the course.
     #[arg(value_name = "FILTER", conflicts_with_all = ["modes", "anomalies", "measures", "regions"])]
@@ -62,7 +62,7 @@ pub(crate) struct ExplainArgs {
     /// Glossary term, anomaly, invariant, scenario or scenario file [default: list the topics]
     #[arg(value_name = "TOPIC")]
     pub topic: Vec<OsString>,
-    /// Describe the scenario in Markdown, or every scenario if none is given
+    /// Describe a scenario in Markdown (all scenarios if none is given)
     #[arg(long)]
     pub markdown: bool,
 }
@@ -88,7 +88,7 @@ pub(crate) struct CatalogueArgs {
     pub junit: Option<PathBuf>,
     /// Run at most this many seeds from each range
     ///
-    /// The limit does not apply if a variant expects a result from only some of its seeds.
+    /// The limit does not apply to variants whose expected result occurs with only some seeds.
     #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_whole)]
     pub most_seeds: Option<u64>,
     /// Time, memory and thread limits.

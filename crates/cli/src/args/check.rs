@@ -29,8 +29,8 @@ pub(crate) struct CheckArgs {
     pub model: Option<String>,
     /// Initial value as JSON, or `any` if unknown [default: null, unless the format sets one]
     ///
-    /// With `any`, each object may start with whichever value explains its operations; a key of a transaction, with any value
-    /// that no transaction writes. For a semaphore, this is the number of
+    /// With `any`, each object may start with whichever value explains its operations. In transactions, a key starts with a
+    /// value that was read but that no write can explain. For a semaphore, this is the number of
     /// permits; for a bank, the total of all balances. The default is "" for Porcupine's key-value data and 0 for
     /// `r(key,value,session,transaction)` files.
     #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
@@ -61,7 +61,7 @@ pub(crate) struct CheckArgs {
     pub small: bool,
     /// Write a certificate for `anachron verify`
     ///
-    /// Undecided objects are listed without evidence.
+    /// The certificate lists objects whose verdict is undecided, but contains no proof for them.
     #[arg(long, value_name = "FILE", help_heading = "Evidence")]
     pub certificate: Option<PathBuf>,
     /// Verify each certificate after checking
@@ -104,20 +104,20 @@ Streams:
 `anachron check -` checks JSON Lines as they arrive. How soon it reports a violation depends on the form of the lines:
   - Separate call and return events ({\"event\":\"call\",…}, {\"event\":\"return\",…}) must be in time order. A violation \
 is reported at the return.
-  - A line with an entire operation may come at most `--lag` lines after the first operation that was called later, and a \
-violation is reported that many lines later. If lines are written when operations return, set the lag to the number of lines \
+  - With one operation per line, an operation may appear up to `--lag` lines out of call order, and violations are reported \
+after the same delay. If lines are written when operations return, set the lag to the number of lines \
 that can be written during the slowest operation. An operation with an unknown outcome may come at any time, so a \
 violation is provisional until the input ends. `--lag 0` requires all lines in call order, and makes violations final.
 
-If a line arrives too late, a stream of less than 8 MiB is read to its end and checked as a file, which may be in any order. A \
-longer stream exits with code 2 and names the line.
+If a line arrives too late, a stream of less than 8 MiB is read to its end and checked as a file, which may be in any order. For \
+a longer stream, the command reports the late line and exits with code 2.
 
-With unique values, registers and keys need memory only for values that can still be read, and queues, stacks and priority \
-queues only for their contents. A value may be reused once no client can observe it. Other objects are searched in windows, and \
+If written values are unique, the checker retains only the values that can still be read from a register or key, and only \
+the current contents of a queue, stack or priority queue. A value may be reused once no client can observe it. Other objects are searched in windows, and \
 are undecided if they have too many possible states.
 
 Without `--model`, the model is inferred from the first 1,000 lines or from the lines before the first pause. `--levels`, \
-`--verify`, `--certificate`, `--report` and an expected isolation level wait for the end of the stream.";
+`--verify`, `--certificate`, `--report` and `--expect` with an isolation level wait for the end of the stream.";
 
 pub(super) fn check_long_help() -> String {
     format!("{STREAM_HELP}\n\n{CHECK_HELP}")
@@ -189,7 +189,7 @@ pub(crate) struct Reading {
     /// Map field and operation names: f=op,write=Set
     ///
     /// Anachron's name goes on the left and the file's on the right. Nested fields use dots: `arg=input.value`. `if-version=FIELD`
-    /// makes writes conditional on the version in FIELD, and `ignore=FIELD` accepts a field that looks like a condition but is not.
+    /// makes writes conditional on the version in FIELD, and `ignore=FIELD` ignores a field that would be mistaken for a write condition.
     #[arg(long, value_name = "NAMES", default_value = "", hide_default_value = true, help_heading = "Input")]
     pub names: Naming,
     /// Read Jepsen values as `[key value]` pairs: auto, tuples or none
@@ -202,7 +202,7 @@ pub(crate) struct Reading {
         help_heading = "Input"
     )]
     pub keys: Keys,
-    /// Meaning of an unexplained CAS failure: did-not-happen or observed
+    /// Meaning of a failed CAS with no error: did-not-happen or observed
     ///
     /// With `observed`, a Jepsen `:fail :cas` without an error means that the register held a different value.
     #[arg(

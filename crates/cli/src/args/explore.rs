@@ -55,10 +55,10 @@ pub(crate) struct ExploreArgs {
     /// A crashed node may restart at any time.
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(..=100), help_heading = "Bounds")]
     pub crashes: u8,
-    /// Clock model: independent or shared [default: shared only with leases]
+    /// Clock model: independent or shared [default: shared if the strategy uses leases, otherwise independent]
     ///
     /// With `independent` clocks, any node's next timer may fire at any time. With `shared` clocks, all nodes' timers fire in order of
-    /// their deadlines, which leases rely on.
+    /// their deadlines. Leases depend on this ordering.
     #[arg(long, value_enum, value_name = "MODEL", hide_possible_values = true, help_heading = "Bounds")]
     pub clocks: Option<Clocks>,
     /// Deliver the messages on each link in FIFO order

@@ -54,7 +54,7 @@ Exit codes: 0 finished, even if some bugs were not found, 2 invalid input";
 /// Arguments of `mutants`.
 #[derive(Args, Debug)]
 pub(crate) struct MutantsArgs {
-    /// Bugs to inject, or strategies to inject each of their bugs [default: all]
+    /// Bugs to inject; a strategy name selects all of its bugs [default: all]
     ///
     /// `anachron list --strategies <NAME>` lists a strategy's bugs.
     #[arg(value_name = "BUG")]
@@ -68,7 +68,7 @@ pub(crate) struct MutantsArgs {
     /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
-    /// Maximum number of seeds to try for a bug that `--seeds` misses
+    /// Maximum number of seeds to try if a bug is not found within `--seeds`
     #[arg(
         long = "max-seeds",
         alias = "most-seeds",

@@ -212,7 +212,7 @@ pub(crate) struct MergeArgs {
     /// Write the combined results to this file
     #[arg(short, long, value_name = "FILE")]
     pub out: PathBuf,
-    /// Overwrite the `--out` file even if it has seeds that the inputs do not
+    /// Overwrite the `--out` file even if it contains seeds missing from the inputs
     #[arg(long)]
     pub replace: bool,
     /// Plot the metrics as .svg, .pdf or .png

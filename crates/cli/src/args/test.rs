@@ -100,7 +100,7 @@ pub(crate) struct TestArgs {
     pub max_txn_length: u16,
     /// Number of writes after which a key is retired
     ///
-    /// Applies to the log and transaction workloads, which then continue with a fresh key.
+    /// Applies to the `kafka` and transaction workloads, which then continue with a fresh key.
     #[arg(long, value_name = "N", default_value = "16", value_parser = parse_few, help_heading = "Workload")]
     pub max_writes_per_key: u16,
     /// Isolation level that transactions must satisfy

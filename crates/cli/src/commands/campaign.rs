@@ -130,7 +130,7 @@ pub(super) fn named(names: &[OsString], style: Style) -> Result<Vec<Row>, Failur
         let found = name.to_str().and_then(find).ok_or_else(|| {
             let failure = Failure::usage(format!("unknown mode `{}`", quoted(name, style)));
             suggest(failure, &name.to_string_lossy(), modes().map(|(_, mode)| mode.name))
-                .with_hint("run `anachron list --strategies` to see all modes")
+                .with_hint("run `anachron list --modes` to see all modes")
         })?;
         if rows.iter().all(|(_, before)| before.name != found.1.name) {
             rows.push(found);

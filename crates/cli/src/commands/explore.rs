@@ -171,7 +171,7 @@ fn assumptions(found: &Exploration, args: &ExploreArgs) -> Vec<&'static str> {
         "Messages may be delayed, reordered or lost, but not duplicated."
     }];
     if found.clocks == Clocks::Shared {
-        all.push("No clock drift; allow it with `--clocks own`.");
+        all.push("Clocks do not drift; use `--clocks independent` to allow drift.");
     }
     if args.only_clients {
         all.push("Invariants were not checked; omit `--only-clients` to check them.");

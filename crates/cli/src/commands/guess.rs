@@ -66,7 +66,7 @@ pub(super) fn guess(parsed: &Parsed, has_initial: bool) -> Result<Model, String>
         let names: SortedSet<&str> = operations().map(Operation::name).collect();
         let names: Vec<&str> = names.into_iter().collect();
         format!(
-            "no model supports all of the operations ({})\nhint: pass `--model` to see which operation your model does not support",
+            "no model supports all of the operations ({})\nhint: pass `--model <MODEL>` to see which operation that model rejects",
             names.join(", ")
         )
     })

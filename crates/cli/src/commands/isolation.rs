@@ -47,24 +47,38 @@ pub(super) struct Isolation {
     explained: Vec<(Counterexample, Explanation)>,
     transactions: usize,
     has_clock: bool,
+    /// Whether this is a snapshot of a check that has not finished.
+    is_partial: bool,
 }
 
 impl Isolation {
     /// Checks a history. Returns `None` if it does not consist of transactions whose levels are defined.
     ///
-    /// The verdict is absent if the request does not need it and no violation implies it.
+    /// The verdict is absent if the request does not need it and no violation implies it. `publish` receives partial results,
+    /// in case the check is abandoned.
     pub(super) fn check(
         history: &History,
         options: &CheckOptions,
         request: Request,
         deadline: &Deadline,
+        publish: impl Fn(Self),
     ) -> Option<(Option<Judgement>, Self)> {
-        let mut checker = checker(history, options)?;
         let Request { expected, all_levels, needs_verdict } = request;
+        let partial = |grades: &Grades| Self {
+            is_partial: true,
+            ..Self::new(history, options, grades.clone(), expected)
+        };
+        if options.model == Model::Transactions && expected.is_some() {
+            publish(partial(&Grades::default()));
+        }
+        let mut checker = checker(history, options)?;
         let is_complete =
             expected.is_none() || all_levels || needs_verdict || history.records.len() <= SMALL_HISTORY;
         let verdict = deadline.with_remaining(|budget| {
             let is_violated = expected.is_some_and(|level| checker.decide(level, budget) == State::Violated);
+            if expected.is_some() {
+                publish(partial(checker.grades()));
+            }
             checker.survey(
                 expected.filter(|_| !is_complete).unwrap_or(IsolationLevel::STRICT_SERIALIZABLE),
                 budget,
@@ -78,14 +92,31 @@ impl Isolation {
             let [part] = &partition(history, options).ok()?[..] else { return None };
             Some(Some(combine(vec![checker.part_verdict(part, budget)])))
         })?;
-        let grades = checker.grades().clone();
+        Some((verdict, Self::new(history, options, checker.grades().clone(), expected)))
+    }
+
+    fn new(
+        history: &History,
+        options: &CheckOptions,
+        grades: Grades,
+        expected: Option<IsolationLevel>,
+    ) -> Self {
         let explain = |one: &Counterexample| (one.clone(), explain_counterexample(history, options, one));
         let mut explained: Vec<_> = grades.counterexamples().map(explain).collect();
         explained.sort_by_key(|(one, _)| expected.is_some_and(|level| !level.implies(one.level())));
-        let first = history.records[0].call;
-        let has_clock =
-            history.records.iter().any(|one| one.call != first || one.end.is_some_and(|end| end != first));
-        Some((verdict, Self { grades, expected, explained, transactions: history.records.len(), has_clock }))
+        let first = history.records.first().map(|one| one.call);
+        let has_clock = history
+            .records
+            .iter()
+            .any(|one| Some(one.call) != first || one.end.is_some() && one.end != first);
+        Self {
+            grades,
+            expected,
+            explained,
+            transactions: history.records.len(),
+            has_clock,
+            is_partial: false,
+        }
     }
 
     /// Decides one level, and explains its violation. Returns `None` if the levels are not defined.
@@ -286,7 +317,7 @@ impl Isolation {
         if self.met(level) != Met::NotDecided {
             return None;
         }
-        Some(match (self.grades.limit(level), level.bounds()) {
+        Some(match (self.grades.limit(level).or(self.is_partial.then_some(Limit::Stopped)), level.bounds()) {
             (Some(Limit::Stopped), _) if interrupted() => "the check was interrupted".to_owned(),
             (Some(Limit::Stopped), _) => "time ran out; try a larger `--budget`".to_owned(),
             (Some(Limit::Memory), _) => "memory ran out; try a larger `--memory`".to_owned(),

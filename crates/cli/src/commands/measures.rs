@@ -28,14 +28,14 @@ pub(super) fn list(output: &mut Output) -> Result<(), Failure> {
     }
     output.line("")?;
     let more = "A metric with several values per run has a mean, percentiles and a maximum, such as `election.mean`, \
-                `latency.read.ok.p99` and `time-behind.max`. A prefix selects every metric that starts with it.";
+                `latency.read.ok.p99` and `time-behind.max`. A partial name, such as `latency.read`, selects every metric that starts with it.";
     output.text(&paragraph("", more, output.style))?;
     output.line("")?;
     let own = MEASURES.iter().filter(|doc| doc.of_clients).map(|doc| doc.name).collect::<Vec<_>>().join(", ");
     let more = format!(
         "To restrict a metric to one client, region or node, put its name first: `A:latency`, `tokyo:stale-reads`, \
          `n2:completed`. A node's value covers the operations sent to it. For a full breakdown, use `clients:latency`, \
-         `regions:latency` or `nodes:latency`. These metrics support this: {own}."
+         `regions:latency` or `nodes:latency`. These prefixes apply to the following metrics: {own}."
     );
     Ok(output.text(&paragraph("", &more, output.style))?)
 }

@@ -43,7 +43,7 @@ pub(super) fn recheck(
     if too_late > 0 {
         let (limit, _) = limit(Limit::Stopped);
         note(&format!("{name}: {} NOT verified because of {limit}", count(too_late, "certificate")));
-    } else if too_big == 0 {
+    } else if too_big == 0 && judgement.decision() != Decision::Undecided {
         note(&format!("{name}: certificates verified"));
     }
     if too_big > 0 {

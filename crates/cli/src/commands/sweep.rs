@@ -253,7 +253,7 @@ fn settings(source: &Source, list: &str) -> Result<Vec<Change>, Failure> {
     let lists = &source.scenario.settings;
     let Some(settings) = lists.get(list).and_then(Json::as_object) else {
         let name = text::sentence(list, Style::default());
-        let failure = Failure::usage(format!("the scenario has no list of settings named `{name}`"));
+        let failure = Failure::usage(format!("the scenario's `settings` field has no list named `{name}`"));
         return Err(super::campaign::suggest(failure, list, lists.keys().map(String::as_str))
             .with_hint(format!("to vary a field, list its values: `--vary {name}=VALUE,VALUE`")));
     };

@@ -92,9 +92,11 @@ pub const MEASURES: [MeasureDoc; 19] = [
         "fraction of operations that returned a result, among those sent to the minority side of a partition",
         |trial| completed_on(trial, Side::Minority),
     ),
-    of_run("diverged", "fraction of runs in which replicas did not converge after healing", |trial| {
-        share((!trial.run.rest.as_ref()?.converged).into(), 1)
-    }),
+    of_run(
+        "diverged",
+        "fraction of runs in which replicas did not converge after all faults healed",
+        |trial| share((!trial.run.rest.as_ref()?.converged).into(), 1),
+    ),
     many(of_run("election", "time from the loss of a leader until a new leader takes over", |trial| {
         times(&trial.seen.elections)
     })),
@@ -133,7 +135,7 @@ pub const MEASURES: [MeasureDoc; 19] = [
         "fraction of reads whose value was provably overwritten before the read began",
         |all| all.stale(1),
     ),
-    of_run("stuck", "fraction of runs in which no operation completed after healing", |trial| {
+    of_run("stuck", "fraction of runs in which no operation completed after all faults healed", |trial| {
         share((!trial.run.rest.as_ref()?.progressed).into(), 1)
     }),
     many(of_clients(

@@ -410,7 +410,7 @@ impl Crashes {
     pub fn words(self) -> &'static str {
         match self {
             Self::Restart => "any crash and restart",
-            Self::MinorityRestarts => "a minority crashes and restarts",
+            Self::MinorityRestarts => "crashes and restarts of a minority",
         }
     }
 }

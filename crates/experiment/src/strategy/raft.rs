@@ -15,8 +15,8 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
             name: "reads",
             values: "\"log\", \"read-index\", \"lease\", \"follower-read-index\", \"leader-memory\" or \"local\"",
             default: "read-index",
-            meaning: "how reads are served; \"leader-memory\" (the same as the injected bug \
-                raft-read-leader-memory) and \"local\", which reads any node's state, are not linearizable",
+            meaning: "how reads are served; two settings are not linearizable: \"leader-memory\" (equivalent to \
+                the bug raft-read-leader-memory) and \"local\" (any node serves reads from its own state)",
         },
         OptionDoc {
             name: "election_timeout",

@@ -91,7 +91,7 @@ impl FromStr for Naming {
         for pair in text.split(',').map(str::trim).filter(|pair| !pair.is_empty()) {
             let Some((known, file)) = pair.split_once('=') else {
                 return Err(NamingError(format!(
-                    "invalid mapping `{pair}`: expected `KNOWN=NAME`, such as `f=op` or `write=SetValue`"
+                    "invalid mapping `{pair}`: expected `KNOWN=NAME` (Anachron's name, then the file's), such as `f=op` or `write=SetValue`"
                 )));
             };
             let (known, file) = (known.trim(), file.trim());

@@ -102,7 +102,7 @@ impl fmt::Display for Note {
             }
             Self::Understood(names) => {
                 let names: Vec<String> =
-                    names.iter().map(|(name, known)| format!("{} as {known}", quoted(name))).collect();
+                    names.iter().map(|(name, known)| format!("{} as `{known}`", quoted(name))).collect();
                 write!(f, "interpreted {}", listed(&names))
             }
             Self::NotRead(names) => {

@@ -313,7 +313,7 @@ impl Events {
             (named, ..) => named,
         };
         let verb = verb.ok_or_else(|| match &*event.f {
-            "" => Fault::expected(event.at, "a map with `:f`").found("a map without it"),
+            "" => Fault::expected(event.at, "an operation name (`f`)").found("an event without one"),
             _ => Verb::unknown(event.f_at),
         })?;
         if event.kind == Kind::Invoke {

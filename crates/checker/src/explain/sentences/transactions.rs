@@ -93,7 +93,8 @@ impl Voice<'_> {
     /// Describes what `writer` wrote to a link's key, as seen by `observer`: `c1's append of 1 to x`.
     fn change(&self, link: &Link, writer: OperationId, observer: OperationId, names: Names) -> String {
         let owner = if names == Names::Clients && self.is_same_client(writer, observer) {
-            let is_later = self.subject.record(writer).call > self.subject.record(observer).call;
+            let is_later =
+                (self.subject.record(writer).call, writer) > (self.subject.record(observer).call, observer);
             if is_later { "its own later" } else { "its own earlier" }.to_owned()
         } else {
             format!("{}'s", self.actor(writer, names))

@@ -96,7 +96,7 @@ impl Analysis {
         match (result, findings.phase) {
             (Some(result), _) => result?,
             (None, Some(phase)) => analysis.deadline.record(phase),
-            (None, None) if findings.isolation.is_some() => {}
+            (None, None) if findings.isolation.is_some() && !analysis.request.needs_verdict => {}
             (None, None) => findings.verdict = Some(Arc::new(analysis.undecided()?)),
         }
         Ok(findings)
@@ -105,7 +105,8 @@ impl Analysis {
     fn phases(&self, findings: &Shared) -> Result<(), Error> {
         let (history, options, deadline) = (&self.parsed.history, &self.options, &*self.deadline);
         let limits = deadline.verdict_limits(self.request.all_levels);
-        let (verdict, isolation) = match Isolation::check(history, options, self.request, deadline) {
+        let publish = |partial| findings.lock().isolation = Some(Arc::new(partial));
+        let (verdict, isolation) = match Isolation::check(history, options, self.request, deadline, publish) {
             Some((verdict, isolation)) => (verdict, Some(Arc::new(isolation))),
             None => (Some(judge(history, options, limits, &INTERRUPTED).map_err(Error::Unsupported)?), None),
         };

@@ -119,9 +119,9 @@ fn description(entry: &StrategyEntry, modes: &[Figures], style: Style) -> String
         out.extend(modes.iter().map(|figures| mode_description(figures, style)));
         let [small, large] = SIZES;
         let legend = format!(
-            "The guarantees also hold with network partitions and dropped, delayed, duplicated and reordered messages. Costs are per \
-             operation, between nodes and without faults: the paper's formula for n nodes, then measurements with {small} and \
-             {large} nodes."
+            "The guarantees also hold with network partitions and dropped, delayed, duplicated and reordered messages. Costs count \
+             messages between nodes per operation, without faults. Each shows the formula for n nodes, followed by the counts \
+             measured with {small} and {large} nodes."
         );
         out += "\n";
         out += &paragraph("  ", &legend, style);

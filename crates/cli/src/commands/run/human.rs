@@ -164,10 +164,10 @@ impl Report<'_> {
         let mut failures: Vec<&str> = self.proof.telling.troubles().iter().map(String::as_str).collect();
         if let Some(rest) = &trial.run.rest {
             if !rest.converged && !trial.troubles.contains(&Trouble::Diverged) {
-                failures.push("the replicas do not converge after healing");
+                failures.push("the replicas did not converge after all faults healed");
             }
             if !rest.progressed && !trial.troubles.contains(&Trouble::Stuck) {
-                failures.push("no operation completes after healing");
+                failures.push("no operation completed after all faults healed");
             }
         }
         if !self.unanswered.is_told {
@@ -180,7 +180,7 @@ impl Report<'_> {
     fn background(&self, style: Style) -> String {
         let scenario = &self.run.source.scenario;
         let outcome = match self.run.outcome(style) {
-            Ok(outcome) => ("Outcome: ", outcome),
+            Ok(outcome) => ("Result:  ", outcome),
             Err(caveat) => ("Note:    ", caveat),
         };
         let texts = [

@@ -103,7 +103,7 @@ impl Header {
                 }
             }
             let place = self.arms.iter().position(|arm| *arm == rival);
-            place.ok_or_else(|| format!("the baseline `{}` is not part of this sweep\nhint: pass `--against` a variant or value that the sweep includes", rival.label()))
+            place.ok_or_else(|| format!("the baseline `{}` is not part of this sweep\nhint: set `--against` to a variant or PATH=VALUE that the sweep includes", rival.label()))
         };
         self.arms.iter().map(rival).collect()
     }
