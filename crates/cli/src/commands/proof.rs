@@ -86,6 +86,7 @@ impl<'a> Proof<'a> {
             let names: Vec<&str> = parts
                 .filter(|part| Some(part.key) != first)
                 .map(|part| self.telling.history.key_name(part.key))
+                .map(|name| if name.is_empty() { "the object without a key" } else { name })
                 .collect();
             if names.is_empty() {
                 return String::new();
