@@ -13,12 +13,12 @@ fn a_violation_outlasts_the_budget() {
     let folder = Folder::new();
     folder.file("h.jsonl", STALE);
     let check = |flags: &str| folder.anachron(&format!("check h.jsonl --budget 1ns {flags}")).run();
-    check("").ends_with(1).says("NOT linearizable").notes("time ran out while minimizing the counterexample");
+    check("").ends_with(1).says("NOT LINEARIZABLE").notes("time ran out while minimizing the counterexample");
     check("--verify").ends_with(1).notes("1 certificate NOT verified");
     check("--expect not-linearizable").ends_with(0);
     check("--expect not-linearizable:stale-read").ends_with(3);
     check("--output jsonl").ends_with(1).says("time ran out");
-    check("--levels").ends_with(1).says("the limit on time");
+    check("--levels").ends_with(1).says("the time limit");
 }
 
 #[test]

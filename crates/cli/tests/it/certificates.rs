@@ -24,7 +24,7 @@ fn a_verdict_is_written_and_re_checked() {
         .anachron("check fine.jsonl --certificate fine.json")
         .run()
         .ends_with(0)
-        .says("certificate anachron verify fine.json fine.jsonl");
+        .says("Verify: anachron verify fine.json fine.jsonl");
     folder.anachron("check hard.jsonl --certificate hard.json --budget 50ms").run().ends_with(3);
     let tampered = folder.read("stale.json").replacen("\"not-linearizable\"", "\"linearizable\"", 1);
     folder.file("tampered.json", tampered);
@@ -58,10 +58,10 @@ fn a_file_that_cannot_be_written_is_known_before_any_work() {
     let folder = Folder::new();
     folder.file("stale.jsonl", STALE).file("other.jsonl", STALE);
     for (arguments, why) in [
-        ("stale.jsonl --certificate gone/c.json", "can't write gone/c.json: there is no such folder"),
-        ("stale.jsonl --certificate .", "can't write .: this is a folder; name a file in it"),
-        ("stale.jsonl --certificate ./stale.jsonl", "./stale.jsonl is to be read; it can't be written to"),
-        ("stale.jsonl other.jsonl --certificate c.json", "a certificate is for one history"),
+        ("stale.jsonl --certificate gone/c.json", "cannot write to `gone/c.json`: directory not found"),
+        ("stale.jsonl --certificate .", "cannot write to `.`: it is a directory"),
+        ("stale.jsonl --certificate ./stale.jsonl", "cannot write to `./stale.jsonl`: it is also an input"),
+        ("stale.jsonl other.jsonl --certificate c.json", "`--certificate` requires a single history"),
     ] {
         folder.anachron(&format!("check {arguments}")).run().ends_with(2).notes(why);
     }
@@ -74,12 +74,12 @@ fn where_objects_start_is_asked_only_where_it_makes_sense() {
     let count = "{\"client\":0,\"f\":\"increment\",\"arg\":1,\"ret\":6,\"call\":0,\"return\":1}\n";
     let list = "{\"client\":0,\"f\":\"read\",\"ret\":[1],\"call\":0,\"return\":1}\n";
     folder.file("queue.jsonl", FINE).file("count.jsonl", count).file("list.jsonl", list);
-    folder.anachron("check count.jsonl --initial 5").run().ends_with(0).says("model counter (guessed)");
+    folder.anachron("check count.jsonl --initial 5").run().ends_with(0).says("model counter (inferred)");
     folder.anachron("check list.jsonl --model list --initial [1]").run().ends_with(0);
     for (arguments, why) in [
-        ("queue.jsonl --initial 5", "an object of model queue starts empty and free"),
-        ("count.jsonl --initial [5]", "starts as an integer"),
-        ("list.jsonl --model list --initial 5", "starts as a list"),
+        ("queue.jsonl --initial 5", "`--initial` cannot be used with the `queue` model"),
+        ("count.jsonl --initial [5]", "requires an integer as its initial value"),
+        ("list.jsonl --model list --initial 5", "requires a list as its initial value"),
     ] {
         folder.anachron(&format!("check {arguments}")).run().ends_with(2).notes(why);
     }
@@ -91,7 +91,7 @@ fn no_memory_is_no_verdict_and_no_crash() {
     let folder = Folder::new();
     folder.file("hard.jsonl", hard());
     let ran = folder.anachron("check hard.jsonl --memory 50MB --budget 1h").run().ends_with(3);
-    ran.says("Stopped by the limit on memory");
+    ran.says("stopped by the memory limit");
     for (limit, arguments) in [(400_000, ""), (200_000, "--memory 8GB")] {
         let script = format!(
             "ulimit -v {limit} && exec {} check hard.jsonl --levels --budget 1h {arguments}",
@@ -105,6 +105,6 @@ fn no_memory_is_no_verdict_and_no_crash() {
             .expect("sh runs");
         let said = String::from_utf8_lossy(&output.stdout);
         assert_eq!(output.status.code(), Some(3), "{said}{}", String::from_utf8_lossy(&output.stderr));
-        assert!(said.contains("Stopped by the limit on memory"), "{said}");
+        assert!(said.contains("stopped by the memory limit"), "{said}");
     }
 }

@@ -73,8 +73,8 @@ fn the_server_that_gave_a_wrong_answer_is_named() {
     folder.file("recorded.jsonl", RECORDED);
     let call =
         |options: &str| folder.anachron(&format!("check recorded.jsonl --model register {options}")).run();
-    let told = call("").ends_with(1).says("300 ns  master acknowledged ② (write x=2)");
-    told.says("150 ns  fault: pause replica, until 350 ns").says("500 ns  replica answered ③ (read x→1)");
+    let told = call("").ends_with(1).says("300 ns  master acknowledged op2 (write x=2)");
+    told.says("150 ns  fault: pause replica (until 350 ns)").says("500 ns  replica served op3 (read x=1)");
     let objects = call("--output jsonl").objects();
     let nodes: Vec<_> = objects.iter().filter_map(|object| object["node"].as_str()).collect();
     assert_eq!(nodes, ["master", "master", "replica"]);
@@ -82,7 +82,7 @@ fn the_server_that_gave_a_wrong_answer_is_named() {
     // A program that names no server, or a clock that began long before, is judged as ever.
     for (from, to) in [(",\"node\":\"replica\"", ""), ("\"time_unit\":\"ns\"", "\"unit\":0")] {
         folder.file("recorded.jsonl", RECORDED.replace(from, to));
-        call("").ends_with(1).says("Stale read");
+        call("").ends_with(1).says("NOT LINEARIZABLE: stale read");
     }
 }
 
@@ -124,11 +124,11 @@ fn what_is_not_decided_is_never_a_pass() {
         folder.anachron(&format!("check {arguments} --budget 50ms")).run().ends_with(code);
     }
     let ran = folder.anachron("check hard.jsonl --budget 50ms").run().ends_with(3);
-    ran.says("? not decided").says("Stopped by the limit on time after").says("Try a larger `--budget`");
+    ran.says("? UNDECIDED").says("stopped by the time limit after").says("Try a larger `--budget`");
     let memory = folder.anachron("check hard.jsonl --memory 1MB").run().ends_with(3);
-    memory.says("Stopped by the limit on memory after").says("Try a larger `--memory`");
+    memory.says("stopped by the memory limit after").says("Try a larger `--memory`");
     let listed = folder.anachron("check hard.jsonl fine.jsonl --budget 50ms").run().ends_with(3);
-    listed.says("the limit on time; longest order ").says("1 not decided");
+    listed.says("stopped by the time limit; linearized ").says("1 undecided");
 }
 
 /// One object is explained; that others are wrong, too, is said all the same.
@@ -151,7 +151,7 @@ fn several_objects() {
         .anachron("check two.jsonl")
         .run()
         .ends_with(1)
-        .says("1 other object is not linearizable either: k3.");
+        .says("1 other object is also not linearizable: k3.");
     let untimed = |threads: &str| {
         let ran = folder.anachron(&format!("check many.jsonl --threads {threads}")).run().ends_with(1);
         ran.stdout
@@ -175,19 +175,19 @@ fn an_object_holds_what_it_is_said_to_hold() {
     let text = "{:process 0, :type :invoke, :f :get, :key \"x\", :value nil}\n\
                 {:process 0, :type :ok, :f :get, :key \"x\", :value \"\"}\n";
     folder.file("kv.txt", text);
-    folder.anachron("check kv.txt").run().ends_with(0).says("model key-value (guessed)");
+    folder.anachron("check kv.txt").run().ends_with(0).says("model key-value (inferred)");
     folder.anachron("check kv.txt --model register").run().ends_with(0);
     folder.anachron("check kv.txt --initial null").run().ends_with(1);
 }
 
 #[test]
 fn standard_input() {
-    anachron("check -").stdin(STALE).run().ends_with(1).says("Stale read");
+    anachron("check -").stdin(STALE).run().ends_with(1).says("NOT LINEARIZABLE: stale read");
     anachron("check - --output jsonl").stdin(FINE).run().ends_with(0).says("\"file\":\"-\"");
     anachron("check -")
         .run()
         .ends_with(2)
-        .notes("-:1:1: expected at least one operation, found an empty file");
+        .notes("expected at least one operation, found an empty file\n --> -:1:1\n");
 }
 
 #[test]
@@ -243,7 +243,11 @@ fn malformed_files_are_shown_where_they_are_wrong() {
     });
     golden("malformed", &calls);
     folder.file("latin1.jsonl", b"{\"client\":\"caf\xe9\"}");
-    folder.anachron("check latin1.jsonl").run().ends_with(2).notes("latin1.jsonl:1:15: expected UTF-8 text");
+    folder
+        .anachron("check latin1.jsonl")
+        .run()
+        .ends_with(2)
+        .notes("expected UTF-8 text, found byte 0xe9\n --> latin1.jsonl:1:15\n");
 }
 
 /// The files of a folder of the corpus, in order.
@@ -336,7 +340,7 @@ fn the_corpus_without_a_model() {
         ("knossos/mutex/bad/etcd.edn", "mutex", 1),
     ] {
         let file = corpus.join(file).display().to_string();
-        anachron("check").arg(&file).run().ends_with(code).says(&format!("model {model} (guessed)"));
+        anachron("check").arg(&file).run().ends_with(code).says(&format!("model {model} (inferred)"));
     }
 }
 

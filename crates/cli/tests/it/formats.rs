@@ -35,7 +35,7 @@ fn session_formats_are_checked_from_files_and_standard_input() {
         check(write_skew, "--expect serializable")
             .ends_with(1)
             .says("write skew")
-            .notes("real time is unknown");
+            .notes("real-time order is not checked");
         check(write_skew, "--expect snapshot-isolation").ends_with(0);
         Folder::new().anachron("check -").stdin(write_skew).run().ends_with(1);
     }
@@ -91,7 +91,7 @@ fn a_bank_reports_the_first_wrong_total() {
     for start in
         [&["0 read nil => [40 40]", TRANSFER][..], &[TRANSFER, "0 read nil => {0 38, 1 42}", TRANSFER]]
     {
-        check(&events(&[start, &drifted].concat()), "--verify").ends_with(1).says("total → 79");
+        check(&events(&[start, &drifted].concat()), "--verify").ends_with(1).says("read total=79");
     }
     check(&events(&[TRANSFER, "0 read nil => [-2 82]"]), "").ends_with(1).says("account 0 at -2");
     check(&events(&[TRANSFER, "0 read nil => 80"]), "").ends_with(2).notes("history:4:");

@@ -29,7 +29,7 @@ fn an_acquire_with_a_number_is_asked_for() {
     check("--model semaphore", &[TAKE, TAKE]).ends_with(2).notes("--initial 2");
     check("--model semaphore --initial 2 --verify", &[TAKE, TAKE]).ends_with(0);
     let ran = check("--model semaphore --initial 2 --verify", &[TAKE, TAKE, TAKE]).ends_with(1);
-    ran.says("Too many holders: 3 permits of the semaphore were held at");
+    ran.says("semaphore limit exceeded").says("3 permits of the semaphore were held concurrently");
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn an_owner_releases_what_it_holds() {
     let (take, give) = (r#""f":"acquire-as","arg":"n1""#, r#""f":"release-as","arg":"n2""#);
     check("--verify", &[take, give])
         .ends_with(1)
-        .says("model owned-lock (guessed)")
+        .says("model owned-lock (inferred)")
         .says("without holding it");
     let twice = check("", &[take, take, r#""f":"release-as","arg":"n1""#]).ends_with(1);
     twice.says("`--model reentrant-lock`");
@@ -58,22 +58,22 @@ fn a_read_before_every_write_names_the_initial_value() {
     let preloaded =
         [r#""f":"read","ret":50"#, r#""f":"cas","arg":[50,51],"ret":true"#, r#""f":"read","ret":51"#];
     check("", &preloaded).ends_with(1).says("`--initial 50`");
-    check("--initial any --verify", &preloaded).ends_with(0).says("the object held 50");
+    check("--initial any --verify", &preloaded).ends_with(0).says("initially the object was 50");
     let two = [
         r#""key":"a","f":"read","ret":5"#,
         r#""key":"b","f":"read","ret":6"#,
         r#""key":"a","f":"write","arg":1"#,
     ];
-    check("", &two).ends_with(1).says("may have held something else before the first write");
-    check("--initial any", &two).ends_with(0).says("a held 5, b held 6");
+    check("", &two).ends_with(1).says("may have started with a different value");
+    check("--initial any", &two).ends_with(0).says("initially a was 5, b was 6");
     // A stale read is one, whatever was there at first.
     let stale = [r#""f":"write","arg":1"#, r#""f":"write","arg":2"#, r#""f":"read","ret":1"#];
-    check("--initial any --verify", &stale).ends_with(1).says("Stale read");
+    check("--initial any --verify", &stale).ends_with(1).says("NOT LINEARIZABLE: stale read");
     assert!(!check("", &stale).stdout.contains("hint"));
     // Where both are so, the value that was there shows what else is wrong.
     let both = [r#""f":"read","ret":0"#, stale[0], stale[1], stale[2]];
-    check("", &both).ends_with(1).says("Phantom").says("`--initial 0`");
-    check("--initial 0 --verify", &both).ends_with(1).says("Stale read");
+    check("", &both).ends_with(1).says("NOT LINEARIZABLE: garbage read").says("`--initial 0`");
+    check("--initial 0 --verify", &both).ends_with(1).says("NOT LINEARIZABLE: stale read");
 }
 
 #[test]
@@ -87,14 +87,14 @@ fn certificates_name_the_initial_value() {
             .anachron(&format!("check {name} --initial any --certificate proof.json"))
             .run()
             .ends_with(code);
-        folder.anachron(&format!("verify proof.json {name}")).run().ends_with(0).says("proven");
+        folder.anachron(&format!("verify proof.json {name}")).run().ends_with(0).says("certificate verified");
     }
 }
 
 #[test]
 fn a_text_that_looks_like_the_number_is_told() {
     let ran = check("", &[r#""f":"write","arg":83"#, r#""f":"read","ret":"83""#]).ends_with(1);
-    ran.says("the text \"83\" was read, and the number 83 was written");
+    ran.says("the string \"83\" was read, but the number 83 was written");
 }
 
 #[test]
@@ -109,9 +109,13 @@ fn nothing_observed_is_no_pass() {
         .anachron("check failed.jsonl")
         .run()
         .ends_with(5)
-        .says("nothing was observed: its one operation has no answer");
-    folder.anachron("check none.edn").run().ends_with(5).says("no operation of a client");
-    folder.anachron("check failed.jsonl fine.jsonl").run().ends_with(5).says("1 without an observation");
+        .says("no successful operations: the only operation did not succeed");
+    folder.anachron("check none.edn").run().ends_with(5).says("no client operations");
+    folder
+        .anachron("check failed.jsonl fine.jsonl")
+        .run()
+        .ends_with(5)
+        .says("1 with no successful operations");
     let objects = folder.anachron("check failed.jsonl --output jsonl").run().ends_with(5).objects();
     assert_eq!(objects[0]["verdict"], "nothing-observed");
 }
@@ -139,7 +143,7 @@ fn a_certain_violation_waits_for_no_other_key() {
     folder.file("h.jsonl", hard() + &history(&stale).replace("\"client\":", "\"client\":10"));
     let start = Instant::now();
     let ran = folder.anachron("check h.jsonl --budget 1h").run().ends_with(1);
-    ran.says("Stale read").says("1 other object is not decided");
+    ran.says("NOT LINEARIZABLE: stale read").says("1 other object is undecided: the object without a key.");
     assert!(start.elapsed() < Duration::from_mins(1), "{:?}", start.elapsed());
 }
 
@@ -147,12 +151,12 @@ fn a_certain_violation_waits_for_no_other_key() {
 #[test]
 fn a_piped_file_takes_no_longer_than_a_file() {
     let start = Instant::now();
-    anachron("check - --lag 0 --budget 1s").stdin(hard()).run().ends_with(3).says("the limit on time");
+    anachron("check - --lag 0 --budget 1s").stdin(hard()).run().ends_with(3).says("the time limit");
     assert!(start.elapsed() < Duration::from_mins(1), "{:?}", start.elapsed());
 }
 
 #[test]
 fn the_verdict_is_told_before_its_certificate_fails() {
     let ran = check("--certificate /dev/full", &[r#""f":"write","arg":1"#]).ends_with(70);
-    ran.says("linearizable").notes("can't write /dev/full");
+    ran.says("✓ LINEARIZABLE").notes("cannot write to `/dev/full`");
 }

@@ -132,7 +132,7 @@ fn another_level_may_be_the_one_that_passes() {
         .anachron("check register.edn --expect serializable")
         .run()
         .ends_with(2)
-        .notes("is for transactions");
+        .notes("requires transactions");
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_stream_of_transactions_is_judged() {
         let steps = format!("[[\"append\",\"x{}\",{round}],[\"r\",\"y\",null]]", round % 7);
         fine += &line(round % 5, &steps, "[null,null]", round * 10);
     }
-    anachron("check -").stdin(fine.clone()).run().ends_with(0).says("linearizable");
+    anachron("check -").stdin(fine.clone()).run().ends_with(0).says("✓ strict serializability holds");
     let skew = line(7, r#"[["r","p",null],["w","q",1]]"#, "[null,null]", 5_000)
         + &line(8, r#"[["r","q",null],["w","p",1]]"#, "[null,null]", 5_001);
     let ran = anachron("check -").stdin(fine + &skew).run().ends_with(1);

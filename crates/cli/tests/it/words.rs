@@ -185,7 +185,7 @@ fn a_new_story_runs_as_it_stands_and_is_never_written_over_another() {
         ("catalogue my-story.json another.json far-apart.json", 0),
     ];
     golden("new", &calls.map(|(call, code)| folder.anachron(call).run().ends_with(code)));
-    folder.anachron("run my-story.json").run().ends_with(1).says("Stale read");
+    folder.anachron("run my-story.json").run().ends_with(1).says("NOT LINEARIZABLE: stale read");
     let schema: serde_json::Value =
         serde_json::from_str(&folder.read("anachron-scenario.schema.json")).expect("JSON");
     assert_eq!(schema["title"], "Anachron scenario");
