@@ -291,7 +291,7 @@ impl Told<'_> {
             return None;
         }
         let request = Request { expected: None, all_levels: args.levels, needs_verdict: false };
-        Isolation::check(history, self.options, request, deadline).map(|(_, isolation)| isolation)
+        Isolation::check(history, self.options, request, deadline, drop).map(|(_, isolation)| isolation)
     }
 
     /// Prints the result of `--levels`: isolation levels for transactions, consistency levels otherwise.
