@@ -1,7 +1,7 @@
 //! What is known of a stream: its lines told to the judge, in the order in which they come.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use anachron_checker::bulk::Skim;
@@ -105,7 +105,8 @@ pub(super) struct Stream<'w> {
     /// Whether standard input is a regular file, which ends without waiting for a writer.
     pub(super) is_file: bool,
     pub(super) undecided: BTreeMap<Key, Open>,
-    pub(super) told_undecided: usize,
+    /// The undecided objects that have been reported.
+    pub(super) told_undecided: BTreeSet<Key>,
     /// It was said that the promise is broken.
     pub(super) has_warned: bool,
     /// The judge has been asked to look ahead since the last line.
@@ -151,7 +152,7 @@ impl<'w> Stream<'w> {
             failures: RecentFailures::default(),
             has_success: false,
             undecided: BTreeMap::new(),
-            told_undecided: 0,
+            told_undecided: BTreeSet::new(),
             has_warned: false,
             has_looked: true,
             started: Instant::now(),

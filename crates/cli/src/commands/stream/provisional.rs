@@ -242,7 +242,7 @@ impl Stream<'_> {
                 _ => self.provisional.retract(key, &old),
             }
         }
-        self.told_undecided = self.told_undecided.min(self.undecided.len());
+        self.told_undecided.retain(|key| self.undecided.contains_key(key));
         self.provisional.needs_replay = false;
         self.provisional.next_replay = Some(Instant::now() + start.elapsed() * REPLAY_BACKOFF);
         true

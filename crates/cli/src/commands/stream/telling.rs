@@ -36,10 +36,12 @@ impl Stream<'_> {
         }
         if self.kept.is_none()
             && !self.provisional.needs_replay()
-            && self.undecided.len() > self.told_undecided
+            && self.undecided.len() > self.told_undecided.len()
         {
-            self.told_undecided = self.undecided.len();
             for (key, why) in &self.undecided {
+                if !self.told_undecided.insert(*key) {
+                    continue;
+                }
                 let (name, line) = (self.name(*key), thousands(self.told_line));
                 note(&format!("-: {name} is undecided from line {line} onwards: {}", reason(*why)));
             }
@@ -276,7 +278,7 @@ impl Stream<'_> {
             _ if !self.provisional.is_empty() => "a provisional violation has not been retracted".to_owned(),
             None => "no operations have been checked".to_owned(),
             Some(i64::MIN) => "no operations have been fully checked".to_owned(),
-            Some(settled) => format!("no violation among the operations that returned before time {settled}"),
+            Some(settled) => format!("no violation before time {settled}"),
         };
         output.line(&format!("interrupted after {}: {far}", count(line, "line")))?;
         output.object(|| {
