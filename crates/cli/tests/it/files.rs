@@ -74,7 +74,7 @@ fn a_disk_that_fills_up_leaves_the_old_file_and_the_verdict() {
             skipped(&format!("no file system can be mounted here: {stderr}"));
             continue;
         }
-        assert!(stdout.contains("NOT linearizable"), "{by}: {stdout}{stderr}");
+        assert!(stdout.contains("NOT LINEARIZABLE"), "{by}: {stdout}{stderr}");
         assert!(stdout.ends_with("code 70\nold\ntrace\n"), "{by}: {stdout}{stderr}");
         assert!(stderr.contains("error: cannot write to `trace`: "), "{by}: {stderr}");
     }
@@ -158,8 +158,8 @@ fn what_is_no_file_is_written_to_as_it_is() {
     assert_eq!(String::from_utf8_lossy(&output.stderr), "");
     let all = folder.read("all");
     let places =
-        ["NOT linearizable", "{\"v\":1,\"time_unit\"", "\nreplay  "].map(|part| all.find(part).expect(part));
-    assert!(places.is_sorted() && all.starts_with("lost-acked"), "{all}");
+        ["NOT LINEARIZABLE", "{\"v\":1,\"time_unit\"", "\nReplay: "].map(|part| all.find(part).expect(part));
+    assert!(places.is_sorted() && all.starts_with("Failover loses"), "{all}");
     assert!(folder.read("lines").trim().parse::<u32>().expect("a number") > 50);
     assert_eq!(folder.read("third"), folder.read("piped"));
     assert!(all.contains(&folder.read("third")));
@@ -236,7 +236,7 @@ fn a_site_ends_early_and_says_so() {
     signal(&child, "INT");
     let (code, _, stderr) = end(child);
     assert!(code.is_none_or(|code| code == 130), "{code:?}");
-    assert!(stderr.contains("interrupted: no file was written"), "{stderr}");
+    assert!(stderr.contains("interrupted: no files were written"), "{stderr}");
     assert!(!folder.path().join("public").exists());
 }
 
@@ -252,16 +252,16 @@ fn a_site_takes_the_stories_of_a_folder() {
     assert!(folder.read("public/frames/stale.html").contains("class=\"run\""));
     let story = folder.read("class/stale.json");
     for (id, says) in [
-        ("index", "the site has a file of its own that is called `index`"),
-        ("schema", "the site has a file of its own that is called `schema`"),
-        ("lamport-1-5-1", "another story is called `lamport-1-5-1`"),
+        ("index", "the scenario ID `index` is reserved by the site"),
+        ("schema", "the scenario ID `schema` is reserved by the site"),
+        ("lamport-1-5-1", "duplicate scenario ID `lamport-1-5-1`"),
         ("../up", "invalid name `../up`"),
     ] {
         folder.file("class/stale.json", story.replacen("\"stale\"", &format!("\"{id}\""), 1));
         folder.anachron("site other --stories class").run().ends_with(2).notes(says);
     }
-    folder.anachron("site other --stories class/notes.txt").run().ends_with(2).notes("this is a file");
-    folder.anachron("site other --stories nowhere").run().ends_with(2).notes("there is no such folder");
-    folder.anachron("site other --stories class/old.json").run().ends_with(2).notes("there is no story in");
+    folder.anachron("site other --stories class/notes.txt").run().ends_with(2).notes("is not a directory");
+    folder.anachron("site other --stories nowhere").run().ends_with(2).notes("directory `nowhere` not found");
+    folder.anachron("site other --stories class/old.json").run().ends_with(2).notes("no scenarios found in");
     assert!(!folder.path().join("other").exists());
 }

@@ -63,7 +63,7 @@ fn a_stream_is_judged_while_it_grows() {
     let (code, stdout, stderr) = end(child);
     assert_eq!(code, Some(1), "{stdout}{stderr}");
     assert!(stdout.contains(r#""verdict":"not-linearizable""#), "{stdout}");
-    assert!(stderr.contains("a violation is certain after 5 lines"), "{stderr}");
+    assert!(stderr.contains("found a violation in the first 5 lines"), "{stderr}");
     drop(input);
 }
 
@@ -81,9 +81,9 @@ fn whole_operations_in_order_are_judged_at_once() {
     let (child, input) = growing("check - --model register --lag 0", &told.concat());
     let (code, stdout, stderr) = end(child);
     assert_eq!(code, Some(1), "{stdout}{stderr}");
-    assert!(stderr.contains("a violation is certain after 5 lines"), "{stderr}");
-    assert!(stdout.contains("NOT linearizable") && stdout.contains("Stale read"), "{stdout}");
-    assert!(!stdout.contains("Phantom"), "{stdout}");
+    assert!(stderr.contains("found a violation in the first 5 lines"), "{stderr}");
+    assert!(stdout.contains("NOT LINEARIZABLE: stale read"), "{stdout}");
+    assert!(!stdout.to_lowercase().contains("garbage"), "{stdout}");
     drop(input);
 }
 
@@ -92,16 +92,18 @@ fn whole_operations_in_order_are_judged_at_once() {
 fn a_long_stream_is_judged_as_it_comes() {
     let text = long();
     let said = anachron("check - --model register").stdin(text.clone()).run().ends_with(0);
-    assert!(said.stdout.contains("60,000 operations, judged as they came"), "{}", said.stdout);
+    assert!(said.stdout.contains("60,000 operations, checked incrementally"), "{}", said.stdout);
     // A read of what was overwritten just before: the operations that show it are named, and explained.
     let stale = text.replace(r#""arg":null,"ret":29990,"#, r#""arg":null,"ret":29989,"#);
     assert_ne!(stale, text);
     let said = anachron("check - --model register --lag 0").stdin(stale).run().ends_with(1);
-    said.notes("a violation is certain after 59,983 lines").says("in line 59,982").says("Stale read");
+    said.notes("found a violation in the first 59,983 lines")
+        .says("in line 59,982")
+        .says("NOT LINEARIZABLE: stale read");
     // The same of what was long overwritten, far behind what is kept.
     let wrong = text.replace(r#""arg":null,"ret":29990,"#, r#""arg":null,"ret":3,"#);
     let said = anachron("check - --model register").stdin(wrong.clone()).run().ends_with(1);
-    said.says("NOT linearizable").says("no operation wrote it since");
+    said.says("NOT LINEARIZABLE").says("no operation wrote it since");
     let objects = anachron("check - --model register --output jsonl").stdin(wrong).run().objects();
     let kinds: Vec<&str> = objects.iter().filter_map(|object| object["kind"].as_str()).collect();
     assert_eq!(kinds, ["violation", "verdict"]);
@@ -114,8 +116,8 @@ fn a_long_stream_is_judged_as_it_comes() {
 fn a_broken_promise_is_named() {
     let late = line(7, "write", -1, 5, 6);
     let said = anachron("check - --model register --lag 3").stdin(long() + &late).run().ends_with(2);
-    said.notes("-:60001:1: this operation was called at 5")
-        .notes("told more than 3 lines before")
+    said.notes("-:60001:1: operation called at 5 is out of order")
+        .notes("logged more than 3 lines earlier")
         .notes("`--lag`");
     let short: String = long().lines().take(50).fold(String::new(), |mut text, line| {
         writeln!(text, "{line}").expect("a string");
@@ -131,8 +133,11 @@ fn a_broken_promise_is_named() {
     drop(input);
     let (code, stdout, stderr) = end(child);
     assert_eq!(code, Some(0), "{stderr}");
-    assert!(stdout.contains("51 operations") && stderr.contains("read to its end"), "{stdout}{stderr}");
-    assert!(stderr.contains("-:51: this operation was called at 5"), "{stderr}");
+    assert!(
+        stdout.contains("51 operations") && stderr.contains("reading the entire input"),
+        "{stdout}{stderr}"
+    );
+    assert!(stderr.contains("-:51: operation called at 5 is out of order"), "{stderr}");
     // In the order of the returns, a lag of as many lines as an operation lets pass is enough.
     let by_return: String = (0..2000)
         .flat_map(|time| {
@@ -154,8 +159,8 @@ fn a_broken_promise_is_named() {
 fn broken_lines_end_a_stream() {
     for (hostile, said) in [
         ("{\"client\":0,\n", "-:60001:13: expected"),
-        ("\u{1b}[31m\n", "-:60001:1: expected `{`"),
-        ("{\"client\":0,\"f\":\"acquire\",\"call\":1,\"return\":2}\n", "the model does not know"),
+        ("\u{1b}[31m\n", "-:60001:1: expected a JSON object"),
+        ("{\"client\":0,\"f\":\"acquire\",\"call\":1,\"return\":2}\n", "the model does not support"),
         ("{\"client\":0,\"f\":\"read\",\"ret\":1,\"call\":9,\"return\":2}\n", "-:60001:"),
         ("{\"event\":\"return\",\"client\":0,\"ret\":1,\"return\":2}\n", "-:60001:"),
     ] {
@@ -164,13 +169,13 @@ fn broken_lines_end_a_stream() {
         let early = line(0, "write", 1, 1, 2) + hostile;
         let ran = anachron("check - --model register --lag 0").stdin(early).run();
         // What is cut off at the end of a short stream is left out, as in a file.
-        assert!(ran.code == 2 || ran.stderr.contains("cut off"), "{}", ran.stderr);
+        assert!(ran.code == 2 || ran.stderr.contains("truncated last line"), "{}", ran.stderr);
         assert!(!ran.stderr.contains('\u{1b}') && !ran.stderr.contains("panic"), "{}", ran.stderr);
     }
     // A line without an end is not kept for ever.
     let endless = long() + "{" + &" ".repeat(17 << 20);
     let call = "check - --model register --memory 128MB";
-    anachron(call).stdin(endless).run().ends_with(2).notes("more than 16 MiB");
+    anachron(call).stdin(endless).run().ends_with(2).notes("longer than 16 MiB");
 }
 
 /// Puzzles that no search solves, each of an object of its own and settled by itself: `--budget` is for all of them.
@@ -196,7 +201,10 @@ fn a_stream_has_one_budget() {
     let began = Instant::now();
     let ran = anachron("check - --model cas-register --lag 0 --budget 1s").stdin(text).run().ends_with(3);
     let took = began.elapsed();
-    ran.notes("\"puzzle 1\" is not decided").notes("\"puzzle 23\" is not decided");
+    for puzzle in [1, 23] {
+        let notes = ran.stderr.matches(&format!("\"puzzle {puzzle}\" is undecided")).count();
+        assert_eq!(notes, 1, "puzzle {puzzle}: {}", ran.stderr);
+    }
     assert!(took < Duration::from_secs(PUZZLES.unsigned_abs() / 3), "{took:?}");
 }
 
@@ -209,6 +217,6 @@ fn an_interrupted_stream_says_how_far_it_got() {
     let (code, stdout, stderr) = end(child);
     assert_eq!(code, Some(130), "{stdout}{stderr}");
     assert!(stdout.contains("interrupted after 60,000 lines"), "{stdout}");
-    assert!(stdout.contains("no violation among what returned before 119998"), "{stdout}");
+    assert!(stdout.contains("no violation before time 119998"), "{stdout}");
     drop(input);
 }

@@ -61,7 +61,7 @@ fn an_excerpt_names_the_failed_write_and_gives_no_hint() {
     let large = as_large(folder.anachron("check history.jsonl"))
         .run()
         .ends_with(1)
-        .says("shown by 2 operations of 4");
+        .says("among 4 operations; showing 2 operations");
     let stream = as_large(anachron("check - --model register")).stdin(history).run().ends_with(1);
     for ran in [large, stream] {
         assert!(ran.stdout.contains("failed"), "expected something like {explanation:?}:\n{}", ran.stdout);
@@ -75,7 +75,7 @@ fn an_excerpt_stays_small_when_a_value_is_read_many_times() {
     let folder = Folder::new();
     folder.file("history.jsonl", write(7, 0, 1) + &write(8, 39_000, 39_001) + &reads);
     let ran = as_large(folder.anachron("check history.jsonl")).run().ends_with(1);
-    let shown = ran.stdout.split("shown by ").nth(1).and_then(|rest| rest.split(' ').next());
+    let shown = ran.stdout.split("; showing ").nth(1).and_then(|rest| rest.split_whitespace().next());
     let shown: u32 = shown.expect("an excerpt").replace(',', "").parse().expect("a number");
     assert!(shown < 6_000, "{shown} operations");
 }
@@ -97,7 +97,7 @@ fn an_element_that_resembles_an_empty_result_is_not_misread() {
     anachron("check - --model queue").stdin(history.clone()).run().ends_with(0);
     // The last line changes the meaning of the second, which a stream cannot revisit.
     let as_stack = history.replace("enqueue", "push").replace("dequeue", "pop");
-    as_large(anachron("check - --model stack")).stdin(as_stack).run().ends_with(2).notes("check that");
+    as_large(anachron("check - --model stack")).stdin(as_stack).run().ends_with(2).notes("check the file");
 }
 
 #[test]

@@ -123,7 +123,7 @@ fn a_late_line_is_replayed_from_a_checkpoint_or_leaves_the_object_undecided() {
 #[test]
 fn a_stream_that_must_be_checked_as_a_file_is_read_to_its_end() {
     let (mut child, mut input) = growing("check - --model register --initial any", &write(1, 0, 1));
-    wait_for_note(&mut child, "read to its end first");
+    wait_for_note(&mut child, "reading the entire input before checking it");
     input.write_all(read(2, 2, 3).as_bytes()).expect("the checker is still reading");
     drop(input);
     assert_eq!(end(child).0, Some(1));

@@ -159,8 +159,8 @@ fn a_run_keeps_its_trace_within_its_memory() {
     let Measured { code, peak, said } = measure(folder.anachron(call).command());
     assert_eq!((code, whole.code), (Some(0), Some(0)), "{said}");
     assert!(peak <= 40 * MEGABYTE + PROGRAM && peak < whole.peak, "{} MB", peak / MEGABYTE);
-    assert!(said.contains("too long to be kept whole"), "{said}");
-    assert!(!whole.said.contains("too long to be kept whole"), "{}", whole.said);
+    assert!(said.contains("The trace was truncated"), "{said}");
+    assert!(!whole.said.contains("The trace was truncated"), "{}", whole.said);
 }
 
 /// Each client has links of its own to every node, and a name in every text: neither may grow with the square of their number.
@@ -177,7 +177,7 @@ fn a_run_of_ten_thousand_clients_is_told_in_the_memory_of_its_sweep() {
     let swept = measure(folder.anachron("sweep many.json --seeds 0..1").command());
     let Measured { code, peak, said } = measure(folder.anachron("run many.json --seed 0").command());
     assert_eq!((code, swept.code), (Some(0), Some(0)), "{said}");
-    assert!(said.contains("20000 operations") && said.lines().count() < 200, "{said}");
+    assert!(said.contains("20,000 operations") && said.lines().count() < 200, "{said}");
     assert!(peak <= swept.peak + PROGRAM, "{} MB, and {} MB swept", peak / MEGABYTE, swept.peak / MEGABYTE);
 }
 
@@ -278,7 +278,7 @@ fn a_redirected_file_is_not_kept() {
             command.stdin(open(&folder, "long.jsonl"));
             let Measured { code, peak, said } = measure(command);
             assert_eq!(code, Some(0), "{said}");
-            assert_eq!(said.contains("judged as they came"), operations > 1_000, "{said}");
+            assert_eq!(said.contains("checked incrementally"), operations > 1_000, "{said}");
             peak
         };
         let (short, long) = (peak_of(100), peak_of(250_000));
@@ -293,7 +293,7 @@ fn a_file_that_needs_more_memory_than_there_is_is_refused() {
     let call = "check long.jsonl --model register --initial 0";
     let Measured { code, said, .. } = measure(within(110_000, &folder, call));
     assert_eq!(code, Some(70), "{said}");
-    assert!(said.contains("long.jsonl: there is too little memory to read it"), "{said}");
+    assert!(said.contains("not enough memory to read long.jsonl"), "{said}");
 }
 
 /// A file above 64 MB is judged while it is read.
@@ -313,6 +313,6 @@ fn a_long_history_is_not_kept() {
     folder.file("long.jsonl", &text);
     let Measured { code, peak, said } = measure(folder.anachron(call).command());
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("of 1,000,001:") && said.contains("NOT linearizable"), "{said}");
+    assert!(said.contains("among 1,000,001 operations;") && said.contains("NOT LINEARIZABLE"), "{said}");
     assert!(peak <= text.len(), "{} MB", peak / MEGABYTE);
 }

@@ -96,7 +96,7 @@ fn a_full_disk_is_said() {
         let stderr = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(70), "{call}: {stderr}");
         assert!(
-            stderr.contains("error: can't write the results: No space left on device"),
+            stderr.contains("error: cannot write the results: No space left on device"),
             "{call}: {stderr}"
         );
     }
@@ -104,14 +104,14 @@ fn a_full_disk_is_said() {
         anachron(&format!("run {STORY} --{file} /dev/full"))
             .run()
             .ends_with(70)
-            .says("NOT linearizable")
-            .notes("can't write /dev/full: No space left on device");
+            .says("NOT LINEARIZABLE")
+            .notes("cannot write to `/dev/full`: No space left on device");
     }
     // A folder that is not there is bad usage, and known before any work.
     for file in ["history", "trace"] {
         let ran = anachron(&format!("run {STORY} --{file} /nowhere/at/all")).run().ends_with(2);
         assert_eq!(ran.stdout, "");
-        ran.notes("can't write /nowhere/at/all: there is no such folder");
+        ran.notes("cannot write to `/nowhere/at/all`: directory not found");
     }
 }
 
@@ -141,7 +141,7 @@ fn an_interrupted_sweep_sums_up() {
     lines.extend(reader.lines().map(|line| line.expect("a line")));
     let (code, _, stderr) = end(child);
     assert_eq!(code, Some(130), "{stderr}");
-    assert!(stderr.contains("stopping; interrupt again to end at once"), "{stderr}");
+    assert!(stderr.contains("stopping; press Ctrl-C again to exit immediately"), "{stderr}");
     let objects: Vec<serde_json::Value> =
         lines.iter().map(|line| serde_json::from_str(line).expect("an object")).collect();
     let of_kind = |kind: &'static str| objects.iter().filter(move |object| object["kind"] == kind);
@@ -184,7 +184,7 @@ fn ctrl_c_ends_the_loop_around_a_sweep() {
     let group = Group(child.id());
     let mut reader = BufReader::new(child.stdout.take().expect("piped"));
     let mut stdout = String::new();
-    while !stdout.contains("seeds, 0 to") {
+    while !stdout.contains("seeds (0 to") {
         assert!(reader.read_line(&mut stdout).expect("a line") > 0, "it has ended: {stdout}");
     }
     std::thread::sleep(Duration::from_millis(300));
@@ -192,7 +192,7 @@ fn ctrl_c_ends_the_loop_around_a_sweep() {
     reader.read_to_string(&mut stdout).expect("the rest");
     let (code, _, stderr) = end(child);
     assert_eq!(code, Some(130), "{stderr}");
-    assert!(stdout.contains("interrupted, "), "it sums up first: {stdout}");
+    assert!(stdout.contains("interrupted after "), "it sums up first: {stdout}");
     assert!(!stdout.contains("turn 2") && !stdout.contains("after the loop"), "{stdout}");
 }
 
@@ -208,10 +208,10 @@ fn an_interrupted_sweep_tells_people_what_its_figures_are_of() {
     let (code, _, stderr) = end(child);
     assert_eq!(code, Some(130), "{stderr}");
     for said in [
-        "asynchronous: interrupted, ",
-        " of 1,000,000,000 seeds judged",
-        "raft: interrupted, ",
-        "replay  anachron run",
+        "asynchronous: interrupted after ",
+        " of 1,000,000,000 seeds; the results cover",
+        "raft: interrupted after ",
+        "Replay: anachron run",
     ] {
         assert!(stdout.contains(said), "{said}: {stdout}");
     }
@@ -226,8 +226,11 @@ fn an_interrupted_check_says_how_far_it_got() {
     interrupt(&child);
     let (code, stdout, stderr) = end(child);
     assert_eq!(code, Some(130), "{stderr}");
-    assert!(stdout.contains("? undecided") && stdout.contains("an interrupt; longest order"), "{stdout}");
-    assert!(stdout.contains("2 files") && stdout.contains("1 not begun"), "{stdout}");
+    assert!(
+        stdout.contains("? undecided") && stdout.contains("stopped by an interrupt; linearized"),
+        "{stdout}"
+    );
+    assert!(stdout.contains("2 files") && stdout.contains("1 skipped"), "{stdout}");
 }
 
 /// Who waits for input has nothing to sum up.
@@ -257,10 +260,14 @@ fn an_interrupt_ends_the_wait_for_input() {
 fn an_interrupt_ends_a_simulation() {
     let folder = Folder::new();
     folder.anachron("new long").run().ends_with(0);
-    let long = folder.read("long.json").replace("\"duration\": \"150ms\"", "\"duration\": \"1000000s\"");
-    assert!(long.contains("1000000s"));
+    let long =
+        folder.read("long.json").replace(r#""cluster":"#, r#""duration": "1000000s", "cluster":"#).replace(
+            r#""single-leader", "options": { "replication": "asynchronous", "reads": "any" }"#,
+            r#""raft""#,
+        );
+    assert!(long.contains("1000000s") && long.contains(r#""raft""#), "{long}");
     folder.file("long.json", long).file("seen.jsonl", "old");
-    let call = "run long.json --variant cure --history seen.jsonl";
+    let call = "run long.json --history seen.jsonl";
     let child = piped(folder.anachron(call).command());
     std::thread::sleep(Duration::from_millis(700));
     interrupt(&child);
@@ -268,7 +275,7 @@ fn an_interrupt_ends_a_simulation() {
     let (code, stdout, stderr) = end(child);
     assert_eq!(code, Some(130), "{stderr}");
     assert!(start.elapsed() < Duration::from_secs(5), "{:?}", start.elapsed());
-    assert!(stdout.contains("interrupted after 2 operations") && !stdout.contains("replay"), "{stdout}");
+    assert!(stdout.contains("Interrupted after 2 operations") && !stdout.contains("Replay"), "{stdout}");
     assert_eq!(folder.read("seen.jsonl"), "old");
 }
 
@@ -294,7 +301,7 @@ fn signals_that_arrive_together_are_one() {
         let script = format!("timeout -s {name} 1 {} {LONG_SWEEP}", env!("CARGO_BIN_EXE_anachron"));
         let output = Command::new("sh").args(["-c", &script]).output().expect("sh runs");
         let stdout = String::from_utf8_lossy(&output.stdout);
-        assert!(stdout.contains("asynchronous: interrupted, "), "{name}: {stdout}");
+        assert!(stdout.contains("asynchronous: interrupted after "), "{name}: {stdout}");
     }
 }
 
