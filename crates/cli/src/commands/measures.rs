@@ -125,7 +125,8 @@ pub(super) fn shown(unit: Unit, estimate: Estimate, dash: &str) -> String {
 /// As [`shown`], of a difference: that of two shares is in points of a hundred.
 pub(super) fn difference(unit: Unit, estimate: Estimate, dash: &str) -> String {
     let said = shown(unit, estimate, dash);
-    if unit == Unit::Share { said.replace(" %", " points") } else { said }
+    let is_one = said.trim_start_matches('-').starts_with("1 %");
+    said.replace(" %", if is_one { " point" } else { " points" })
 }
 
 /// A number for programs: times are in milliseconds.

@@ -154,7 +154,8 @@ impl Lab<'_> {
             self.tell_why(tried, output)?;
         }
         output.text(&tried.text(self, &tried.ways()?, style))?;
-        output.text(&verdict::footer(&[tried.numbers(), format!("run {}", tried.run.fingerprint)], style))?;
+        output.text(&verdict::footer(&tried.statistics(), style))?;
+        output.text(&verdict::footer(&[format!("run {}", tried.run.fingerprint)], style))?;
         let how = if runs == 1 { "finished".to_owned() } else { count(runs, "run") };
         output.text(&verdict::footer(&[format!("{how} in {}", took(start.elapsed()))], style))?;
         if self.args.live {

@@ -36,7 +36,7 @@ const IGNORED_FIELDS: [&str; 14] = [
 /// The symbols that represent a verdict, in Unicode and ASCII.
 const MARKS: [&str; 10] = ["✓", "✗", "◐", "?", "!", "ok", "OK", "X", "+", "~"];
 /// Words in table cells that are neither labels nor numbers.
-const UNITS: [&str; 6] = ["ms", "%", "points", "to", "–", "-"];
+const UNITS: [&str; 7] = ["ms", "%", "point", "points", "to", "–", "-"];
 /// The headings of the first column of each table.
 const HEADINGS: [&str; 5] = ["variant", "measure", "metric", "mode", "strategy"];
 

@@ -295,8 +295,8 @@ impl Tried {
         format!("no read starts after the convergence deadline of {last}")
     }
 
-    /// How many operations there were, what they cost, and how long they took.
-    pub(super) fn numbers(&self) -> String {
+    /// How many operations there were, what they cost, and how long they took, as parts of a footer.
+    pub(super) fn statistics(&self) -> Vec<String> {
         let records = &self.run.history.records;
         let mut times: Vec<i64> = records
             .iter()
@@ -311,16 +311,17 @@ impl Tried {
         #[allow(clippy::cast_precision_loss)] // for people
         let each = self.messages as f64 / records.len().max(1) as f64;
         if times.is_empty() {
-            return format!("{}, none successful", count(records.len() as u64, "operation"));
+            return vec![format!("{}, none successful", count(records.len() as u64, "operation"))];
         }
-        format!(
-            "{}, {} successful; {each:.1} inter-node messages per operation; latency: median {}, p95 {}, max {}",
-            count(records.len() as u64, "operation"),
-            thousands(times.len() as u64),
-            quantile(50),
-            quantile(95),
-            quantile(100)
-        )
+        vec![
+            format!(
+                "{}, {} successful",
+                count(records.len() as u64, "operation"),
+                thousands(times.len() as u64)
+            ),
+            format!("{each:.1} inter-node messages per operation"),
+            format!("latency: median {}, p95 {}, max {}", quantile(50), quantile(95), quantile(100)),
+        ]
     }
 }
 
@@ -371,7 +372,7 @@ fn rule(workload: Workload) -> Option<&'static str> {
 /// What a workload promises, and what was kept.
 fn promise(workload: Workload) -> &'static str {
     match workload {
-        Workload::LinKv => "linearizable",
+        Workload::LinKv => "LINEARIZABLE",
         Workload::Echo => "every response echoes its request",
         Workload::UniqueIds => "all IDs are unique",
         Workload::Broadcast => "every node received every acknowledged broadcast",
