@@ -93,5 +93,9 @@ fn ci_gets_junit() {
         "{xml}"
     );
     assert!(xml.contains("Replay: anachron run broken.json --variant sticky-session"), "{xml}");
-    folder.anachron("catalogue broken.json --junit broken.json").run().ends_with(2).notes("is to be read");
+    folder
+        .anachron("catalogue broken.json --junit broken.json")
+        .run()
+        .ends_with(2)
+        .notes("it is also an input");
 }

@@ -1,20 +1,26 @@
 //! What a CI system reads: annotations, a summary, JUnit, and no command that a file has made up.
 
+use anachron_scenario::strip_comments;
+use serde_json::json;
+
 use crate::harness::{Call, Folder};
 
 /// A story of one's own with so many variants whose expectation is missed.
 fn missed(folder: &Folder, variants: usize) {
     folder.anachron("new story").run().ends_with(0);
-    let mut story: serde_json::Value = serde_json::from_str(&folder.read("story.json")).expect("JSON");
-    let cure = &story["variants"][1];
+    let mut story: serde_json::Value =
+        serde_json::from_str(&strip_comments(&folder.read("story.json"))).expect("JSON");
+    let fields = story.as_object_mut().expect("an object");
+    fields.remove("expect");
+    let mut strategy = fields.remove("strategy").expect("a strategy");
+    strategy["options"]["reads"] = "leader".into();
     let wrong = (0..variants).map(|number| {
-        let mut variant = cure.clone();
-        variant["name"] = format!("wrong-{number}").into();
-        variant["expect"]["verdict"] = "not-linearizable".into();
-        variant
+        let name = format!("wrong-{number}");
+        json!({ "name": name, "strategy": strategy, "expect": { "verdict": "not-linearizable" } })
     });
     let variants: Vec<serde_json::Value> = wrong.collect();
     story["variants"] = variants.into();
+    story["title"] = "Reads from the leader".into();
     folder.file("story.json", format!("\u{feff}{story:#}"));
 }
 
@@ -65,7 +71,7 @@ fn no_line_has_a_command_in_it_that_came_from_a_file() {
     let long =
         format!("{} {COMMANDS}", "a title that goes on until the line is full, and so on and on and on");
     let title = with("\"title\": \"", &format!("\"title\": \"{COMMANDS} {long} "));
-    let name = with("\"name\": \"W\"", "\"name\": \"W\\n::error::y\\r::error::z\"");
+    let name = with("\"name\": \"A\"", "\"name\": \"A\\n::error::y\\r::error::z\"");
     let kind = with("\"not-linearizable\"", "\"\\n::error::verdict\"");
     let event = |client: &str, f: &str, value: &str, at: u32| {
         format!(

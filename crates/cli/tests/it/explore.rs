@@ -53,7 +53,11 @@ fn a_strategy_with_a_known_bug_is_not_told_as_the_sound_one() {
         .run()
         .ends_with(0)
         .says(&format!("Injected bug: {named}"));
-    folder.anachron(&format!("run {weak}")).run().ends_with(0).says("The store has a known bug");
+    folder
+        .anachron(&format!("run {weak} -v"))
+        .run()
+        .ends_with(0)
+        .says(&format!("This run has the injected bug {named}"));
 }
 
 #[test]

@@ -82,7 +82,7 @@ fn the_lines_of_the_matrix_show_what_they_stand_beside() {
         let shown = match guarantee {
             "linearizable" => of_kind("run").all(|run| run["verdict"] == "not-linearizable"),
             "replicas converge" => of_kind("run").all(|run| run["converged"] == false),
-            "reads in a minority" | "writes in a minority" | "survives f crashes" => {
+            "reads in a minority" | "writes in a minority" | "tolerates f crashes" => {
                 let asked = askers.iter().filter(|operation| match guarantee {
                     "reads in a minority" => operation["f"] == "read",
                     "writes in a minority" => operation["f"] != "read",

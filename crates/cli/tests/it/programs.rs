@@ -105,7 +105,7 @@ fn a_node_in_rust_with_threads_and_timers_repeats() {
 #[test]
 fn a_stale_read_is_found_and_its_line_replays_it() {
     let Some(ran) = primary("--time-limit 5 --seeds 20", "stale") else { return };
-    let ran = ran.ends_with(1).says("of these operations");
+    let ran = ran.ends_with(1).says("✗ NOT LINEARIZABLE").says("\nCounterexample (");
     let again = ran.line("Replay: ").strip_prefix("Replay: anachron ").expect("a command");
     assert!(!again.contains("--seeds"), "{again}");
     let replayed = anachron(again).run().ends_with(1);
@@ -123,7 +123,7 @@ fn a_failing_test_becomes_a_small_story_for_the_same_program() {
         .notes("After:   2 operations, 0 faults")
         .says("\nReplay: anachron run small.json --bin ");
     with_program(folder.anachron("run small.json --bin")).run().ends_with(1).says("Stale read: program");
-    folder.anachron("run small.json").run().ends_with(2).notes("name it with `--bin ./node`");
+    folder.anachron("run small.json").run().ends_with(2).notes("specify it with `--bin`");
 }
 
 #[test]
@@ -213,10 +213,14 @@ fn a_test_in_real_time_is_judged_and_drawn_and_says_that_it_cannot_be_replayed()
         if mistake.is_empty() { call.run() } else { call.arg(mistake).run() }
     };
     let right = test("--time-limit 2 --nemesis partition --nemesis-interval 0.5 --report page.html", "");
-    right.ends_with(0).says("linearizable").says("cannot be replayed");
+    right.ends_with(0).says("✓ LINEARIZABLE").says("cannot be replayed");
     assert!(folder.read("page.html").contains("<title>lin-kv on 3 nodes"));
     let wrong = test("--time-limit 3 --log-net-recv", "stale").ends_with(1);
-    wrong.says("of these operations").says("received  n1 → n0").says("cannot be replayed");
+    wrong
+        .says("✗ NOT LINEARIZABLE")
+        .says("\nCounterexample (")
+        .says("received  n1 → n0")
+        .says("cannot be replayed");
     let ends =
         folder.anachron("test --live --time-limit 1 --node-count 1 --bin").arg(&PYTHON).arg("--").arg("-c");
     ends.arg("input(); raise KeyError('x')")
@@ -245,9 +249,9 @@ fn a_new_node_runs_as_it_stands() {
         let (_, test) = new.line("  anachron ").split_once("anachron ").expect("a command");
         let test = test.replacen("test ", "test --time-limit 2 --nemesis partition ", 1);
         let Some(ran) = run(folder.anachron(&test)) else { return };
-        ran.ends_with(0).says("linearizable");
+        ran.ends_with(0).says("✓ LINEARIZABLE");
     }
-    folder.anachron("new other-node --node rust").run().ends_with(0).says("Wrote other-node/src/main.rs");
+    folder.anachron("new other-node --node rust").run().ends_with(0).says("Created other-node/src/main.rs");
     folder.anachron("new my-node --node python").run().ends_with(2);
 }
 
@@ -259,11 +263,11 @@ fn a_program_plays_a_story_of_the_catalogue() {
     };
     // Its first node dies, and forgets what it had.
     let Some(ran) = play("lost-acked-write-on-failover") else { return };
-    ran.ends_with(1).says("n1 dies").says("client C read X=0 after X=5 had been written");
+    ran.ends_with(1).says("n1 crashed").says("Client C read X=0 after the write of X=5 had completed");
     play("lock-granted-twice")
         .expect("as before")
         .ends_with(2)
-        .notes("a program can't play a story of model");
+        .notes("node programs do not support the `mutex` model");
 }
 
 #[test]
@@ -338,14 +342,16 @@ fn a_raft_in_python_keeps_its_votes_or_is_caught() {
         run(if mistake.is_empty() { call } else { call.arg(mistake) })
     };
     let Some(right) = test("1 --nemesis partition,kill --latency 5 --seeds 5", "") else { return };
-    right.ends_with(0).says("linearizable");
+    right.ends_with(0).says("✓ LINEARIZABLE");
     // Who votes again in the same term is back before the election is over.
     let slow = "0.2 --nemesis partition,restart --latency 60 --latency-dist exponential";
-    test(&format!("{slow} --seeds 2"), "").expect("as before").ends_with(0).says("linearizable");
+    test(&format!("{slow} --seeds 2"), "").expect("as before").ends_with(0).says("✓ LINEARIZABLE");
     let caught = test(&format!("{slow} --seeds 200"), "--forget-votes").expect("as before");
     // Clients notice, or whoever looks on at what nodes say of themselves.
     assert!([1, 6].contains(&caught.code), "{}", caught.stdout);
-    assert!(caught.stdout.contains("NOT linearizable") || caught.stdout.contains("were both leader of term"));
+    assert!(
+        caught.stdout.contains("NOT LINEARIZABLE") || caught.stdout.contains("both became leader in term")
+    );
     let again = caught.line("Replay: ").strip_prefix("Replay: anachron ").expect("a command");
     assert_eq!(anachron(again).run().line("run "), caught.line("run "));
 }
@@ -365,5 +371,5 @@ fn a_program_that_is_no_node_is_told_why() {
     test("ends.py").expect("as before").ends_with(6).says("exited unexpectedly").says("    KeyError: 'x'\n");
     test("silent.py").expect("as before").ends_with(6).says("did not respond to `init` within 10 s");
     folder.anachron("test --bin ./script").run().ends_with(2).notes("chmod +x");
-    folder.anachron("test --bin ./nothing").run().ends_with(2).notes("there is no such program");
+    folder.anachron("test --bin ./nothing").run().ends_with(2).notes("program `./nothing` not found");
 }

@@ -198,7 +198,11 @@ fn a_story_expects_bounds_and_takes_delays_from_a_file() {
     folder.anachron("catalogue slow.json").run().ends_with(0);
     folder.anachron("catalogue fast.json").run().ends_with(1).says("latency.read.ok.p99 at most 1 ms");
     folder.file("odd.json", bounded("1ms").replace(".p99", ".p98"));
-    folder.anachron("catalogue odd.json").run().ends_with(2).notes("measures `latency.read.ok.p98`");
+    folder
+        .anachron("catalogue odd.json")
+        .run()
+        .ends_with(2)
+        .notes("metric `latency.read.ok.p98` is not available");
 }
 
 /// A file as a stranger may have made it, without its checksum.
@@ -335,9 +339,9 @@ fn each_point_of_a_grid_has_the_same_seeds_and_replays() {
     assert!(replay.contains("--set cluster.nodes=3 --set cluster.network.latency=2ms"), "{replay}");
     folder.anachron(&replay).run().ends_with(1);
     for (vary, said) in [
-        ("cluster.nods=3", "with cluster.nods=3: cluster.nods: "),
+        ("cluster.nods=3", "cannot set `cluster.nods=3`: cluster.nods: "),
         ("clients.d.timeout=1s", "array element `d` not found"),
-        ("cluster.nodes=3,many", "with cluster.nodes=many: cluster.nodes: "),
+        ("cluster.nodes=3,many", "cannot set `cluster.nodes=many`: cluster.nodes: "),
         ("strategy.options.colour=red", "colour"),
     ] {
         folder.anachron(&format!("sweep rough.json --vary {vary}")).run().ends_with(2).notes(said);

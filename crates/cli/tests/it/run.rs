@@ -1,6 +1,7 @@
 //! `anachron run`: one story, one variant, one seed.
 
 use anachron_experiment::ENGINE;
+use anachron_scenario::strip_comments;
 
 use crate::harness::{Folder, Ran, anachron, golden};
 
@@ -265,23 +266,22 @@ fn a_broken_scenario_is_shown_where_it_is_broken() {
 fn where_nothing_is_answered_there_is_no_verdict() {
     let folder = Folder::new();
     folder.anachron("new quiet").run().ends_with(0);
-    let mut story: serde_json::Value = serde_json::from_str(&folder.read("quiet.json")).expect("JSON");
+    let mut story: serde_json::Value =
+        serde_json::from_str(&strip_comments(&folder.read("quiet.json"))).expect("JSON");
     story["faults"] = serde_json::json!([{ "at": "1ms", "crash": ["n1", "n2", "n3"] }]);
-    let mut cure = story["variants"][1].clone();
-    cure["expect"] = serde_json::json!({ "verdict": "linearizable" });
-    story["variants"] = vec![cure].into();
+    story["expect"] = serde_json::json!({ "verdict": "linearizable" });
     folder.file("quiet.json", story.to_string());
     folder.anachron("run quiet.json").run().ends_with(5).says("? NO SUCCESSFUL OPERATIONS");
     folder
         .anachron("sweep quiet.json --seeds 0..3")
         .run()
         .ends_with(5)
-        .says("no operation was answered in 3 runs");
+        .says("? No successful operations in 3 of 3 runs");
     folder
         .anachron("catalogue quiet.json")
         .run()
         .ends_with(5)
-        .says("expected an operation that is answered; found none");
+        .says("expected at least one successful operation, found none");
     for call in ["run quiet.json", "sweep quiet.json --seeds 7"] {
         let objects = folder.anachron(&format!("{call} --output jsonl")).run().ends_with(5).objects();
         assert!(objects.iter().any(|object| object["verdict"] == "nothing-observed"), "{call}");

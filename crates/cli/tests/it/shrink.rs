@@ -18,7 +18,7 @@ fn the_smallest_case_is_a_story_with_its_cure() {
 #[test]
 fn a_run_that_does_not_fail_is_told_so() {
     let ran = anachron("shrink campaign-raft-log --seed 0").run().ends_with(5);
-    assert!(ran.stderr.contains("does not fail"), "{}", ran.stderr);
+    assert!(ran.stderr.contains("nothing to shrink: the run is linearizable"), "{}", ran.stderr);
 }
 
 /// Whether a run fails that the judge did not decide is not known: that is no answer, and no pass.
@@ -28,6 +28,6 @@ fn a_run_that_is_not_decided_stays_so() {
     folder.file("queue.json", include_str!("../data/queue.json"));
     for command in ["run", "shrink"] {
         let ran = folder.anachron(&format!("{command} queue.json --seed 1 --budget 1ms")).run().ends_with(3);
-        assert!(!ran.stderr.contains("linearizable"), "{}", ran.stderr);
+        assert!(!ran.stderr.to_lowercase().contains("linearizable"), "{}", ran.stderr);
     }
 }

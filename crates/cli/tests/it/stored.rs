@@ -153,11 +153,11 @@ fn a_finished_sweep_is_kept() {
         assert_eq!(again.stdout, first.stdout);
         is_kept();
         let refused = |call: &str| folder.anachron(call).run().ends_with(2);
-        refused(&format!("{sweep} --plot nowhere/a.svg")).notes("there is no such folder");
-        refused(&format!("{sweep} --replace --plot nowhere/a.svg")).notes("there is no such folder");
+        refused(&format!("{sweep} --plot nowhere/a.svg")).notes("directory not found");
+        refused(&format!("{sweep} --replace --plot nowhere/a.svg")).notes("directory not found");
         refused(&sweep.replace("0..12", "0..9")).notes("it covers seeds 0..12");
         refused(&format!("{sweep} --variant leader")).notes("--replace");
-        refused(&format!("run story.json --history {name}")).notes("has the results of a sweep");
+        refused(&format!("run story.json --history {name}")).notes("it contains the results of a sweep");
         is_kept();
         folder.anachron(&format!("sweep story.json --seeds 0..9 --out {name} --replace")).run().ends_with(1);
         assert_ne!(folder.read(name), whole);
@@ -166,7 +166,11 @@ fn a_finished_sweep_is_kept() {
     folder.anachron(&format!("{SWEEP} --out notes.jsonl")).run().ends_with(2).notes("--replace");
     assert_eq!(folder.read("notes.jsonl"), "mine\n");
     // The numbers of a picture stand beside it, where a table may be.
-    folder.anachron(&format!("{SWEEP} --plot all.svg")).run().ends_with(2).notes("all.csv has the results");
+    folder
+        .anachron(&format!("{SWEEP} --plot all.svg"))
+        .run()
+        .ends_with(2)
+        .notes("`all.csv`: it contains the results");
 }
 
 #[test]
@@ -369,7 +373,7 @@ fn stories_of_earlier_versions_come_out_as_they_say() {
         .anachron("run old.json")
         .run()
         .ends_with(1)
-        .notes("was written for engine 1");
+        .notes("was written for engine version 1");
 }
 
 /// What `run --history` wrote: at first without the unit of the times, then without a version.
@@ -380,7 +384,7 @@ fn histories_of_each_version_are_read() {
     let today = folder.read("today.jsonl");
     assert!(today.starts_with("{\"v\":1,\"time_unit\":\"ns\",\"client\":\"A\""), "{today}");
     for (text, code, said) in [
-        (include_str!("../data/histories/7cbd060.jsonl"), 1, "B read X → 5"),
+        (include_str!("../data/histories/7cbd060.jsonl"), 1, "B read X=5"),
         (include_str!("../data/histories/75e585e.jsonl"), 0, "141 operations · 17 clients · 1 object"),
         (today.as_str(), 1, "22.1 ms"),
     ] {

@@ -83,7 +83,7 @@ fn the_last_seeds_of_all() {
     anachron(&format!("sweep {STORY} --seeds 18446744073709551615"))
         .run()
         .ends_with(2)
-        .notes("the last seed");
+        .notes("seeds must not exceed 18446744073709551614");
 }
 
 #[test]

@@ -91,7 +91,7 @@ fn a_story_is_lowered_to_numbers() {
     assert_eq!(script[1].key, Key(0));
     assert_eq!(script[1].operation, Operation::Read);
     assert_eq!(script[1].node, Some(NodeId(1)));
-    assert_eq!(scenario.faults[1].label, "n1 dies");
+    assert_eq!(scenario.faults[1].label, "n1 crashes");
     assert_eq!(scenario.faults[1].fault.nodes(), [NodeId(0)]);
     assert_eq!(scenario.faults[1].until, Some(VirtualTime(110_000_000)));
     let variant = scenario.variant("asynchronous").expect("the first variant");

@@ -28,7 +28,7 @@ fn mistake(text: &str) -> String {
 fn the_leader_stands_for_each_node_that_may_lead() {
     let ScheduledFault { fault: struck, label, until, .. } =
         fault(r#"{"at": "5ms", "lasting": "10ms", "pause": ["leader", "n2"]}"#);
-    assert_eq!((&*label, until), ("leader another paused", Some(VirtualTime(15_000_000))));
+    assert_eq!((&*label, until), ("leader follower paused", Some(VirtualTime(15_000_000))));
     let Fault::AtLeader(each) = struck else { panic!("{struck:?}") };
     let nodes: Vec<Vec<NodeId>> = each.iter().map(Fault::nodes).collect();
     let n = |numbers: &[u16]| numbers.iter().copied().map(NodeId).collect::<Vec<_>>();

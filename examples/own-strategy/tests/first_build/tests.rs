@@ -21,5 +21,5 @@ fn a_program_of_the_first_builds_runs_judges_and_sweeps() {
         assert_eq!(summary.undecided, 0, "{}", variant.name);
     }
     let told = run(TWO_HOSTS, None, None).expect("it runs");
-    assert!(told.contains("Stale read"), "{told}");
+    assert!(told.contains("NOT LINEARIZABLE: stale read"), "{told}");
 }
