@@ -342,7 +342,11 @@ impl fmt::Display for Named<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let record = self.history.record(self.id);
         write!(f, "{} ", self.history.client_name(record.client))?;
-        write!(f, "{} {}", record.operation.name(), self.history.key_name(record.key))?;
+        f.write_str(record.operation.name())?;
+        match self.history.key_name(record.key) {
+            "" => {}
+            key => write!(f, " {key}")?,
+        }
         match &record.operation {
             Operation::CompareAndSet { expected, new } => write!(f, " {expected} to {new}")?,
             other => other.arguments().iter().try_for_each(|value| write!(f, " {value}"))?,

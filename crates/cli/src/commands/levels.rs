@@ -93,8 +93,8 @@ impl Graded<'_> {
             State::NotDefined => Standing::NotDefined,
         };
         let mut lines = match (state, self.grades.evidence(level)) {
-            // The verdict above has told of it at length.
-            (_, Some(Evidence::Judgement(_))) => Vec::new(),
+            // The verdict above, or the summary beside the level, says it all.
+            (_, Some(Evidence::Judgement(_) | Evidence::EveryReadFits)) => Vec::new(),
             (State::Violated, Some(evidence)) => self.lines(evidence),
             (State::Holds, Some(evidence)) if self.is_news(level) => self.lines(evidence),
             _ => Vec::new(),

@@ -196,7 +196,11 @@ impl Teller<'_> {
             .max();
         let events = self.picture.events;
         let key = self.picture.history.record(wrong).key;
-        let due = missed.and_then(|id| written_value(self.picture, id).or(returned_value(self.picture, id)));
+        // Only a read returns a value that the node should have stored. A dequeue returns one that it should have removed.
+        let read_value = |id| {
+            returned_value(self.picture, id).filter(|_| self.picture.history.record(id).operation.is_read())
+        };
+        let due = missed.and_then(|id| written_value(self.picture, id).or(read_value(id)));
         let never = due.filter(|due| {
             held(events, source, key, at).is_some() && !ever_held(events, source, key, due, at)
         });

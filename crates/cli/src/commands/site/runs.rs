@@ -31,7 +31,7 @@ impl<'s> Runs<'s> {
     pub(super) fn of_commands(&mut self, console: &str) -> Result<Option<String>, Failure> {
         let mut figures = String::new();
         for command in console.lines().filter_map(|line| line.strip_prefix("$ anachron ")) {
-            let words: Vec<&str> = command.split_whitespace().collect();
+            let words: Vec<&str> = command.split_whitespace().filter(|&word| word != "-v").collect();
             match words.as_slice() {
                 ["run", id] => figures += &self.named(id, None)?,
                 ["run", id, "--variant", variant] => figures += &self.named(id, Some(variant))?,
