@@ -176,7 +176,7 @@ impl Fault {
                 match self {
                     Self::AtRandom { after, .. } => after.check(what)?,
                     Self::Acknowledged { writes, .. } => {
-                        ensure!(*writes > 0, "{what} must wait for at least one write")
+                        ensure!(*writes > 0, "{what} must wait for at least one write");
                     }
                     _ => {}
                 }
@@ -221,7 +221,7 @@ impl Distribution {
         match self {
             Self::Constant(_) | Self::Exponential { .. } => {}
             Self::Uniform { low, high } => {
-                ensure!(low <= high, "{what}: the lower bound {low} exceeds the upper bound {high}")
+                ensure!(low <= high, "{what}: the lower bound {low} exceeds the upper bound {high}");
             }
             Self::LogNormal { sigma, .. } => {
                 ensure!(
@@ -236,7 +236,7 @@ impl Distribution {
                 );
             }
             Self::Empirical(values) => {
-                ensure!(!values.is_empty(), "{what}: an empirical distribution requires at least one value")
+                ensure!(!values.is_empty(), "{what}: an empirical distribution requires at least one value");
             }
             Self::Mixture(parts) => {
                 ensure!(

@@ -36,7 +36,7 @@ fn serial_executions_pass_even_if_they_write_the_initial_values_again() {
         let mut lines = Vec::new();
         for number in 0..8 {
             let step = |_| {
-                let key = dice.below(3) as usize;
+                let key = usize::try_from(dice.below(3)).unwrap();
                 if dice.permille(500) {
                     return format!("[:r k{key} {}]", store[key]);
                 }

@@ -302,8 +302,8 @@ impl Told<'_> {
         output: &mut Output,
     ) -> Result<(), Failure> {
         let (id, history, style) = (&self.source.scenario.id, &self.trial.run.history, output.style);
-        let grades = &grade(id, history, self.options, &self.trial.judgement, deadline, style);
-        let graded = Graded { history, grades };
+        let levels = &grade(id, history, self.options, &self.trial.judgement, deadline, style);
+        let graded = Graded { history, grades: levels };
         output.line("")?;
         output.text(&isolation.map_or_else(|| graded.text(style), |isolation| isolation.table(style)))?;
         graded.objects(id, output)?;

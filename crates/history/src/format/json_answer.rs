@@ -92,11 +92,8 @@ pub(super) fn reply(
             // Whatever stands behind a release, it only matters that it was refused.
             let told = told.or_else(|| gives_back(operation).then_some(Outcome::Ok(Reply::Done)));
             told.ok_or_else(|| {
-                Fault::expected(
-                    place,
-                    format!("`true`, `false`, a token or `null` as the result of `{verb}`"),
-                )
-                .note("map other results with `--names ok=WORD,fail=WORD`")
+                let expected = format!("`true`, `false`, a token or `null` as the result of `{verb}`");
+                Fault::expected(place, expected).note("map other results with `--names ok=WORD,fail=WORD`")
             })
         }
         (Answer::Nothing, Some(place)) => {

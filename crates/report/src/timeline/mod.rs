@@ -134,9 +134,9 @@ fn draw(picture: &Picture<'_>, is_detailed: bool) -> String {
     let unit = scale.unit(history.time_unit);
     let client_names: Vec<String> =
         clients.keys().map(|&client| row_name("client", history.client_name(client), None, style)).collect();
-    let nodes = picture.nodes.iter().take(if picture.events.is_empty() { 0 } else { MOST_NODES });
+    let drawn = picture.nodes.iter().take(if picture.events.is_empty() { 0 } else { MOST_NODES });
     let node_names: Vec<String> =
-        nodes.map(|node| row_name("node", &node.name, node.note.as_deref(), style)).collect();
+        drawn.map(|node| row_name("node", &node.name, node.note.as_deref(), style)).collect();
     let widest = client_names.iter().chain(&node_names).map(|name| width(name)).max().unwrap_or(0);
     let name_columns = widest.max("time (ms)".len()) + 1;
     scale.columns = style.columns() - name_columns;

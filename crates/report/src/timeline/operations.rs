@@ -47,6 +47,7 @@ enum Shape {
 
 /// What occupies some columns of a lane.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 struct Item {
     first: usize,
     last: usize,

@@ -60,13 +60,13 @@ fn names_of_nobody() {
     // A node beyond the cluster was taken for a client, or for another link altogether, without a word.
     let pause = |node| forever(1, Fault::Pause { node: NodeId(node) });
     refused("fault 0 (fault at 1) refers to n3, but there are only 2 nodes", |world| {
-        world.faults = vec![pause(2)]
+        world.faults = vec![pause(2)];
     });
     let cut = |from, to| forever(1, Fault::Cut { from: vec![from], to: vec![to] });
     refused("refers to n3", |world| world.faults = vec![cut(n(2), n(0))]);
     refused("refers to n3", |world| world.faults = vec![cut(n(0), n(2))]);
     refused("refers to client c2, but there are only 1 clients", |world| {
-        world.faults = vec![cut(n(0), c(1))]
+        world.faults = vec![cut(n(0), c(1))];
     });
     let wide = Fault::Partition { groups: vec![vec![n(0)], vec![Endpoint::Client(ClientId(u32::MAX))]] };
     refused("refers to client", |world| world.faults = vec![forever(1, wide)]);
@@ -76,10 +76,10 @@ fn names_of_nobody() {
     let action = OperatorAction { at: at(1), node: NodeId(7), command: OperatorCommand::Promote };
     refused("operator action 0 refers to n8", |world| world.operator = vec![action]);
     refused("more clocks or disks are configured than there are nodes", |world| {
-        world.clocks = vec![ClockSettings::default(); 3]
+        world.clocks = vec![ClockSettings::default(); 3];
     });
     refused("more clocks or disks are configured than there are nodes", |world| {
-        world.disks = vec![disk(1); 3]
+        world.disks = vec![disk(1); 3];
     });
     refused("duplicate client name `alice`", |world| world.clients.push(world.clients[0].clone()));
     refused("duplicate key name `x`", |world| world.keys = vec!["x".to_owned(), "x".to_owned()]);

@@ -63,7 +63,7 @@ pub(crate) fn inferred_initials<'h>(
                     key.writes.push(Write { writer: transaction, value: plain(value), after });
                 }
                 (None, Some(value)) if !has_written => {
-                    key.reads.push(Read { reader: transaction, value: plain(value) })
+                    key.reads.push(Read { reader: transaction, value: plain(value) });
                 }
                 (None, _) => {}
             }
@@ -106,14 +106,14 @@ impl<'h> Accesses<'h> {
         for reads in waiting.values_mut() {
             reads.sort_by_key(|&number| self.reads[number].reader.1.returned());
         }
-        let (mut ready, mut blocked) = (Vec::new(), vec![Vec::new(); self.reads.len()]);
+        let (mut queue, mut blocked) = (Vec::new(), vec![Vec::new(); self.reads.len()]);
         for write in self.writes.iter().rev() {
             match write.after {
                 Some(read) if !is_traced[read] => blocked[read].push(write),
-                _ => ready.push(write),
+                _ => queue.push(write),
             }
         }
-        while let Some(write) = ready.pop() {
+        while let Some(write) = queue.pop() {
             let Some(reads) = waiting.get_mut(write.value) else { continue };
             let too_early =
                 reads.partition_point(|&number| self.reads[number].reader.1.precedes(write.writer.1));
@@ -121,7 +121,7 @@ impl<'h> Accesses<'h> {
                 reads.extract_if(too_early.., |&mut number| can_see(self.reads[number].reader, write.writer))
             {
                 is_traced[number] = true;
-                ready.append(&mut blocked[number]);
+                queue.append(&mut blocked[number]);
             }
         }
         self.reads

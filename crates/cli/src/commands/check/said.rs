@@ -173,10 +173,12 @@ impl Judged<'_> {
         let held = |part: &PartVerdict| {
             let name = history.key_name(part.key);
             let name = if name.is_empty() { "the object" } else { name };
-            Some(format!(
-                "{name} was {}",
-                text::cut(&text::value(&part.initial.as_ref()?.value, style), 40, style)
-            ))
+            let value = text::value(&part.initial.as_ref()?.value, style);
+            // The checker represents any value that the history does not mention by a string of question marks.
+            let is_placeholder = value.len() > 2 && value.trim_matches('"').chars().all(|c| c == '?');
+            let value =
+                if is_placeholder { "an unobserved value".to_owned() } else { text::cut(&value, 40, style) };
+            Some(format!("{name} was {value}"))
         };
         let decision = self.telling.judgement.decision();
         let parts = self.telling.judgement.parts.iter().filter(|part| part.verdict.decision() == decision);

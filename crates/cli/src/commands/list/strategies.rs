@@ -149,7 +149,7 @@ fn mode_description(figures: &Figures, style: Style) -> String {
     let mode = figures.mode;
     let faults = match mode.clocks {
         Clocks::Anything => mode.crashes.words().to_owned(),
-        clocks => format!("{}; {clocks}", mode.crashes.words()),
+        clocks @ Clocks::DriftWithin(_) => format!("{}; {clocks}", mode.crashes.words()),
     };
     let cost =
         |figure: Figure| format!("messages: {}; round trips: {}", figure.messages(), figure.round_trips());

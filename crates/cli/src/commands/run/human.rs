@@ -50,7 +50,7 @@ pub(super) fn header(
     for part in parts.iter().map(|part| text::sentence(part, style)) {
         match lines.last_mut() {
             Some(line) if text::width(line) + text::width(&part) + 3 <= style.width => {
-                *line += &(", ".to_owned() + &part)
+                *line += &(", ".to_owned() + &part);
             }
             Some(_) => lines.push(format!("         {part}")),
             None => lines.push(format!("Variant: {part}")),

@@ -251,7 +251,11 @@ impl Tried {
                 out.push_str(&paragraph("? ", "Undecided: the checker ran out of time or memory.", style));
             }
             Verdict::Nothing => {
-                out.push_str(&paragraph("? ", "No operation succeeded, so there is nothing to check.", style))
+                out.push_str(&paragraph(
+                    "? ",
+                    "No operation succeeded, so there is nothing to check.",
+                    style,
+                ));
             }
             Verdict::Unread => {
                 let said =
