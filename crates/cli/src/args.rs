@@ -260,7 +260,7 @@ pub(crate) struct Budget {
     pub time: Duration,
     /// Search memory limit [default: half of free RAM]
     ///
-    /// If the process or its container has a memory limit, the search uses at most half of what remains under it.
+    /// If the process or its container has a memory limit, the search uses at most half of the memory still available.
     #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Limits")]
     pub memory: Option<usize>,
     /// Number of threads [default: one per core]

@@ -29,8 +29,8 @@ pub(crate) struct CheckArgs {
     pub model: Option<String>,
     /// Initial value as JSON, or `any` if unknown [default: null, unless the format sets one]
     ///
-    /// With `any`, each object may start with whichever value explains its operations. In transactions, a key starts with a
-    /// value that was read but that no write can explain. For a semaphore, this is the number of
+    /// With `any`, each object may start with whichever value explains its operations. For transactions, a key's initial value
+    /// is inferred from a read that no write can explain. For a semaphore, this is the number of
     /// permits; for a bank, the total of all balances. The default is "" for Porcupine's key-value data and 0 for
     /// `r(key,value,session,transaction)` files.
     #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
@@ -64,7 +64,7 @@ pub(crate) struct CheckArgs {
     /// The certificate lists objects whose verdict is undecided, but contains no proof for them.
     #[arg(long, value_name = "FILE", help_heading = "Evidence")]
     pub certificate: Option<PathBuf>,
-    /// Verify each certificate after checking
+    /// Generate a certificate for each history and verify it
     #[arg(long, help_heading = "Evidence")]
     pub verify: bool,
     /// Explain each violation, even with many files
@@ -106,7 +106,7 @@ Streams:
 is reported at the return.
   - With one operation per line, an operation may appear up to `--lag` lines out of call order, and violations are reported \
 after the same delay. If lines are written when operations return, set the lag to the number of lines \
-that can be written during the slowest operation. An operation with an unknown outcome may come at any time, so a \
+that can be written during the slowest operation. An operation with an unknown outcome may appear anywhere in the input, so a \
 violation is provisional until the input ends. `--lag 0` requires all lines in call order, and makes violations final.
 
 If a line arrives too late, a stream of less than 8 MiB is read to its end and checked as a file, which may be in any order. For \
@@ -116,7 +116,7 @@ If written values are unique, the checker retains only the values that can still
 the current contents of a queue, stack or priority queue. A value may be reused once no client can observe it. Other objects are searched in windows, and \
 are undecided if they have too many possible states.
 
-Without `--model`, the model is inferred from the first 1,000 lines or from the lines before the first pause. `--levels`, \
+Without `--model`, the model is inferred from the first 1,000 lines or from the lines received before the input first pauses. `--levels`, \
 `--verify`, `--certificate`, `--report` and `--expect` with an isolation level wait for the end of the stream.";
 
 pub(super) fn check_long_help() -> String {
