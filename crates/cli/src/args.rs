@@ -214,7 +214,7 @@ pub(crate) enum Command {
     Campaign(CampaignArgs),
     /// Tabulate which guarantees each strategy provides
     ///
-    /// Every entry is determined by simulation. Name a mode to see the commands that replay its runs.
+    /// Every entry is determined by simulation. Specify a mode to see the commands that replay its runs.
     #[command(after_help = campaign::MATRIX_HELP, after_long_help = campaign::matrix_long_help())]
     Matrix(MatrixArgs),
     /// Confirm that every scenario produces its expected result
@@ -258,7 +258,7 @@ pub(crate) struct Budget {
         help_heading = "Limits"
     )]
     pub time: Duration,
-    /// Search memory limit [default: half of free RAM]
+    /// Memory limit for the search [default: half of free RAM]
     ///
     /// If the process or its container has a memory limit, the search uses at most half of the memory still available.
     #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Limits")]

@@ -41,7 +41,7 @@ pub(crate) struct ListArgs {
     pub measures: bool,
     /// List cloud regions with published round-trip times
     ///
-    /// A scenario selects one of these tables with its `round_trips` field.
+    /// A scenario's `round_trips` field selects a table of round-trip times.
     #[arg(long, conflicts_with_all = ["anomalies", "strategies", "measures"])]
     pub regions: bool,
     /// Compare the sizes of timestamps and version vectors as a cluster grows

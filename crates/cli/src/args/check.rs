@@ -202,7 +202,7 @@ pub(crate) struct Reading {
         help_heading = "Input"
     )]
     pub keys: Keys,
-    /// Meaning of a failed CAS with no error: did-not-happen or observed
+    /// How to interpret a failed CAS that has no error: did-not-happen or observed
     ///
     /// With `observed`, a Jepsen `:fail :cas` without an error means that the register held a different value.
     #[arg(

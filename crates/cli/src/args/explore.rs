@@ -70,7 +70,7 @@ pub(crate) struct ExploreArgs {
     /// An incomplete search reports the depth that it reached.
     #[arg(long = "budget", value_name = "TIME", default_value = "60s", value_parser = parse_time, help_heading = "Limits")]
     pub time: Duration,
-    /// Search memory limit [default: half of free RAM]
+    /// Memory limit for the search [default: half of free RAM]
     #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Limits")]
     pub memory: Option<usize>,
 }

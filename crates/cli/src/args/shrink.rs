@@ -49,7 +49,7 @@ Examples:
   anachron mutants raft-no-uptodate-check
   anachron mutants abd --seeds 0..1000 --cases reduced
 
-Exit codes: 0 finished, even if some bugs were not found, 2 invalid input";
+Exit codes: 0 finished (even if some bugs were not found), 2 invalid input";
 
 /// Arguments of `mutants`.
 #[derive(Args, Debug)]
@@ -133,7 +133,7 @@ Exit codes: 0 reproduced, 1 a result differs from the published value,
 /// Arguments of `reproduce`.
 #[derive(Args, Debug)]
 pub(crate) struct ReproduceArgs {
-    /// An optional artefact directory, followed by words that select figures by name [default: all]
+    /// An optional artefact directory, followed by words to filter figures by name [default: all]
     #[arg(value_name = "DIR|FILTER")]
     pub filter: Vec<String>,
     /// Read the published values from this file

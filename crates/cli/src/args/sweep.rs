@@ -175,7 +175,7 @@ Examples:
   anachron compare my-scenario.json
   anachron compare my-scenario.json raft-read-index abd lamport-one --plot costs.svg
 
-Exit codes: 0 finished, even with violations, 2 invalid input, 5 empty seed range";
+Exit codes: 0 finished (even with violations), 2 invalid input, 5 empty seed range";
 
 /// Arguments of `compare`.
 #[derive(Args, Debug)]
