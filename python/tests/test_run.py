@@ -32,9 +32,9 @@ def test_run_has_a_verdict_operations_and_events(tmp_path: Path) -> None:
 
 def test_run_renders_as_text_and_html() -> None:
     run = an.run(SCENARIO)
-    assert "NOT linearizable" in str(run)
+    assert "NOT LINEARIZABLE" in str(run)
     assert "\x1b" not in run._repr_html_()
-    assert "client B read X=5 after X=10 had been written" in run._repr_html_()
+    assert "read X=5 after the write of X=10 had completed" in run._repr_html_()
     assert repr(run) == f"<Run {SCENARIO} asynchronous seed 1: stale-read>"
 
 

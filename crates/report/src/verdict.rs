@@ -247,7 +247,7 @@ fn linearization(origin: Timestamp, history: &History, placed: &[Placed<'_>], st
     }
     if unknown > 0 {
         let text = format!(
-            "{} had an unknown outcome; the linearization includes {} and omits {}.",
+            "{} had an unknown outcome: {} included in the linearization, {} omitted.",
             count(unknown as u64, "operation"),
             thousands(assumed as u64),
             thousands((unknown - assumed) as u64)

@@ -22,7 +22,7 @@ Examples:
 pub(crate) struct ListArgs {
     /// Words to filter scenarios by, or strategy names with `--strategies`
     ///
-    /// A scenario matches if its name, title or topic contains every word. `course` selects the scenarios of the course.
+    /// A scenario matches if its name, title or topic contains every word. `course` selects the scenarios used in the course.
     #[arg(value_name = "FILTER", conflicts_with_all = ["modes", "anomalies", "measures", "regions"])]
     pub names: Vec<String>,
     /// List strategies

@@ -56,7 +56,7 @@ pub(crate) struct CheckArgs {
     pub report: Option<PathBuf>,
     /// Omit the simulator from the report
     ///
-    /// The report then takes about 150 KB instead of 3 MB, and its history cannot be edited.
+    /// The report is then about 150 KB instead of 3 MB, and its history cannot be edited.
     #[arg(long, requires = "report", help_heading = "Evidence")]
     pub small: bool,
     /// Write a certificate for `anachron verify`
@@ -67,7 +67,7 @@ pub(crate) struct CheckArgs {
     /// Generate a certificate for each history and verify it
     #[arg(long, help_heading = "Evidence")]
     pub verify: bool,
-    /// Explain each violation, even with many files
+    /// Explain each violation, even when checking many files
     #[arg(long, help_heading = "Evidence")]
     pub explain: bool,
     /// Time, memory and thread limits.
@@ -113,7 +113,7 @@ If a line arrives too late, a stream of less than 8 MiB is read to its end and c
 a longer stream, the command reports the late line and exits with code 2.
 
 If written values are unique, the checker retains only the values that can still be read from a register or key, and only \
-the current contents of a queue, stack or priority queue. A value may be reused once no client can observe it. Other objects are searched in windows, and \
+the current contents of a queue, stack or priority queue. A value may be reused once no client can observe it. Other objects are checked one window of operations at a time, and \
 are undecided if they have too many possible states.
 
 Without `--model`, the model is inferred from the first 1,000 lines or from the lines received before the input first pauses. `--levels`, \

@@ -99,7 +99,7 @@ pub(crate) struct RunArgs {
     pub report: Option<PathBuf>,
     /// Omit the simulator from the report
     ///
-    /// The report then takes about 150 KB instead of 3 MB, and its scenario cannot be edited.
+    /// The report is then about 150 KB instead of 3 MB, and its scenario cannot be edited.
     #[arg(long, requires = "report", help_heading = "Files")]
     pub small: bool,
     /// Write the history as JSON Lines, for `anachron check`

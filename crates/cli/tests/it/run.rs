@@ -75,7 +75,10 @@ fn verbose_adds_the_background_and_the_details() {
 #[test]
 fn a_pass_is_qualified_and_other_failures_are_always_shown() {
     anachron(&format!("run {STORY} --variant raft")).run().ends_with(0).says("for this run only");
-    anachron("run async-vs-consensus-leader-death").run().ends_with(1).says("! the replicas did not converge");
+    anachron("run async-vs-consensus-leader-death")
+        .run()
+        .ends_with(1)
+        .says("! the replicas did not converge");
 }
 
 #[test]

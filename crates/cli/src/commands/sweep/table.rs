@@ -75,7 +75,7 @@ pub(in super::super) fn table(rows: &[Row<'_>], output: &mut Output) -> Result<(
     }
     output.text(&columns::table(&cells, output.style))?;
     let legend = format!(
-        "({wrong} violations, ? undecided, first: first {wrong} seed, size: operations in the smallest counterexample)"
+        "({wrong} violations, ? undecided, first: first {wrong} seed, size: smallest counterexample)"
     );
     Ok(output.text(&paragraph("", &legend, output.style))?)
 }
