@@ -11,6 +11,7 @@ const only = new RegExp(process.env.ONLY ?? "");
 const pages = readdirSync(site, { recursive: true }).map(String).filter((name) => name.endsWith(".html")).sort();
 const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const WIDTHS = [1280, 390];
+const ATTEMPTS = 4;
 let browser, server;
 before(async () => {
   browser = await start();
@@ -44,16 +45,22 @@ async function serious(page, options) {
   })()`);
 }
 
-/** Scrolls through the page, so that all of it wakes up. */
+/** Scrolls through the page so that every figure is drawn. Returns false if the browser stops producing frames. */
 async function wake(page) {
-  await page.evaluate(async () => {
+  const isRendering = await page.evaluate(async () => {
     for (let place = 0; place < document.documentElement.scrollHeight; place += 800) {
       window.scrollTo(0, place);
-      await new Promise((drawn) => requestAnimationFrame(() => requestAnimationFrame(drawn)));
+      const isDrawn = await new Promise((resolve) => {
+        requestAnimationFrame(() => requestAnimationFrame(() => resolve(true)));
+        setTimeout(() => resolve(false), 15_000);
+      });
+      if (!isDrawn) return false;
     }
+    return true;
   });
   const runs = await page.locator(".run").count();
-  if (runs > 0) await page.waitForFunction(() => document.querySelectorAll(".run .still").length === 0);
+  if (isRendering && runs > 0) await page.waitForFunction(() => document.querySelectorAll(".run .still").length === 0);
+  return isRendering;
 }
 
 test("axe finds nothing serious on any page, and no page is wider than its screen", async () => {
@@ -64,14 +71,21 @@ test("axe finds nothing serious on any page, and no page is wider than its scree
     if (!places.has(story)) places.set(story, places.size);
     return ways(name, places.get(story)).map((way) => ({ name, ...way }));
   });
-  const read = async ({ name, width, schemes }) => {
+  const read = async ({ name, width, schemes }, attempt = 1) => {
     const page = await browser.newPage({ viewport: { width, height: 900 }, colorScheme: schemes[0] });
     page.setDefaultTimeout(Number(process.env.PATIENCE ?? 20_000));
     page.on("pageerror", (error) => found.push(`${name}: ${error.message}`));
     // Where nothing is asked of it, the engine would only take time.
     if (alone(name) !== undefined) await page.route("**/engine.js", (route) => route.abort());
     await page.goto(server.address + name);
-    await wake(page);
+    if (!(await wake(page))) {
+      // Headless Chromium sometimes stops drawing a tab on a busy machine. A page that always stalls is still reported.
+      console.log(`no frames from ${name} at ${width}, attempt ${attempt}`);
+      await page.close();
+      if (attempt < ATTEMPTS) await read({ name, width, schemes }, attempt + 1);
+      else found.push(`${name} stops rendering at ${width}`);
+      return;
+    }
     for (const [at, scheme] of schemes.entries()) {
       if (at > 0) await page.emulateMedia({ colorScheme: scheme });
       // Only colours depend on the scheme.
