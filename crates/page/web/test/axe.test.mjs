@@ -52,7 +52,7 @@ async function wake(page) {
       window.scrollTo(0, place);
       const isDrawn = await new Promise((resolve) => {
         requestAnimationFrame(() => requestAnimationFrame(() => resolve(true)));
-        setTimeout(() => resolve(false), 15_000);
+        window.setTimeout(() => resolve(false), 15_000);
       });
       if (!isDrawn) return false;
     }
