@@ -138,6 +138,7 @@ struct Judged<'a> {
     isolation: Option<Arc<Isolation>>,
     /// What may be wrong with the question, if the answer is no.
     hints: Vec<String>,
+    deadline: &'a Deadline,
     took: Duration,
 }
 
@@ -264,7 +265,8 @@ fn told(
     let mut open = |path: &Option<PathBuf>| path.as_deref().map(|path| outputs.open(path)).transpose();
     let (certificate, report) = (open(&args.certificate)?, open(&args.report)?);
 
-    let deadline = Arc::new(Deadline::start(excerpt.unwrap_or_else(|| args.budget.limits())));
+    let deadline =
+        Arc::new(Deadline::for_history(excerpt.unwrap_or_else(|| args.budget.limits()), &parsed.history));
     let expected = args.expect.and_then(|expected| expected.level);
     let is_jsonl = matches!(output.format, crate::args::Format::Jsonl);
     let needs_verdict =
@@ -337,7 +339,9 @@ fn told(
     let account = telling.account(style);
     let took = deadline.elapsed();
     tally.checking += took;
-    let judged = Judged { args, file, parsed, options, telling, account, grades, isolation, hints, took };
+    let deadline = &*deadline;
+    let judged =
+        Judged { args, file, parsed, options, telling, account, grades, isolation, hints, deadline, took };
     if args.files.len() == 1 {
         judged.page(&name, output)?;
     } else {

@@ -20,6 +20,9 @@ const OPTIONAL_CHECKS: Duration = Duration::from_secs(2);
 /// The explanation may overrun the budget by one part in this many, so that a late violation is still explained.
 const GRACE_DIVISOR: u32 = 20;
 
+/// An estimate of the time to print a result and exit, for each operation of the history.
+const OUTPUT_PER_OPERATION: Duration = Duration::from_nanos(400);
+
 /// Work is abandoned when it is this far past the budget, which leaves time to print the result within 110%.
 const MARGIN_PERCENT: u32 = 7;
 
@@ -46,6 +49,15 @@ impl Deadline {
     /// Starts the clock.
     pub(super) fn start(limits: Limits) -> Self {
         Self { start: Instant::now(), limits, cut_short: Mutex::default() }
+    }
+
+    /// Starts the clock, reserving up to a fifth of the time for printing the result of a large history.
+    pub(super) fn for_history(limits: Limits, history: &History) -> Self {
+        let output = OUTPUT_PER_OPERATION * u32::try_from(history.records.len()).unwrap_or(u32::MAX);
+        Self::start(Limits {
+            time: limits.time.map(|time| time.saturating_sub(output.min(time / 5))),
+            ..limits
+        })
     }
 
     /// Restarts the clock after a simulation, which is not part of the budget but cannot be timed apart from its check.

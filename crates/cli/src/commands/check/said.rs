@@ -22,6 +22,9 @@ use crate::source::quoted_file;
 /// So many initial values are named.
 const MOST_STARTS: usize = 5;
 
+/// This many operations of a counterexample are written as JSON even if the budget is used up.
+const MIN_LISTED: usize = 1_000;
+
 /// Prints the result for a large history of which only the expected isolation level was checked.
 pub(super) fn level_only(
     name: &str,
@@ -258,7 +261,16 @@ impl Judged<'_> {
     pub(super) fn objects(&self, output: &mut Output) -> Result<(), Failure> {
         let history = &self.parsed.history;
         if let Some((_, core)) = self.telling.violation() {
-            for kept in &core.operations {
+            for (listed, kept) in core.operations.iter().enumerate() {
+                if listed >= MIN_LISTED && self.deadline.has_passed() {
+                    let total = thousands(core.operations.len() as u64);
+                    let message = format!(
+                        "time ran out after listing {} of the counterexample's {total} operations",
+                        thousands(listed as u64)
+                    );
+                    super::tell(self.file, &quoted_file(self.file, output.style), &message, output)?;
+                    break;
+                }
                 output
                     .object(|| jsonl::operation_of(history, kept.id, self.parsed.servers.name_of(kept.id)))?;
             }
