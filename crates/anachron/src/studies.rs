@@ -66,11 +66,11 @@ pub struct Evaluator<'a> {
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub enum Event<'a> {
-    /// A task started. The second field is the amount of work and its unit, if known.
+    /// A task started. The fields are its name and, if known, the amount of work and its unit.
     Started(&'a str, Option<(u64, &'static str)>),
     /// One unit of work is done.
     Advanced,
-    /// A run or variant failed.
+    /// A run, variant or claim did not pass.
     Failed,
     /// The task's status message changed.
     Message(&'a str),
@@ -84,7 +84,7 @@ pub enum Event<'a> {
 
 /// A result that can be displayed.
 pub trait Render {
-    /// Formats the result for a terminal. This is empty if the result is shown as part of another.
+    /// Formats the result for a terminal. The text is empty if it is shown as part of a larger result.
     fn text(&self, _style: Style) -> String {
         String::new()
     }
@@ -203,7 +203,7 @@ impl Evaluator<'_> {
         modes_in(self.strategies).collect()
     }
 
-    /// Returns the modes with these names, without duplicates.
+    /// Returns the modes with the given names, without duplicates.
     ///
     /// # Errors
     /// Returns [`Error::UnknownMode`] for the first name that is not a mode.

@@ -45,7 +45,7 @@ pub struct Budget<'a> {
     /// Whether to minimize counterexamples. If false, a counterexample only lists the operations that
     /// revealed the violation.
     pub(crate) minimize: bool,
-    /// Size of the largest counterexample that is minimized one operation at a time.
+    /// The maximum size of a counterexample that is minimized one operation at a time.
     pub(crate) max_minimized_size: usize,
     stop: Option<&'a mut dyn FnMut() -> bool>,
 }

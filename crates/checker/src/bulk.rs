@@ -15,8 +15,8 @@
 //! ```
 //!
 //! Ten million operations take gigabytes as a [`History`](anachron_history::History), but a verdict needs
-//! only a *summary*: a few timestamps per value. There is one kind of summary per model, and two drivers for
-//! it:
+//! only a *summary*: a few timestamps per value. Registers and queues each have their own kind of summary.
+//! Two types build and check a summary:
 //!
 //! - [`BulkChecker`] takes the operations of a large file in any order and checks them once, at the end.
 //! - [`Prefilter`] takes the text of a stream, checks it periodically and discards values that no longer
@@ -75,8 +75,8 @@ impl BulkVerdict {
 }
 
 impl BulkChecker {
-    /// Creates a checker that uses at most `memory` bytes, or returns `None` unless `model` is a register or
-    /// a queue.
+    /// Creates a checker that uses at most `memory` bytes. Returns `None` unless `model` is a register, a
+    /// key-value store or a queue.
     ///
     /// `initial` is the initial value of each register.
     pub fn new(model: Model, initial: u64, memory: usize) -> Option<Self> {
@@ -130,7 +130,7 @@ impl<L: Copy + Default + Ord> Summary<L> {
         }
     }
 
-    /// Checks the operations so far, given that all later ones are called at `watermark` or after it.
+    /// Checks the operations added so far, given that all later ones are called at or after `watermark`.
     fn check(&self, watermark: i64) -> BulkVerdict {
         match self {
             Self::Registers(registers) => registers.check(watermark),

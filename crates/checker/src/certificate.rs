@@ -55,8 +55,9 @@ pub struct Verified {
     pub linearizations: usize,
     /// The name of each object with a valid counterexample, and the number of operations in it.
     pub counterexamples: Vec<(String, usize)>,
-    /// Whether the evidence assumes that each compare-and-set that failed without a reason observed a different
-    /// value, although the history was not read that way. [`Claim::verify`] never assumes this.
+    /// Whether the evidence assumes that each compare-and-set that failed with no stated reason observed a value
+    /// other than the expected one, although the history was not parsed with that assumption.
+    /// [`Claim::verify`] always leaves this `false`.
     pub assumes_failed_cas_observed: bool,
 }
 
@@ -66,8 +67,8 @@ pub enum VerifyError {
     /// The certificate is wrong, or is for another history.
     #[error("{0}")]
     Rejected(String),
-    /// Nothing in the certificate is wrong, but an object is undecided or a counterexample is too large to
-    /// verify.
+    /// Nothing in the certificate is wrong, but the verdict or an object is undecided, or a counterexample is
+    /// too large to verify.
     #[error("{reason}")]
     Inconclusive {
         /// The reason that verification is incomplete.

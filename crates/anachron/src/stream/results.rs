@@ -18,17 +18,17 @@ pub enum Event {
     /// A provisional violation has been withdrawn.
     #[non_exhaustive]
     Retracted {
-        /// The object.
+        /// The key of the object that had the violation.
         key: String,
         /// The violation's [`line`](Violation::line).
         line: u64,
     },
     /// A violation that no further input can explain. This is the last event.
     Violation(Violation),
-    /// The checker gave up on an object, and continues with the others.
+    /// The checker gave up on one object, and continues with the other objects.
     #[non_exhaustive]
     Undecided {
-        /// The object.
+        /// The key of the undecided object.
         key: String,
         /// A sentence that names the object, the line and the reason.
         message: String,
@@ -43,7 +43,7 @@ pub enum Event {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Progress {
-    /// The number of lines.
+    /// The number of lines checked so far.
     pub lines: u64,
     /// The number of operations in those lines.
     pub operations: u64,
@@ -55,16 +55,16 @@ pub struct Progress {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Violation {
-    /// The object.
+    /// The key of the object that has the violation.
     pub key: String,
     /// The line of the operation at whose return no linearization remained.
     pub line: u64,
     /// The lines of all operations that are involved.
     pub lines: Vec<u64>,
-    /// The number of lines that had been read when it was found.
+    /// The number of lines that had been read when the violation was found.
     pub found_after: u64,
     pub(super) reason: String,
-    /// A marker and a description for each of the last operations.
+    /// A marker and a description for each operation that is listed after the reason.
     pub(super) operations: Vec<(&'static str, String)>,
 }
 
@@ -83,7 +83,7 @@ pub struct Summary {
     pub verdict: Verdict,
     /// How much of the input was checked.
     pub progress: Progress,
-    /// The full report if the input was buffered, or a report on an excerpt if that shows the violation on its own.
+    /// The full report if the input was buffered, or a report on an excerpt that is enough to show the violation.
     pub report: Option<Report>,
     /// The violation, unless `report` covers the input from its first line.
     pub violation: Option<Violation>,
@@ -91,7 +91,7 @@ pub struct Summary {
     pub undecided: Vec<String>,
     /// Whether the incremental check was interrupted.
     pub interrupted: bool,
-    /// The first line of the rendered summary, if there is no violation.
+    /// The first line of the rendered summary, if there is neither a violation nor a report.
     headline: Option<String>,
 }
 

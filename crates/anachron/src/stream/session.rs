@@ -1,4 +1,4 @@
-//! Chooses how the text of a stream is checked.
+//! Checks the text of a stream as it arrives, and chooses between buffering it, the prefilter and the incremental engine.
 //!
 //! ```text
 //! buffered ──too large──▶ prefilter ──possible violation──▶ engine
@@ -28,6 +28,7 @@ use super::{
 };
 use crate::check::{self, Checker, Model};
 
+/// The default buffer size. An input that ends before it outgrows the buffer is checked like a file.
 const BUFFER_BYTES: usize = 8 << 20;
 /// The buffer size for queues and stacks, where a duplicate delivery can only be explained while the first
 /// delivery is still buffered. Also used for other models while a violation is provisional.
@@ -136,7 +137,8 @@ impl Session {
         self.poll()
     }
 
-    /// Decodes and consumes the next bytes, or with `None`, those that the decoder still holds.
+    /// Decodes the next bytes and passes the text to the buffer, the prefilter or the parser. At the end of the
+    /// input, `bytes` is `None`, which flushes the decoder.
     fn decode(&mut self, bytes: Option<&[u8]>) -> Result<(), Error> {
         let decoded = match bytes {
             Some(bytes) => self.decoder.decode(bytes),
@@ -272,7 +274,8 @@ impl Session {
         (self.parser, self.parsed_bytes) = (LineParser::after(0, &self.checker), 0);
     }
 
-    /// Frees the buffer. If the speculative engine gave up on an object, first checks the text again with the full budget.
+    /// Frees the buffer, unless no engine has started yet. If the speculative engine gave up on an object, first
+    /// checks the text again with the full budget.
     fn discard_buffer(&mut self) -> Result<(), Error> {
         let (Some(engine), Some(_)) = (&mut self.engine, &self.buffer) else { return Ok(()) };
         engine.time_budget.is_speculative = false;
@@ -286,8 +289,8 @@ impl Session {
         Ok(())
     }
 
-    /// Parses and checks the rest of the buffer. With `is_idle`, infers the model even if only a few lines
-    /// have arrived.
+    /// Parses and checks the rest of the buffer, stopping at an error, a final violation or an interrupt. With
+    /// `is_idle`, infers the model even if only a few lines have arrived.
     fn parse_buffered(&mut self, is_idle: bool) -> Result<(), Error> {
         while let Some(buffer) = &self.buffer {
             let chunk = buffer.read(self.parsed_bytes, CHUNK_BYTES)?.into_owned();

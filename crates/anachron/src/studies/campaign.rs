@@ -24,7 +24,7 @@ pub struct CampaignOptions {
     pub seeds: Range<u64>,
     /// Ends the search after this much time, even if seeds remain. The modes share it equally.
     pub time: Option<Duration>,
-    /// The bug to inject. Only the modes that have it are tested.
+    /// The bug to inject. Only the modes whose strategy has this injectable bug are tested.
     pub bug: Option<String>,
     /// The fault generator.
     pub generator: Generator,
@@ -53,7 +53,7 @@ struct ModeResult {
     failures: Vec<FailureGroup>,
 }
 
-/// The runs of one mode that failed with the same cause.
+/// The runs of one mode that did not pass and have the same cause. Undecided runs form a group too.
 struct FailureGroup {
     cause: Cause,
     runs: u64,
@@ -68,7 +68,8 @@ struct FailureGroup {
 impl Evaluator<'_> {
     /// Tests the guarantee of each mode under the random faults that it claims to tolerate.
     ///
-    /// With a `bug`, only the modes that have it are tested. Some seeds of a custom strategy are run twice to detect nondeterminism.
+    /// If `bug` is given, it is injected, and only the modes whose strategy has that bug are tested. Some seeds of a custom
+    /// strategy are run twice to detect nondeterminism.
     ///
     /// # Errors
     /// Fails if no mode has the bug, or if a custom strategy is nondeterministic or rejects the campaign's scenarios.
@@ -269,7 +270,7 @@ impl CampaignResults {
         groups.filter_map(|group| Some((group.file_name(), &group.shrunk.as_ref()?.scenario)))
     }
 
-    /// Returns a mode in which no operation succeeded.
+    /// Returns the name of the first mode in which no operation succeeded, if there is one.
     fn untested_mode(&self) -> Option<&'static str> {
         self.modes.iter().find(|mode| mode.tally.answered == 0).map(|mode| mode.tally.mode.name)
     }

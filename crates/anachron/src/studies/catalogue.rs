@@ -24,7 +24,7 @@ pub struct CatalogueResults<'s> {
     variants: Vec<VariantResult<'s>>,
     /// The claims that [`Evaluator::verify_claims`] has tested, grouped by scenario.
     claims: Vec<ClaimResult<'s>>,
-    /// The number of results that captions hard-code instead of using a placeholder.
+    /// The number of hard-coded results in captions that count as errors; see [`Evaluator::check_captions`].
     hard_coded_count: usize,
     is_complete: bool,
 }
@@ -41,12 +41,13 @@ pub struct UnmetExpectation {
     pub column: usize,
     /// The scenario and variant.
     pub title: String,
-    /// The expected and actual results, followed by a replay command.
+    /// The expected and actual results, or the evidence against a claim, followed by a replay command if there is one.
     pub message: String,
 }
 
 impl UnmetExpectation {
-    /// Locates a message at the variant's field with the path `fields`, or at the variant if the path is empty.
+    /// Creates an unmet expectation that is located at one of the variant's fields. `fields` is the path to that
+    /// field; an empty path refers to the variant itself.
     fn new(source: &Source, variant: &Variant, fields: &[&str], message: String) -> Self {
         let location = source.locate(variant, fields, String::new());
         Self {
@@ -117,7 +118,7 @@ impl Evaluator<'_> {
 
     /// Runs each selected variant and compares the results with its expectations.
     ///
-    /// `max_seeds` shortens each range of seeds, unless the expected result occurs with only some of them.
+    /// `max_seeds` limits the number of seeds per variant, unless the variant expects its result with only some seeds.
     ///
     /// # Errors
     /// Fails if a variant is invalid.
@@ -206,7 +207,7 @@ impl<'s> CatalogueResults<'s> {
         total_runs(&self.variants)
     }
 
-    /// Returns the expectations that were not met, and the claims that do not hold.
+    /// Returns the expectations that were not met, and the claims that are refuted or undecided.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
         let claims = self.failed_claims().map(|claim| {
             let replay = claim.finding.command.iter().flat_map(|command| ["\n", command]);

@@ -16,7 +16,7 @@ use crate::scenarios::Source;
 /// The result of [`Evaluator::explore`].
 #[non_exhaustive]
 pub struct Exploration<'s> {
-    /// A shortest counterexample, if there is one and the simulator can replay its exact steps.
+    /// A scenario that replays a shortest counterexample, if there is one and the simulator can reproduce its exact steps.
     pub counterexample: Option<Scenario>,
     /// The bound on timeouts that was used.
     pub timeouts: u8,

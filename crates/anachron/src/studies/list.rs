@@ -39,8 +39,8 @@ pub struct Regions;
 pub struct ClockSizes;
 
 impl Scenarios {
-    /// Selects the scenarios whose ID, title or theme contains every word. The word `course` selects those
-    /// used in the course.
+    /// Selects the scenarios whose ID, title or theme contains every word. The word `course` instead selects
+    /// the scenarios that are used in the course.
     ///
     /// # Errors
     /// Fails only if the library was built with an invalid scenario.

@@ -31,9 +31,9 @@ struct RowResult<'a>(&'a Matrix, &'a Row);
 impl Evaluator<'_> {
     /// Tests every guarantee for each mode, using `seeds` runs with random faults and some runs with scripted faults.
     ///
-    /// If `modes` is empty, this tests all modes, and skips with a warning the custom ones that it cannot run. Otherwise, the text
-    /// of the result includes the command that reproduces each cell. Checks are limited by work and not by time, so the result is
-    /// the same on every machine.
+    /// If `modes` is empty, all modes are tested, and any custom mode that cannot be run is skipped with a warning. If `modes` is
+    /// not empty, the text of the result also includes the command that reproduces each cell. Checks are limited by work and not
+    /// by time, so the result is the same on every machine.
     ///
     /// # Errors
     /// Fails if a replica panics, or if one of `modes` does not support the matrix's five nodes, data type or faults.
@@ -96,6 +96,7 @@ impl Matrix {
     }
 
     /// Returns the command that reproduces a cell: a single run if one demonstrates the result, and otherwise all the runs.
+    /// Returns `None` if the guarantee does not apply to the mode.
     fn replay(&self, row: &Row, guarantee: Guarantee, cell: &Cell) -> Option<String> {
         let (mode, seeds) = (row.mode.name, self.seeds);
         let flag = match guarantee {

@@ -19,7 +19,7 @@ use super::{Error, Evaluator, Event, Generator, Mutant, Render};
 pub struct MutantBudget {
     /// The number of seeds to run for each mode.
     pub seeds: u64,
-    /// The number of seeds to try if the first `seeds` do not expose the bug.
+    /// The maximum number of seeds to try if the first `seeds` do not expose the bug.
     pub max_seeds: u64,
     /// The maximum number of runs for shrinking.
     pub max_runs: u64,
@@ -63,7 +63,8 @@ impl Evaluator<'_> {
 
     /// Runs a campaign with an injected bug and shrinks a failing run. Returns `None` if interrupted.
     ///
-    /// If `previous`, the smallest scenario of an earlier result, still meets its expectations, it is kept without shrinking.
+    /// `previous` is the smallest scenario of an earlier result. If it still meets its expectations, it is reused and
+    /// nothing is shrunk.
     pub fn test_mutant(
         &self,
         mutant: Mutant,
@@ -77,7 +78,8 @@ impl Evaluator<'_> {
             let on_run = &|| self.emit(Event::Advanced);
             let mut search = MutantSearch::new(limits, interrupted);
             (search.generator, search.on_run) = (generator, on_run);
-            // A bug that is exempt as harmless may not be, so skip the additional seeds only if its code never runs.
+            // A bug that is believed to be harmless may still break a guarantee, so skip the additional seeds only if
+            // the bug's code never runs.
             let is_executed = !matches!(mutant.exemption(), Some(Exemption::NotExecuted(_)));
             let max_seeds = if is_executed { max_seeds.max(seeds) } else { seeds };
             let detection = search

@@ -49,10 +49,11 @@ impl Comparison {
         "stale-reads",
     ];
 
-    /// Plans a comparison of the named modes or, if there are none, of all modes that replicate registers.
+    /// Plans a comparison of the named modes. If `modes` is empty, all modes that replicate registers are compared.
     ///
     /// # Errors
-    /// Fails if a mode is unknown, if there are no seeds, or if no mode can run the scenario.
+    /// Fails if a mode is unknown, if there are no seeds, if the scenario's model is neither a register nor a key-value
+    /// store, or if no mode can run the scenario.
     pub fn plan(
         source: &Source,
         modes: &[String],
@@ -153,8 +154,8 @@ fn select_modes(
     distinct.map(find).collect()
 }
 
-/// Replaces the scenario's variants with one mode. Clients follow the leader if the mode is linearizable and
-/// has one, and otherwise stay with one node.
+/// Builds the experiment in which `mode` replaces the scenario's variants. Clients follow the leader if the mode
+/// is linearizable and has a leader. Otherwise, each client stays with one node.
 fn build_experiment(
     source: &Source,
     strategy: &StrategyEntry,

@@ -24,10 +24,10 @@ pub enum Error {
     /// A parameter without values does not name one of the scenario's lists of settings.
     #[error("the scenario's `settings` field has no list named `{name}`{}", did_you_mean(name, available))]
     UnknownSettings { name: String, available: Vec<String> },
-    /// The scenario has no such metric.
+    /// The scenario has no metric with this name.
     #[error("this scenario has no metric named `{name}`{}", did_you_mean(name, available))]
     UnknownMetric { name: String, available: Vec<String> },
-    /// No strategy has such a mode.
+    /// No strategy has a mode with this name.
     #[error("unknown mode `{}`{}", display_path(name.as_ref()), did_you_mean(name, available))]
     UnknownMode { name: String, available: Vec<&'static str> },
     /// A custom metric or the expected verdict cannot be parsed.

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! {"v":1,"kind":"header","engine":3,"scenario":"…","digest":"…","first_seed":0,"end_seed":1000,…}
-//! {"v":1,"kind":"seed",…}          one per failed run, or per run
+//! {"v":1,"kind":"seed",…}          one per failed run, or one per run with `every_run`
 //! {"v":1,"kind":"sweep",…}         one per row
 //! {"v":1,"kind":"end","complete":true,"next_seed":1000,"sums":[…],"checksum":"…"}
 //! ```
@@ -117,7 +117,7 @@ impl<W: Write> LineWriter<W> {
     }
 
     /// Writes a line of kind `checkpoint` or `end`. In a state file, `csv` is the prefix of the CSV file that
-    /// it covers.
+    /// the checkpoint covers.
     fn write_checkpoint(&mut self, kind: &str, progress: &Progress, csv: Option<&Prefix>) -> io::Result<()> {
         let sums: Vec<StoredTally> = progress.tallies.iter().map(StoredTally::from).collect();
         let mut fields =

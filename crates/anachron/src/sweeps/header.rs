@@ -137,7 +137,8 @@ impl Header {
         })
     }
 
-    /// Like [`new`](Self::new), but creates a single row, for an input without variants that `name` and `digest` identify.
+    /// Like [`new`](Self::new), but creates a single row, for an input that has no variants. `name` and `digest` identify
+    /// that input.
     pub(super) fn with_one_row(
         name: &str,
         digest: &str,

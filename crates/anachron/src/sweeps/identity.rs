@@ -2,9 +2,9 @@
 //!
 //! The *behavior hash* omits the scenario's descriptions, so rewording a scenario does not invalidate its sweep files.
 //!
-//! Files from release 0.1.0 only have a *text hash*, which covers the descriptions and any overridden fields. Because any field
-//! may have been overridden, a table of old hashes would not suffice. The hash is recomputed instead, with the descriptions that
-//! the built-in scenario had in that release.
+//! Files from release 0.1.0 only have a *text hash*, which also covers the descriptions. To recognize those files after a
+//! description has been reworded, the text hash is computed with the descriptions that the built-in scenario had in that release.
+//! A table of old hashes would not suffice, because the hash also covers any fields that the user has overridden.
 
 use std::hash::Hasher as _;
 

@@ -25,6 +25,7 @@ impl Merge {
     ///
     /// # Errors
     /// Fails if a file is invalid or unfinished, if the files differ in more than their seeds, or if seeds are missing or repeated.
+    /// Also fails if `output` cannot be written, must not be overwritten, or has a different format from the inputs.
     pub fn new(inputs: &[impl AsRef<Path>], output: &Path, replace: bool) -> Result<Self, Error> {
         let inputs: Vec<&Path> = inputs.iter().map(AsRef::as_ref).collect();
         let mut shards = inputs.iter().map(|path| StoredSweep::open(path)).collect::<Result<Vec<_>, _>>()?;
@@ -58,7 +59,8 @@ impl Merge {
     }
 }
 
-/// Sums the totals of files that are sorted by seed.
+/// Sums the totals of files that are sorted by seed, after validating each file and checking that their seeds have
+/// no gaps or overlaps.
 fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
     let (first, last) = shards.first().zip(shards.last()).ok_or(Error::NothingToMerge)?;
     let seeds = first.header.all_seeds().start..last.header.all_seeds().end;

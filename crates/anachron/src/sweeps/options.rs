@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::Limits;
 use crate::scenarios::Change;
 
-/// The options of a sweep. When a file is resumed, it supplies every option that is left unset, except for the limits.
+/// The options of a sweep. When a sweep is resumed, every unset option except for the limits is taken from its file.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {
@@ -36,8 +36,8 @@ pub struct Options {
     pub default_metrics: Vec<String>,
     /// Definitions of custom metrics, such as `slow = took > 50ms`.
     pub custom_metrics: Vec<String>,
-    /// The row that each row is compared with: a variant, a `PATH=VALUE`, or several of them. Anything left
-    /// unspecified is taken from the row being compared. The default is the first row.
+    /// Selects the row that each row is compared with. Each entry is a variant name or a `PATH=VALUE`. Anything
+    /// left unspecified is taken from the row being compared. The default is the first row.
     pub baseline: Vec<String>,
     /// Whether the file records every run, not only the failures.
     pub every_run: bool,
@@ -91,7 +91,7 @@ pub(super) fn change(path: &str, value: Json) -> Change {
     Change { path: path.to_owned(), value }
 }
 
-/// One of several equal parts of a seed range.
+/// One of several contiguous parts of a seed range, whose sizes differ by at most one seed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Shard {
     pub(super) number: u64,

@@ -1,6 +1,6 @@
 //! Plots the statistics of a sweep.
 //!
-//! | Varied fields | Chart |
+//! | Number of varied fields | Chart |
 //! |-|-|
 //! | none | a dot per variant, or the distribution of a metric that has many values per run |
 //! | one | a curve per variant |
@@ -34,7 +34,7 @@ pub struct PlotStyle {
     pub title: Option<String>,
     /// The text to show instead of the name of a metric, field, variant or group. Variants default to their titles.
     pub labels: Vec<(String, String)>,
-    /// The range and scale for a metric or field. It also applies to the metric's percentiles and groups.
+    /// The axis range and scale for each named metric or field. A metric's axis also applies to its percentiles and groups.
     pub axes: Vec<(String, Axis)>,
 }
 
@@ -102,7 +102,7 @@ impl PlotFiles {
         })
     }
 
-    /// Plots the results.
+    /// Plots the results, and writes the image and both data files.
     ///
     /// # Errors
     /// Fails if a file cannot be converted or written.
@@ -179,7 +179,7 @@ impl Plotter<'_> {
         rows.flat_map(|(_, statistics)| statistics).find(|statistic| statistic.name == name)
     }
 
-    /// Returns the distinct values of a parameter, in order.
+    /// Returns the distinct values of a parameter, in order of first appearance.
     fn values(&self, path: &str) -> Vec<&Json> {
         distinct(self.results.rows().map(|row| &row.parameters()[path]))
     }
@@ -268,7 +268,7 @@ fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
     seen
 }
 
-/// Returns the position on an axis of a number or a duration.
+/// Returns the axis position of a number, or of a duration in milliseconds. Other values have none.
 fn coordinate(value: &Json) -> Option<f64> {
     value.as_f64().or_else(|| parse_milliseconds(value.as_str()?))
 }

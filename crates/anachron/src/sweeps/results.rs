@@ -173,7 +173,7 @@ impl<'a> Row<'a> {
         self.case().label()
     }
 
-    /// Returns the counts of verdicts and run failures.
+    /// Returns the counts of verdicts and of run failures, such as invariant violations.
     pub fn summary(self) -> &'a Summary {
         &self.tally().summary
     }
@@ -200,7 +200,8 @@ impl<'a> Row<'a> {
         unexpected.map(|(seed, _)| seed)
     }
 
-    /// Returns the seed and fingerprint of the first run that had a violation, another failure or no verdict.
+    /// Returns the seed and fingerprint of the first run that had a problem: an unexpected verdict, a violation, a run
+    /// failure, an undecided verdict, or a lack of progress or convergence after healing.
     pub fn first_failure(self) -> Option<(u64, Fingerprint)> {
         self.tally().examples.into_iter().flatten().min_by_key(|(seed, _)| *seed)
     }
@@ -216,13 +217,14 @@ impl<'a> Row<'a> {
         statistics
     }
 
-    /// Returns the row that this one is compared with, or `None` if it is a baseline itself.
+    /// Returns the row that this row is compared with, or `None` if this row is its own baseline.
     pub fn baseline(self) -> Option<Self> {
         let index = self.results.baselines[self.index];
         (index != self.index).then_some(Self { index, ..self })
     }
 
-    /// Returns this row's value of a statistic minus the baseline's, with runs paired by seed.
+    /// Returns this row's value of a statistic minus the baseline's, with runs paired by seed. Returns `None` if the
+    /// row has no baseline or the difference cannot be estimated.
     pub fn difference(self, statistic: &str) -> Option<Estimate> {
         let (tally, baseline) = (self.tally(), self.baseline()?.tally());
         let difference = tally.pairs.difference(statistic, &tally.metrics, &baseline.metrics)?;

@@ -162,7 +162,7 @@ impl Sweep {
         &self.warnings
     }
 
-    /// Returns the sweep's outputs. Files opened through them cannot overwrite the scenario or the sweep file.
+    /// Returns the set of output files. A file opened through it cannot overwrite the scenario or the sweep file.
     pub fn outputs(&mut self) -> &mut Outputs {
         &mut self.outputs
     }
@@ -267,7 +267,8 @@ fn read_resumed(options: &Options) -> Result<Option<StoredSweep>, Error> {
     }
 }
 
-/// Reads the file at `path` if it holds this sweep in full, and fails if it holds anything else.
+/// Reads the file at `path` if it holds this sweep in full, and fails if it holds anything else. Returns `None`
+/// unless `path` is a non-empty regular file.
 fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Error> {
     let Some(stored) = StoredSweep::read_existing_output(path)? else { return Ok(None) };
     let (old, path) = (&stored.header, path.to_owned());
@@ -284,7 +285,8 @@ fn read_finished(path: &Path, header: &Header) -> Result<Option<StoredSweep>, Er
     }
 }
 
-/// Returns one command per variant, for the most severe problem in its first row that has any.
+/// Returns a replay command for each variant that had a problem. The command reproduces the most severe problem
+/// in the variant's first affected row.
 fn replay_commands(results: &Results, experiments: &[(Source, Experiment)]) -> Result<Vec<String>, Error> {
     let (mut commands, mut last_variant) = (Vec::new(), None);
     for (row, (source, _)) in results.rows().zip(experiments) {

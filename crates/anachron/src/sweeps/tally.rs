@@ -78,7 +78,7 @@ impl Tally {
         verdict_passes && !outcome.has_run_failure()
     }
 
-    /// Adds the totals of later seeds.
+    /// Adds the totals of `later`, whose seeds follow those of this tally.
     pub(super) fn merge(&mut self, later: &Self) {
         self.summary.merge(&later.summary);
         self.unexpected += later.unexpected;

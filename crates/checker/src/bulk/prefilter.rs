@@ -1,4 +1,4 @@
-//! Feeds the text of a stream to a [`Summary`] for as long as it finds no violation.
+//! Feeds the text of a stream to a [`Summary`] until the summary finds a possible violation.
 //!
 //! ```text
 //! w(1) r→1 w(2) r→2 …     no violation: only the values that can still be read are retained
@@ -7,9 +7,9 @@
 //!
 //! The full [`OnlineChecker`](crate::stream::OnlineChecker) reports exactly where and why a stream fails, but
 //! it is several times slower than a summary. It therefore takes over only when the summary finds a violation
-//! or an unsupported line. [`Prefilter::into_checkpoint`] returns what it needs to continue as if it had read
-//! everything: the text since the second-to-last checkpoint, and the earlier lines that still matter. A false
-//! alarm only costs time.
+//! or an unsupported line. [`Prefilter::into_checkpoint`] returns what the full checker needs to continue as if
+//! it had read everything: the text since the second-to-last checkpoint, and the earlier lines from which the
+//! summary at that checkpoint can be rebuilt. A false alarm only costs time.
 
 use std::collections::VecDeque;
 use std::io::BufRead as _;
@@ -47,7 +47,7 @@ pub struct Prefilter {
     checked: (u64, i64),
 }
 
-/// The watermark of a stream in which no operation is logged more than a fixed number of lines late.
+/// Tracks the watermark of a stream in which no operation is logged more than a fixed number of lines late.
 #[derive(Clone, Debug)]
 pub struct Progress {
     lag: usize,
@@ -64,10 +64,10 @@ pub struct Progress {
 pub struct Checkpoint {
     /// The number of lines before the checkpoint.
     pub line: u64,
-    /// The numbers of the earlier lines that still matter.
+    /// The line numbers of the retained lines: the earlier lines that are needed to check later operations.
     pub numbers: Vec<u64>,
-    /// The text of the retained lines listed in `numbers`. It is copied from the previous checkpoint when that
-    /// one is discarded, and is empty until then.
+    /// The text of the retained lines listed in `numbers`. It is empty until the previous checkpoint is
+    /// discarded, and is then copied from that checkpoint.
     pub shown: Lines,
     /// The watermark at which values were last discarded, if any were. Each discarded value had been
     /// overwritten or dequeued before this time.
@@ -134,7 +134,7 @@ impl Checkpoint {
         self.line + self.text.ends.len() as u64
     }
 
-    /// Returns the lines with these ascending numbers.
+    /// Returns the text of the lines with the given line numbers, which must be in ascending order.
     fn select(&self, numbers: &[u64]) -> impl Iterator<Item = &[u8]> {
         let before = self.numbers.iter().copied().zip(self.shown.iter());
         let since = (self.line + 1..).zip(self.text.iter());
@@ -166,7 +166,8 @@ impl Progress {
 impl Prefilter {
     /// Creates a checker for a stream whose operations are logged at most `lag` lines late.
     ///
-    /// Returns `None` unless the model is a queue, or a register with a known initial value.
+    /// Returns `None` unless the model is a queue, a register or a key-value store, and all objects have the
+    /// same known initial value, which the compact encoding can represent.
     pub fn new(options: &CheckOptions, lag: usize, memory: usize) -> Option<Self> {
         Self::with_thresholds(options, lag, memory, 1 << 18, 1 << 16)
     }

@@ -1,9 +1,10 @@
 //! The summary of queues whose elements are unique: one [`Lifetime`] per element.
 //!
 //! A queue is linearizable if and only if no element is removed before it is inserted, no two elements are
-//! *crossed* (one overtakes the other, violating FIFO order), and every *empty* result overlaps a time at
-//! which no element is certainly present. [`collections`](crate::collections) proves this by constructing a
-//! linearization. This module only tests the conditions, which takes one sort instead of five.
+//! *crossed* (one overtakes the other, violating FIFO order), and every dequeue that found the queue empty
+//! overlaps a time at which no element is certainly present. [`collections`](crate::collections) proves this
+//! by constructing a linearization, which takes five sorts. This module only tests the conditions, which
+//! takes one.
 
 use anachron_history::{CompactEffect, CompactOperation};
 
@@ -148,7 +149,8 @@ impl<L: Copy + Default> Queues<L> {
         verdict.unwrap_or(BulkVerdict::Unsaid)
     }
 
-    /// Discards finished elements and empty dequeues. Queues must be numbered densely.
+    /// Discards the removed elements and empty dequeues that cannot affect later operations. Queues must be
+    /// numbered densely.
     pub(super) fn discard(&mut self, watermark: i64) -> bool {
         let elements = &self.elements.entries;
         let keys =
@@ -182,8 +184,8 @@ impl<L: Copy + Default> Queues<L> {
     }
 }
 
-/// Returns an interval of `queue` that contains both `from` and `until`. The intervals must be sorted, and
-/// none may lie within another of the same queue.
+/// Returns an interval of `queue` that strictly contains both `from` and `until`. The intervals must be
+/// sorted, and none may lie within another of the same queue.
 fn covering(intervals: &[Presence], queue: u32, from: i64, until: i64) -> Option<&Presence> {
     let earlier = intervals.partition_point(|interval| (interval.queue, interval.from) < (queue, from));
     intervals[..earlier].last().filter(|interval| interval.queue == queue && until < interval.until)

@@ -53,8 +53,8 @@ impl<L: Copy + Default> Registers<L> {
             (CompactEffect::Read(_), None) | (CompactEffect::Nothing, _) => return true,
             _ => return false,
         };
-        // The cluster of the initial value is created when it is read. If it had been discarded, the new one
-        // conflicts with the cluster that overwrote it.
+        // The cluster of the initial value is created when that value is read. If an earlier cluster for it
+        // was discarded, the new cluster conflicts with the cluster that overwrote the initial value.
         let is_initial = value == self.initial;
         let new = Cluster {
             value,
@@ -114,7 +114,7 @@ impl<L: Copy + Default> Registers<L> {
     pub(super) fn discard(&mut self, watermark: i64) -> bool {
         let clusters = &self.clusters.entries;
         // For each register, the zone with the latest call among the clusters with a return before the
-        // watermark. It overwrites every cluster that any of the others overwrites.
+        // watermark. Any cluster that one of those clusters overwrites is also overwritten by this zone.
         let register_count = clusters.iter().map(|cluster| cluster.register as usize + 1).max().unwrap_or(0);
         let mut latest = vec![Zone::INITIAL; register_count];
         for cluster in clusters.iter().filter(|cluster| cluster.zone.earliest_return < watermark) {

@@ -146,7 +146,7 @@ fn extreme_timestamps_do_not_hide_a_violation() {
 }
 
 #[test]
-fn memory_limit_is_inconclusive() {
+fn verdict_is_inconclusive_at_memory_limit() {
     let mut bulk = BulkChecker::new(Model::Register, 0, 1_000).expect("a supported model");
     let writes: Vec<CompactOperation> = (1..100)
         .map(|value| CompactOperation {
@@ -171,8 +171,8 @@ fn detects_stale_read_of_discarded_initial_value() {
     assert_eq!(summary.check(10), BulkVerdict::violation(0, vec![0, 4]));
 }
 
-/// Runs the prefilter, then [`OnlineChecker`] on the rest. Returns the line of the handover, the verdict, and
-/// whether the prefilter passed.
+/// Runs the prefilter, then [`OnlineChecker`] from the prefilter's checkpoint onwards. Returns the line of
+/// that checkpoint, the online checker's verdict, and whether the prefilter passed.
 fn check_stream(text: &[u8], options: &CheckOptions, lag: usize) -> (u64, VerdictKind, bool) {
     let mut prefilter =
         Prefilter::with_thresholds(options, lag, usize::MAX, 2_000, 5).expect("a supported model");

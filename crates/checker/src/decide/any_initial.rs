@@ -60,7 +60,8 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
         }
     }
     if !is_undecided && !counterexamples.is_empty() {
-        // The violation is certain only once the last candidate has been ruled out, so report that candidate.
+        // The violation is certain only once every candidate has been ruled out, so report the candidate that
+        // is ruled out latest in the history.
         let certain_at =
             |(_, counterexample): &(_, Counterexample)| counterexample.certain_at(subhistory.history);
         let last = (0..counterexamples.len()).rev().max_by_key(|&index| certain_at(&counterexamples[index]));

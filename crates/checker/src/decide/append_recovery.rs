@@ -59,15 +59,15 @@ pub(crate) struct RecoveredRegister {
     pub(crate) machine: RegisterMachine,
     /// One operation for each of the original object's, in the same order.
     pub(crate) operations: Vec<TimedOperation>,
-    /// An additional operation that the recovery relied on, if any.
+    /// The first update to return, if the recovery relied on it to rule out an append to the initial value.
     premise: Option<usize>,
     /// For each append, the operation whose result shows which string it extended.
     witnesses: Vec<Option<usize>>,
 }
 
 impl RecoveredRegister {
-    /// Extends a contradiction in the register with the operations needed to make it one in the original
-    /// object.
+    /// Extends the operations of a contradiction in the register, so that they are also a contradiction in
+    /// the original object.
     pub(crate) fn with_premises(&self, indices: &[usize]) -> Vec<usize> {
         let witnesses = indices.iter().filter_map(|&index| self.witnesses[index]);
         let mut extended: Vec<usize> = indices.iter().copied().chain(witnesses).chain(self.premise).collect();
@@ -125,7 +125,7 @@ struct Recovery<'m> {
     operations: &'m [TimedOperation],
     /// Indexed by operation class.
     appends: Vec<Appends>,
-    /// The appended strings. `suffix_classes` has the operation class of each.
+    /// The appended strings. `suffix_classes` holds the operation class of each string.
     suffixes: Interner<&'m str>,
     suffix_classes: Vec<u32>,
     suffix_lengths: Vec<usize>,
@@ -326,7 +326,8 @@ impl<'m> Recovery<'m> {
         Some(prefixes[&text.len()])
     }
 
-    /// Marks the reachable versions, and removes derivations from unreachable ones.
+    /// Marks the feasible versions, which are initial, written, or derived from a feasible version. Removes
+    /// the derivations that start from an infeasible version or that real-time order rules out.
     fn mark_feasible(&mut self) {
         let mut by_length: Vec<u32> = (0..to_u32(self.versions.len())).collect();
         anachron_sorted::by_key(&mut by_length, |&version| {
@@ -363,8 +364,8 @@ impl<'m> Recovery<'m> {
         is_initial && !is_too_late
     }
 
-    /// Attributes each required version to the append that produced it. The result has the same meaning as
-    /// that of [`as_register`].
+    /// Attributes each required version to the append that produced it. Returns `None` if that is ambiguous,
+    /// and `Some(Err(_))` with the indices of the operations involved if one append produced two versions.
     fn attribute(&mut self) -> Option<Result<(), Vec<usize>>> {
         let mut required: Vec<(u32, usize)> = Vec::new();
         let mut compared: Vec<u32> = Vec::new();

@@ -107,7 +107,7 @@ struct Cluster {
     /// `None` for the initial value, and for a value that was observed but never written.
     write: Option<Write>,
     reads: Option<Reads>,
-    /// The value that a compare-and-set replaced this one with.
+    /// The value with which a compare-and-set replaced this cluster's value.
     successor: Option<Value>,
 }
 
@@ -159,7 +159,8 @@ struct Clusters<'a> {
 }
 
 impl<'a> Clusters<'a> {
-    /// Groups the operations by value, or returns `None` if a value is written twice.
+    /// Groups the operations by value. Returns `None` if a value is written twice, or if an operation writes
+    /// the initial value.
     fn new(machine: &'a RegisterMachine, operations: &'a [TimedOperation]) -> Option<Self> {
         let largest = machine.classes.iter().map(|class| match *class {
             Class::Read(value) | Class::FailedSwap(value) | Class::Write(value) => value,
@@ -207,8 +208,8 @@ impl<'a> Clusters<'a> {
         Ok(())
     }
 
-    /// Links the values of a chain from this one back to the first. Each of them was observed by the next
-    /// compare-and-set, so all of these operations took effect, even the pending ones.
+    /// Links the values of a chain from `last` back to the first. Each earlier value was observed by the next
+    /// compare-and-set, so the operation that wrote it took effect, even if that operation is pending.
     fn link_back(&mut self, last: Value) -> Result<(), Violation> {
         let mut value = last;
         while value != self.machine.initial {
@@ -459,7 +460,7 @@ mod tests {
         super::decide(&RegisterMachine::new(0, classes), &operations)
     }
 
-    fn order(indices: &[usize]) -> ZoneVerdict {
+    fn linearized_as(indices: &[usize]) -> ZoneVerdict {
         ZoneVerdict::Linearizable(indices.iter().copied().map(OperationId::from_index).collect())
     }
 
@@ -472,13 +473,13 @@ mod tests {
     #[test]
     fn cas_directly_follows_replaced_value() {
         let history = [(Class::Write(1), 0, 9), (Class::Write(3), 0, 9), (Class::Swap(1, 2), 0, 9)];
-        assert_eq!(decide(&history), Some(order(&[0, 2, 1])));
+        assert_eq!(decide(&history), Some(linearized_as(&[0, 2, 1])));
     }
 
     #[test]
     fn failed_cas_is_inserted_where_it_fails() {
         let history = [(Class::Write(1), 0, 9), (Class::FailedSwap(0), 0, 9)];
-        assert_eq!(decide(&history), Some(order(&[0, 1])));
+        assert_eq!(decide(&history), Some(linearized_as(&[0, 1])));
     }
 
     #[test]

@@ -49,7 +49,8 @@ impl Session {
         Ok(None)
     }
 
-    /// Falls back to buffering the entire input if that can still give a verdict.
+    /// Falls back to buffering the entire input if that can still give a verdict. Otherwise ends the check, either
+    /// with the engine's error or with the buffered text, so that the file reader reports the error.
     fn handle_engine_error(&mut self) -> Result<Option<End>, Error> {
         let engine_error = self.engine_error.as_ref().expect("the engine has failed");
         // A file in another format is buffered regardless of its size.
@@ -59,12 +60,12 @@ impl Session {
         };
         let is_new = !is_other_format && !self.has_reported_error;
         let fails_as_file = match engine_error {
-            // A file can be valid where a stream is not, and its verdict then needs the rest of the input.
+            // Input that is invalid as a stream may be valid as a file, whose verdict needs the rest of the input.
             EngineError::Syntax(_) | EngineError::NotIncremental(_) => {
                 is_new
                     && parse_with(&buffer.read(0, usize::MAX)?, &json_lines_options(&self.checker)).is_err()
             }
-            // An inferred model may turn out to be a different one, and a file may use aliases that a stream cannot.
+            // The entire input may imply a different model than its prefix, and a file may use aliases that a stream cannot.
             EngineError::Unsupported(_) => {
                 is_new
                     && self.checker.model.is_some()

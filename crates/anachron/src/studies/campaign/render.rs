@@ -107,7 +107,7 @@ impl Render for CampaignResults {
 }
 
 impl ModeResult {
-    /// Describes the guarantee and the anomalies.
+    /// Describes how many runs met the mode's guarantee, and which anomalies occurred.
     fn details(&self, style: Style) -> String {
         let tally = &self.tally;
         let (name, guarantee) = (tally.mode.name, tally.mode.promise.label());

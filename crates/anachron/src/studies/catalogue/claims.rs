@@ -25,7 +25,7 @@ const MAX_STATES: usize = 30_000;
 /// The maximum numbers of timeouts and crashes in each search. `None` allows a timeout only if operations need one.
 const SEARCH_BOUNDS: [(Option<u8>, u8); 2] = [(None, 0), (Some(1), 1)];
 
-/// The two kinds of claim.
+/// The kind of a claim: that a variant fixes the anomaly, or that a fault causes it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ClaimKind {
     Fix,
@@ -44,7 +44,7 @@ impl ClaimKind {
 /// The result of testing one claim.
 pub(super) struct ClaimResult<'s> {
     pub source: &'s Source,
-    /// The variant that was tested, or the first one if the claim names none.
+    /// The variant that the claim names. For a cause or an unknown name, this is the scenario's first variant.
     pub variant: &'s Variant,
     pub kind: ClaimKind,
     /// The name of the variant, or the label of the fault.
@@ -67,10 +67,10 @@ impl Finding {
 }
 
 impl Evaluator<'_> {
-    /// Tests the claims of the variants in `results`, and adds the findings to it.
+    /// Tests the claimed fixes and causes of the variants in `results`, and adds the findings to `results`.
     ///
     /// A fix must pass seed sweeps and bounded model checking. Removing a cause must remove the first variant's anomaly; causes
-    /// are tested only if that variant was selected. `max_seeds` shortens the sweeps.
+    /// are tested only if that variant was selected. `max_seeds` limits the number of seeds in each sweep.
     ///
     /// # Errors
     /// Fails if a variant is invalid.
@@ -122,7 +122,7 @@ impl Evaluator<'_> {
         })
     }
 
-    /// Runs the first variant without the faults that have this label.
+    /// Tests that the first variant's anomaly disappears when the faults with this label are removed.
     fn test_cause(&self, source: &Source, label: &str, plan: Plan) -> Result<Finding, Error> {
         let mut reduced = source.clone();
         reduced.scenario.faults.retain(|fault| fault.label != label);
@@ -173,7 +173,7 @@ impl Evaluator<'_> {
         Ok(finding)
     }
 
-    /// Model-checks a variant within each of the [`SEARCH_BOUNDS`].
+    /// Model-checks a variant within each of the [`SEARCH_BOUNDS`]. A variant that cannot be model-checked passes.
     fn explore_fix(&self, source: &Source, variant: &Variant) -> Finding {
         let mut states = 0;
         for (timeouts, crashes) in SEARCH_BOUNDS {

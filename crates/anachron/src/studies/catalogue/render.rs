@@ -235,7 +235,7 @@ impl CatalogueResults<'_> {
         junit::document("anachron catalogue", &suites.collect::<Vec<_>>())
     }
 
-    /// Formats the results as Markdown: a table of scenarios, and one of unmet expectations.
+    /// Formats the results as Markdown: a table of scenarios, and a table of any unmet expectations and failed claims.
     pub fn markdown(&self) -> String {
         let (mut scenarios, mut unmet) =
             ("| | Scenario | Variants | Runs |\n|-|-|-|-|\n".to_owned(), String::new());

@@ -65,7 +65,7 @@ impl Matrix {
     }
 }
 
-/// Returns a result's symbol, and its label in the legend and in tooltips.
+/// Returns the symbol for a cell's status, and its label in the legend and in tooltips.
 fn appearance(status: CellStatus) -> (Mark, &'static str) {
     match status {
         CellStatus::Holds => (Mark::Holds, "holds in every run"),

@@ -23,7 +23,7 @@ pub(crate) struct StoredSweep {
     pub(crate) header: Header,
     /// The last intact checkpoint, if there is one.
     pub(crate) progress: Option<Progress>,
-    /// A description of the lines that do not match their checksum.
+    /// A description of the lines that are malformed or do not match their checksum, if there are any.
     pub(crate) corruption: Option<String>,
     /// Whether the last intact checkpoint is of kind `end`.
     has_end: bool,
@@ -228,8 +228,8 @@ fn parse_line(line: &[u8], format: Format, before: &Prefix) -> Line {
     if is_intact && is_known { Line::Checkpoint(checkpoint) } else { Line::Corrupted }
 }
 
-/// Returns the `covered` prefix of a CSV file, or `None` if it has changed. Before the first checkpoint, that
-/// is only the header row.
+/// Returns the `covered` prefix of a CSV file, or `None` if that prefix has changed. Before the first checkpoint,
+/// `covered` is `None` and only the header row is verified.
 fn verify_csv(path: &Path, covered: Option<&StoredPrefix>, header: &Header) -> io::Result<Option<Prefix>> {
     let mut reader = BufReader::with_capacity(1 << 20, File::open(path)?);
     let mut line = Vec::new();

@@ -20,7 +20,7 @@ const CHECKPOINT_BACKOFF: u32 = 50;
 
 type Log = LineWriter<BufWriter<File>>;
 
-/// A sweep file that is ready to be written and, for CSV, its state file.
+/// A sweep file that is ready to be written, together with its state file if it is a regular CSV file.
 pub(crate) struct SweepFile {
     pub(crate) format: Format,
     main: OutputFile,
@@ -182,7 +182,8 @@ impl Appender {
         write().map_err(|error| self.error(error))
     }
 
-    /// Writes the summaries. A complete file is rewritten without its checkpoints.
+    /// Writes the summaries and the `end` line. If the sweep is complete, a regular file is rewritten without its
+    /// checkpoints.
     pub(crate) fn finish(mut self, results: &Results) -> Result<(), Error> {
         let format = self.file.format;
         if !self.file.main.is_regular() || !results.is_complete() {
