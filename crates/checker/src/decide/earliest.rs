@@ -22,7 +22,7 @@
 //! Most algorithms report the earliest violation or one close to it. The search therefore cycles through
 //! three probes: the time of the reported violation, the return just before the earliest known violation, and
 //! the midpoint. An object with one violation is typically checked four times, the last time to build its
-//! counterexample. An object with n returns is checked at most 3 log n times.
+//! counterexample. An object with n returns is checked about 3 log n times in the worst case.
 
 use anachron_history::{History, Record, Timestamp};
 use anachron_sorted::SortedSet;
@@ -40,9 +40,9 @@ const WORK_LIMIT: (u64, u64) = (4, 200_000);
 
 /// A collection has many copies if each element is inserted at least this many times on average.
 const MANY_COPIES_THRESHOLD: usize = 4;
-/// The size limit for minimizing such a collection's counterexample one operation at a time. The
-/// counterexample must keep every earlier operation on its elements, so each attempt costs a search and the
-/// result is still too large to read.
+/// The size limit for minimizing a counterexample one operation at a time, if the collection has many copies.
+/// The counterexample must keep every earlier operation on its elements, so each attempt costs a search and
+/// the result is still too large to read.
 const MAX_MINIMIZED_WITH_COPIES: usize = 48;
 
 /// Checks the object with its model's algorithms, and reports the earliest violation if there are several.
@@ -84,7 +84,7 @@ fn check_unminimized(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Su
 }
 
 /// Returns the earliest return time at which a violation is certain. `evidence` lists operations of a known
-/// violation.
+/// violation. The time may be a later one if a prefix is undecided, or if `work_left` or the budget runs out.
 fn earliest_violation_time(
     subhistory: &Subhistory<'_>,
     evidence: &Counterexample,

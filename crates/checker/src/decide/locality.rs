@@ -17,9 +17,9 @@
 //! # Proof
 //!
 //! Assign each operation a time: the latest call among it and its predecessors in its subhistory's
-//! linearization. This time is not before its own call. Nor is it after its own return, because no
-//! predecessor was called after that. Sorting all operations by these times therefore respects real time and
-//! preserves the order within each subhistory.
+//! linearization. This time is not before the operation's call. Nor is it after the operation's return,
+//! because no predecessor was called after that return. Sorting all operations by these times therefore
+//! respects real time and preserves the order within each subhistory.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ pub(crate) fn split<'h>(subhistory: &Subhistory<'h>) -> Option<Vec<Subhistory<'h
     Some(groups.into_iter().map(|ids| subhistory.restrict(ids)).collect())
 }
 
-/// Returns the element that a set operation acts on.
+/// Returns the element that a set operation acts on, or `None` if it does not act on a single element.
 pub(crate) fn element(operation: &Operation) -> Option<&Value> {
     match operation {
         Operation::Add(element) | Operation::Remove(element) | Operation::Contains(element) => Some(element),
@@ -62,7 +62,8 @@ fn group_by_element(subhistory: &Subhistory<'_>) -> Option<Vec<Vec<OperationId>>
     Some(groups)
 }
 
-/// Groups the operations by connected component of the registers that they access.
+/// Groups the operations by connected component of the registers that they access. Returns `None` if an
+/// operation is not a multi-read, multi-write or transaction, or if the operations access no register at all.
 fn group_by_component(subhistory: &Subhistory<'_>) -> Option<Vec<Vec<OperationId>>> {
     let mut names: Interner<&Arc<str>> = Interner::default();
     let mut parents: Vec<usize> = Vec::new();

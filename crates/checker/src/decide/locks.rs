@@ -9,8 +9,9 @@
 //! At each step only one kind of operation can come next, so [`decide`] builds a linearization in one greedy
 //! pass, and gets stuck only if there is none. It takes O(n log n) time.
 //! - Among the enabled acquires, it places the one that returns first, and likewise for releases.
-//! - Fencing tokens (Kleppmann 2016) increase with each grant. So the next grant is the one with the smallest
-//!   token, and a release that specifies a token directly follows that token's grant.
+//! - Fencing tokens (Kleppmann 2016) increase with each *grant* (an acquire that takes effect). So the next
+//!   grant is the one with the smallest token, and a release that specifies a token directly follows that
+//!   token's grant.
 //! - An operation of unknown outcome may take effect at any time after its call, or never. It has the lowest
 //!   priority among its kind, and is placed only if the next operation cannot proceed without it.
 //!
@@ -34,7 +35,7 @@
 //! current token never passes a certain token whose operations have not all been placed. The machine rejects:
 //! - a grant that returned *t*, if a certain token lies between the current token and *t*;
 //! - a grant with an unknown token that must be greater than an upcoming certain token, or at least as great
-//!   as one that another grant returned;
+//!   as an upcoming token that another grant returned;
 //! - a release of a grant that a different release certainly ended. If no operation reveals the grant's
 //!   token, it is assumed to be the smallest possible, as in the lock's specification;
 //! - a release that specifies a token for a grant whose token is unknown, if that skips a certain token or
@@ -140,11 +141,13 @@ struct GreedyPass {
     first_unplaced: usize,
     acquires: Enabled,
     releases: Enabled,
-    /// The enabled grants, by token. `token_releases` has the enabled releases that specify a token.
+    /// The enabled acquires that returned a token, by token.
     grants: BTreeMap<i64, Vec<(u32, OperationId)>>,
+    /// The enabled releases that specify a token, by token.
     token_releases: BTreeMap<i64, Vec<(u32, OperationId)>>,
-    /// The sorted tokens of all grants. `release_tokens` has those of all releases.
+    /// The sorted tokens of all grants.
     grant_tokens: Vec<i64>,
+    /// The sorted tokens that releases specify.
     release_tokens: Vec<i64>,
     order: Vec<OperationId>,
 }
@@ -331,7 +334,8 @@ impl Specification for CertainTokens {
 /// The state machine for [`CertainTokens`], with interned states and operations.
 pub(crate) struct TokenMachine {
     machine: GenericMachine<CertainTokens>,
-    /// For each operation class, the only state in which it is valid, if there is exactly one.
+    /// For each operation class, the only state in which it is valid. This is set only for releases that
+    /// specify a granted token.
     required_states: Vec<Option<u32>>,
 }
 

@@ -9,7 +9,7 @@
 //! A read, or any operation that is valid in only one state, must follow a write of that state with no update
 //! in between. That write was called before the read returned. It also cannot have returned before the call
 //! of any update that returned before the read was called. Among those updates, the one called last gives the
-//! tightest bound.
+//! tightest bound. A read of the initial state needs no write if there is no such update.
 //!
 //! This finds garbage reads and stale reads, the most common violations in real systems, at any concurrency
 //! and in O(n log n) total time. It applies to objects such as registers, in which a state can only result

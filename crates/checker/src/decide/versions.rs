@@ -10,10 +10,10 @@
 //! `clusters`.
 //!
 //! Each value of the new register is a *version* of an original value. If some versions are still written
-//! twice, the operations on the remaining ones reveal most violations ([`Versions::written_once`]). If those
-//! are linearizable, the entire register is searched, and the versions reduce the search's branching. Without
-//! the zone test on versions, 2 of 960 generated compare-and-set registers remain undecided after 20,000
-//! configurations.
+//! more than once, the operations on the versions that are written once reveal most violations
+//! ([`Versions::written_once`]). If those operations are linearizable, the entire register is searched, and
+//! the versions reduce the search's branching. Without the zone test on versions, 2 of 960 generated
+//! compare-and-set registers remain undecided after 20,000 configurations.
 //!
 //! # Proof
 //!
@@ -44,7 +44,7 @@ const NONE: u32 = u32::MAX;
 /// A register whose values have been replaced by versions.
 pub(crate) struct Versions {
     pub(crate) machine: RegisterMachine,
-    /// One operation for each of the original register's, in the same order.
+    /// The original register's operations in the same order, with versions instead of values.
     pub(crate) operations: Vec<TimedOperation>,
     /// The number of versions.
     count: u32,
@@ -59,7 +59,7 @@ pub(crate) struct WrittenOnce {
     pub(crate) operations: Vec<TimedOperation>,
     /// The index of each operation in the full register.
     pub(crate) indices: Vec<usize>,
-    /// Whether no operation was removed.
+    /// Whether every version is written at most once, so that no operation was removed or changed.
     pub(crate) is_complete: bool,
 }
 
@@ -211,8 +211,8 @@ impl Versions {
         Self { machine: RegisterMachine::new(self.machine.initial, classes), ..self }
     }
 
-    /// Restricts the register to the versions that are written once. A violation in the result is one in the
-    /// original.
+    /// Restricts the register to the versions that are written once. A violation in the result is also a
+    /// violation in the original register.
     ///
     /// If any version is removed, so is every failed compare-and-set, because it may have observed a removed
     /// version.
@@ -257,8 +257,8 @@ impl Versions {
         }
     }
 
-    /// Returns the updates that determine which versions these operations read: the latest one before each
-    /// read.
+    /// Returns the updates that determine which versions the operations at `indices` read: for each read, the
+    /// latest-called update that returned before the read was called.
     pub(crate) fn premises(&self, indices: &[usize]) -> Vec<usize> {
         let reads = indices.iter().map(|&index| &self.operations[index]);
         let reads = reads.filter(|timed| read_value(&self.machine, timed).is_some());

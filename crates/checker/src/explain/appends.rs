@@ -1,4 +1,5 @@
-//! Detectors for strings with appends: lost appends, duplicate appends and incompatible orders.
+//! Detectors for strings with appends: lost appends, duplicate appends, incompatible orders, and reads of
+//! garbage, stale or future values.
 //!
 //! ```text
 //! append "a" ├──┤    append "b" ├──┤    r→"a" ├──┤     lost append: "b" had been appended
@@ -31,7 +32,7 @@ pub(crate) enum Split {
     Ambiguous,
 }
 
-/// Splits the value that `read` observed.
+/// Splits the value that `read` observed. Returns [`Split::Ambiguous`] if it observed no value.
 pub(crate) fn split_read(subject: &Subject<'_>, read: OperationId) -> Split {
     let Some(value) = subject.observed_value(read) else { return Split::Ambiguous };
     let string = value_text(value);
@@ -97,7 +98,7 @@ fn split_string(string: &str, bases: &SortedSet<String>, suffixes: &SortedSet<St
     }
 }
 
-/// Returns the appends of `suffix`, except those that started after `read` returned.
+/// Returns the appends of `suffix`, except those that failed or that started after `read` returned.
 pub(crate) fn appends_of(subject: &Subject<'_>, suffix: &str, read: OperationId) -> Vec<OperationId> {
     let is_match = |id: &OperationId| match &subject.record(*id).operation {
         Operation::Append(appended) => value_text(appended) == suffix && !subject.precedes(read, *id),

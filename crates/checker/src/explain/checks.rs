@@ -1,4 +1,5 @@
-//! Checks [facts](super::fact) with linear scans, independently of the detectors that propose them.
+//! Checks [facts](super::fact) about registers and strings by scanning the history, independently of the
+//! detectors that propose them.
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value};
 
@@ -25,6 +26,7 @@ pub(super) fn implies(subject: &Subject<'_>, id: OperationId, observation: &Obse
 }
 
 /// Returns whether every writer of `value` returned before `from` started, or started after `until` returned.
+/// Returns `false` if `from` or `until` is itself a writer of `value`.
 pub(super) fn no_writer_between(
     subject: &Subject<'_>,
     value: &Value,
@@ -38,8 +40,8 @@ pub(super) fn no_writer_between(
     })
 }
 
-/// Returns the value that `since` wrote or observed, if no other operation can have changed it before `at`
-/// takes effect.
+/// Returns the value that `since` wrote or observed, if `since` precedes `at` and no other operation can have
+/// changed the value before `at` takes effect.
 pub(super) fn unchanged_value<'a>(
     subject: &Subject<'a>,
     since: OperationId,
@@ -57,7 +59,8 @@ pub(super) fn unchanged_value<'a>(
     (unchanged && subject.precedes(since, at)).then_some(value)
 }
 
-/// Returns whether the operation leaves the state unchanged when the state is `value`.
+/// Returns whether the operation is an update that is known to have no effect when the state is `value`.
+/// Returns `false` for a read.
 pub(super) fn preserves(subject: &Subject<'_>, id: OperationId, value: &Value) -> bool {
     match &subject.record(id).operation {
         Operation::Write(written) => written == value,
@@ -112,7 +115,7 @@ pub(super) fn is_set_once(value: &Value, facts: &[Fact]) -> bool {
     })
 }
 
-/// Returns whether `facts` rule out that `at` observed `value`.
+/// Returns whether `facts` and the history together rule out that `at` observed `value`.
 pub(super) fn is_impossible(subject: &Subject<'_>, at: OperationId, value: &Value, facts: &[Fact]) -> bool {
     let is_initial = subject.initial() == value;
     let is_unreachable =
@@ -125,14 +128,14 @@ pub(super) fn is_impossible(subject: &Subject<'_>, at: OperationId, value: &Valu
     if !is_initial && writers.iter().all(|&writer| subject.precedes(at, writer)) {
         return true;
     }
-    // Stale read: an intervening operation implies another value, and no operation can restore this one.
+    // Stale read: an intervening operation implies another value, and no operation can have restored `value`.
     facts.iter().any(|fact| {
         let Fact::FinishedBefore { earlier: witness, later } = fact else { return false };
         if *later != at || !subject.implies_other_value(*witness, value) {
             return false;
         }
-        // Either no writer of the value lies between the witness and `at`, or all that can precede `at`
-        // returned before the only writer of the witness's value started.
+        // Either no writer of the value lies between the witness and `at`, or all of its writers that can
+        // precede `at` returned before the only writer of the witness's value started.
         no_writer_between(subject, value, *witness, at)
             || facts.iter().any(|fact| match fact {
                 Fact::OnlyMakers { value: newer, starts: false, makers: newer_writers, until: None } => {
@@ -171,7 +174,8 @@ pub(super) fn is_flip_flop(value: &Value, middle: Option<&Value>, once: bool, fa
         let Fact::InTurn(observations) = fact else { return false };
         match observations.as_slice() {
             [first, second, third] if once => {
-                // The list of writers must be complete, or limited only by the third operation.
+                // The list of writers must be complete, or omit only writers that started after the third
+                // operation returned.
                 first.1 == original
                     && is_middle(&second.1)
                     && third.1 == original
@@ -196,8 +200,8 @@ pub(super) fn is_flip_flop(value: &Value, middle: Option<&Value>, once: bool, fa
     })
 }
 
-/// Checks [`Fact::TooManyWinners`]: more operations replaced `value` than the number of times that it was
-/// set.
+/// Checks [`Fact::TooManyWinners`]: more operations replaced `value` than the number of times that it can
+/// have been set.
 pub(super) fn are_conflicting_updates(
     subject: &Subject<'_>,
     value: &Value,

@@ -1,4 +1,5 @@
-//! Counting arguments: a quantity changed by more within an interval than the operations allow.
+//! Counting arguments, which show that a quantity changed by more within an interval than the operations
+//! allow.
 //!
 //! ```text
 //! A acquires L ├──┤     B acquires L ├──┤     no release can lie between the two
@@ -20,6 +21,9 @@
 //! within the interval.
 //!
 //! `detectors` finds such facts in O(m² n) time, for m operations in the counterexample and n on the object.
+//!
+//! For a counter, a second kind of argument shows that no subset of the increments sums to the observed
+//! change.
 //!
 //! # Proof
 //!
@@ -45,7 +49,8 @@ type Bounds = [i128; 2];
 /// A bound larger than any real count.
 const UNBOUNDED: i128 = 1 << 100;
 
-/// Returns the number of permits: one for a lock, and unbounded for a reentrant lock.
+/// Returns the number of permits: the initial value for a semaphore, unbounded for a reentrant lock, and one
+/// for any other lock.
 pub(super) fn permit_count(subject: &Subject<'_>) -> i128 {
     match (subject.model(), subject.initial()) {
         (Model::Semaphore, Value::Integer(permits)) => i128::from(*permits),
@@ -133,7 +138,7 @@ impl Quantity {
             Self::Held(owner) => {
                 let (delta, [min, max]) = (hold_delta(owner.as_ref(), &record.operation), limits);
                 match delta {
-                    // Another owner holds the lock.
+                    // The operation belongs to another owner, so `owner` cannot hold the lock at this point.
                     0 => [[0, 0], [0, 0]],
                     1.. => [[min, max - delta], [min + delta, max]],
                     _ => [[min - delta, max], [min, max + delta]],
@@ -221,8 +226,8 @@ fn owner(subject: &Subject<'_>, id: OperationId) -> Value {
     }
 }
 
-/// Returns whether `acquirer` was granted the lock before the owner of `holder`, a different owner, had
-/// started to release it.
+/// Returns whether `holder` and `acquirer` are successful acquires by different owners, in that order, and
+/// `acquirer` returned before the owner of `holder` had started to release the lock.
 ///
 /// A release by another owner may still have freed the lock. The counting argument rules that out.
 pub(super) fn is_still_held(subject: &Subject<'_>, holder: OperationId, acquirer: OperationId) -> bool {
@@ -345,8 +350,8 @@ fn has_subset_sum(subject: &Subject<'_>, increments: &[OperationId], target: i12
     sums.contains(&target)
 }
 
-/// Returns the non-zero increments that must have taken effect within an interval, and the others that may
-/// have.
+/// Returns the non-zero increments that must have taken effect within an interval, and the remaining non-zero
+/// increments that may have.
 fn increments(timing: &TimeBounds<'_>, subject: &Subject<'_>, interval: Interval) -> [Vec<OperationId>; 2] {
     let is_relevant =
         |&id: &OperationId| Quantity::Count.delta(subject, id) != [0, 0] && interval.may_contain(timing, id);

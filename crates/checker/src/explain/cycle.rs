@@ -1,4 +1,4 @@
-//! Finds cycles in the ordering constraints between operations.
+//! Finds cycles in the ordering constraints between operations, and checks the facts that describe them.
 //!
 //! ```text
 //! op1 precedes op2 in real time, op2 precedes op3 because op3 read its write, op3 precedes op1 because …
@@ -32,7 +32,7 @@ use super::subject::Subject;
 use crate::CounterexampleOperation;
 use crate::transactions::Dependency;
 
-/// The maximum number of operations in the graph, because the cost is cubic.
+/// The maximum number of operations in the graph. It is limited because the search takes cubic time.
 const MAX_OPERATIONS: usize = 64;
 
 /// The maximum number of facts in a readable argument. Beyond this, the exhaustive search is reported
@@ -180,7 +180,7 @@ fn unique_source(
 struct PrecedenceGraph {
     graph: DiGraph<Point, Option<Fact>>,
     nodes: SortedMap<Point, NodeIndex>,
-    /// The source of each read, across all registers.
+    /// The [`Fact::Source`] of each read that has a unique source, across all registers.
     sources: Vec<Fact>,
 }
 
@@ -193,6 +193,7 @@ fn split_register(fact: &Fact) -> (Option<&Arc<str>>, &Fact) {
 }
 
 impl PrecedenceGraph {
+    /// Adds the edge that `fact` establishes, if any. Returns whether the edge is new.
     fn add_edge(&mut self, fact: Fact) -> bool {
         let Some((from, to)) = edge(&fact) else { return false };
         let (from, to) = (self.nodes[&from], self.nodes[&to]);
@@ -338,7 +339,7 @@ pub(crate) fn find_cycle_across(
         let node = precedence.graph.add_node(point);
         precedence.nodes.insert(point, node);
     }
-    // Add sources first, because they are more informative than a parallel real-time edge.
+    // Add the source edges first, because they are more informative than a parallel real-time edge.
     for fact in precedence.sources.clone() {
         precedence.add_edge(fact);
     }
@@ -402,6 +403,8 @@ fn infer_edges(
     inferred
 }
 
+/// Builds the argument for the cycle through `points`. Returns `None` if it needs more than [`MAX_FACTS`]
+/// facts.
 fn build_candidate(
     subject: &Subject<'_>,
     precedence: &PrecedenceGraph,

@@ -30,8 +30,9 @@ impl Detector {
     }
 }
 
-/// The detectors for registers, in priority order. Reads come before compare-and-sets, because two
-/// compare-and-sets from the same value are better explained as conflicting updates.
+/// The detectors for registers, in priority order. Anomalies of reads are tried before those of
+/// compare-and-sets, with conflicting updates in between, because two compare-and-sets from the same value
+/// are better explained as conflicting updates.
 pub(super) const REGISTER_DETECTORS: [Detector; 12] = [
     Bounded(registers::find_garbage_read),
     Bounded(registers::find_future_read),
@@ -69,7 +70,7 @@ pub(super) const APPEND_DETECTORS: [Detector; 10] = [
     Bounded(cycle::find_cycle),
 ];
 
-/// The detectors for collections.
+/// The detectors for collections other than lists.
 pub(super) const COLLECTION_DETECTORS: [Detector; 5] = [
     Bounded(elements::detectors::find_rejected_add),
     Polling(elements::detectors::find_excess_copies),
@@ -107,7 +108,8 @@ pub(super) const LEADER_DETECTORS: [Detector; 10] = [
     Bounded(cycle::find_cycle),
 ];
 
-/// Runs the detectors in order, and returns the first proposed explanation whose facts all hold.
+/// Runs the detectors in order, and returns the first proposed explanation whose facts all hold. Returns
+/// `None` if there is none, or if the budget runs out.
 pub(super) fn first_valid_explanation(
     detectors: &[Detector],
     subject: &Subject<'_>,

@@ -1,4 +1,4 @@
-//! Facts about collection elements that were removed too often, went missing or were reordered.
+//! Checks facts about collection elements that were removed too often, went missing or were reordered.
 //!
 //! ```text
 //! enqueue a ├──┤   enqueue b ├──┤   dequeue → b ├──┤     reordered: a should have come first
@@ -25,7 +25,7 @@ use super::subject::Subject;
 use crate::Model;
 use crate::object::elements;
 
-/// Returns the element that an operation inserts if it takes effect.
+/// Returns the element that an operation inserts if it takes effect. An add that returned false inserts none.
 pub(crate) fn inserted_element<'a>(subject: &Subject<'a>, id: OperationId) -> Option<&'a Value> {
     let record = subject.record(id);
     if record.outcome == Outcome::Ok(Reply::Answer(false)) {
@@ -130,6 +130,7 @@ fn implies_presence(subject: &Subject<'_>, id: OperationId, element: &Value, pre
     }
 }
 
+/// Returns whether the element may be in the initial contents, which only a list can have.
 fn may_contain_initially(subject: &Subject<'_>, element: &Value) -> bool {
     subject.model() == Model::List
         && elements(subject.initial()).is_none_or(|initial| initial.contains(element))
@@ -145,8 +146,8 @@ fn inserts_of(subject: &Subject<'_>, element: &Value, until: Option<OperationId>
         .collect()
 }
 
-/// Returns whether `present`, which `insert` added, must be removed before `at` can remove `removed`, which
-/// one of `inserts` added.
+/// Returns whether the element `present` must be removed before the operation `at` can remove the element
+/// `removed`. `insert` is the insertion of `present`, and `inserts` are the possible insertions of `removed`.
 fn must_be_removed_first(
     subject: &Subject<'_>,
     (insert, present): (OperationId, &Value),

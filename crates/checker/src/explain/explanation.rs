@@ -37,7 +37,8 @@ pub struct Explanation {
     pub sentences: Vec<Sentence>,
     /// The operations that the sentences refer to, by call time. The first is `op1`, the second `op2`.
     pub numbered: Vec<OperationId>,
-    /// The number of anomalous results in the entire history, if [requested](Self::with_extent).
+    /// The number and time span of the anomalous results in the entire history, if
+    /// [requested](Self::with_extent).
     pub extent: Option<Extent>,
 }
 
@@ -47,7 +48,7 @@ impl Explanation {
         all_hold(subject, self.sentences.iter().map(|sentence| &sentence.facts))
     }
 
-    /// Returns the name of the anomaly, with which the headline starts: `Stale read`.
+    /// Returns the anomaly title that starts the headline, such as `Stale read`.
     ///
     /// This is the [title of the kind](AnomalyKind::title), unless the history identifies a more specific
     /// anomaly, such as a Kafka poll that skips messages.

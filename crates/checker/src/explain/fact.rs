@@ -44,7 +44,8 @@ pub enum Observation {
 pub enum Exclusion {
     /// The writer started after the read returned.
     BeganAfter,
-    /// This operation lies between the writer and the read in real time, and observed or wrote another value.
+    /// The value was overwritten: the given operation lies between the writer and the read in real time, and
+    /// implies that the object had another value.
     Replaced(OperationId),
 }
 
@@ -100,8 +101,8 @@ pub enum Fact {
         /// The operations.
         attempts: Vec<OperationId>,
     },
-    /// These values are unreachable: none is the initial value, and every writer of one of them requires one
-    /// of them to be present already.
+    /// These values are unreachable: none is the initial value, and each can be written only by a
+    /// compare-and-set that expects a value from the same list.
     NeverMade {
         /// The values.
         values: Vec<Value>,
@@ -144,11 +145,12 @@ pub enum Fact {
         /// The second value.
         second: Value,
     },
-    /// Conclusion: more compare-and-sets replaced a value than the number of times that it can have been set.
+    /// Conclusion: more conditional updates replaced a value than the number of times that it can have been
+    /// set.
     TooManyWinners {
         /// The value.
         value: Value,
-        /// The compare-and-sets.
+        /// The successful conditional updates, such as compare-and-sets or claims.
         winners: Vec<OperationId>,
     },
     /// Every operation that can overwrite the string returned before `append` started, or started after
@@ -208,15 +210,16 @@ pub enum Fact {
         /// The other possible sources, each with the reason for excluding it.
         excluded: Vec<(Point, Exclusion)>,
     },
-    /// A write that precedes a read also precedes the read's source, because no write comes between those
-    /// two.
+    /// A write that precedes a read also precedes the read's source, because no write comes between a source
+    /// and its read.
     BeforeSource {
         /// A path of ordering constraints from the write to the read.
         path: Vec<Point>,
         /// The source of the read.
         source: Point,
     },
-    /// A write that follows a read's source also follows the read, because no write comes between those two.
+    /// A write that follows a read's source also follows the read, because no write comes between a source
+    /// and its read.
     AfterRead {
         /// A path of ordering constraints from the source to the write.
         path: Vec<Point>,

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! op1  ├──┤                    between op1 and op3:
-//! op2        ├──┤              op2 must
+//! op2        ├──┤              op2 must lie in the interval
 //! op3               ├──┤
-//! op4           ├────────┤     op4 may
+//! op4           ├────────┤     op4 may lie in the interval
 //! ```
 //!
 //! An endpoint is the start of the history, the position just before or after an operation, or the time of an
@@ -53,6 +53,7 @@ pub struct Interval {
 /// releases that specify a token.
 pub(super) struct TimeBounds<'s> {
     subject: &'s Subject<'s>,
+    /// The earliest and latest time of each operation whose bounds are derived from fencing tokens.
     by_token: BTreeMap<OperationId, (Timestamp, Option<Timestamp>)>,
 }
 

@@ -65,7 +65,7 @@ fn precedes(subject: &Subject<'_>, a: CounterexampleOperation, b: OperationId) -
 /// counterexample's other operations take as arguments.
 ///
 /// A counterexample keeps all operations on some elements, so any other elements in a read must be ignored.
-/// Returns an empty list if no read contains other elements.
+/// Returns an empty list, which means no restriction, for other models or if no read contains other elements.
 fn element_filter(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) -> Vec<Value> {
     if !matches!(subject.model(), Model::Set | Model::Multiset | Model::List) {
         return Vec::new();
@@ -322,7 +322,8 @@ pub(crate) fn summary(subject: &Subject<'_>, counterexample: &[CounterexampleOpe
     Candidate { kind: AnomalyKind::NoOrder, headline, sentences }
 }
 
-/// Runs the search and describes its result. Returns `None` if the search finds a linearization.
+/// Runs the search and describes its result. Returns `None` if the search finds a linearization, and only a
+/// [`summary`] if the budget runs out.
 pub(crate) fn explain(
     subject: &Subject<'_>,
     counterexample: &[CounterexampleOperation],

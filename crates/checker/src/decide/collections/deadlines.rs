@@ -1,7 +1,8 @@
-//! Checks whether the pending removes can meet every value's removal deadline.
+//! Tracks the deadline by which each value must be removed, and checks whether the pending removes can meet
+//! all of the deadlines.
 //!
-//! Each value needs a separate remove that was called by its deadline. Assigning the earliest call to the
-//! earliest deadline is optimal, because an earlier remove can always substitute for a later one.
+//! Each value with a deadline needs a separate remove that was called by its deadline. Assigning the earliest
+//! call to the earliest deadline is optimal, because an earlier remove can always substitute for a later one.
 
 use std::collections::BTreeMap;
 

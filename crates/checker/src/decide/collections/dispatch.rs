@@ -12,12 +12,13 @@ use crate::{Budget, Model, Subhistory};
 pub(crate) enum ObjectVerdict {
     /// A linearization.
     Linearizable(Vec<OperationId>),
-    /// Operations that are not linearizable, regardless of what the others did.
+    /// Operations that are not linearizable, regardless of what the rest of the history contains.
     Contradiction(Vec<OperationId>),
 }
 
-/// Checks a queue, stack or priority queue. Returns `None` if no specialized algorithm is conclusive, or if
-/// the budget runs out while matching duplicate values.
+/// Checks a queue, stack or priority queue. Returns `None` if the model is a different one, the subhistory
+/// contains a `drain`, the specialized algorithm is inconclusive, or the budget runs out while matching
+/// duplicate values.
 pub(crate) fn decide(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Option<ObjectVerdict> {
     let (check, removal_order): (CheckFn, RemovalOrder) = match subhistory.model {
         Model::Queue => (super::queue, RemovalOrder::Fifo),
@@ -56,7 +57,8 @@ pub(crate) fn decide(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Op
     })
 }
 
-/// Converts the operations to events with interned values.
+/// Converts the operations to events with interned values. For a priority queue, ranks the values in
+/// ascending order.
 fn events(subhistory: &Subhistory<'_>) -> Vec<Event> {
     let mut elements: Interner<&Value> = Interner::default();
     let mut events: Vec<Event> = Vec::with_capacity(subhistory.ids.len());

@@ -15,8 +15,9 @@
 //!   cannot remove the lower of two copies first if both were present before either was removed.
 //! - *Backtracking.* Each value starts with its most likely matching. A contradiction that involves no
 //!   duplicated value holds under every matching. Otherwise, every matching of one value in the contradiction
-//!   is tried while the others stay the same, stopping early at a contradiction that does not involve that
-//!   value. The union of all these contradictions proves that the history is not linearizable.
+//!   is tried while the matchings of the other values stay the same, stopping early at a contradiction that
+//!   does not involve that value. The union of all these contradictions proves that the history is not
+//!   linearizable.
 //!
 //! If a value has many overlapping copies, this gives up after a few attempts and the caller falls back to
 //! the general search.
@@ -36,7 +37,7 @@ const MAX_MATCHINGS: usize = 24;
 const MAX_PAIRS: usize = 4_000;
 /// The limit on operations visited in total, while both enumerating and checking matchings.
 const MAX_WORK: usize = 20_000_000;
-/// Comparisons of copies between two polls of the budget.
+/// The number of comparisons between copies after which the budget is polled.
 const COMPARISONS_PER_POLL: usize = 100_000;
 
 /// The order in which a collection removes copies of one value.
@@ -57,8 +58,8 @@ struct Copies {
 /// For each remove of a value, the index of its insert among that value's inserts.
 type Matching = Vec<usize>;
 
-/// Checks a collection with duplicate values. Returns `None` if there are too many matchings, `check` is
-/// inconclusive, or the budget requests a stop.
+/// Checks a collection with duplicate values. Returns `None` if there are too many matchings, a work limit is
+/// reached, `check` is inconclusive, or the budget requests a stop.
 pub(super) fn decide(
     events: &[Event],
     removal_order: RemovalOrder,
@@ -288,7 +289,8 @@ fn comes_first(first: &Event, second: &Event) -> bool {
 }
 
 impl MatchingSearch<'_, '_> {
-    /// Enumerates the matchings that extend `matching`. Returns `false` if it stopped at a limit.
+    /// Enumerates the matchings that extend `matching`. Returns `false` if it stopped early, because it
+    /// reached a limit or the budget requested a stop.
     fn extend(&mut self, matching: &mut Matching) -> bool {
         let Some(&remove) = self.removes.get(matching.len()) else {
             if self.found.len() == self.limit {
@@ -337,17 +339,18 @@ impl MatchingSearch<'_, '_> {
     }
 
     /// Returns whether matching the next remove to `insert` would overtake an earlier copy whose insert
-    /// completed and which no remove has taken yet.
+    /// completed and which no remove has taken yet. Always returns `false` unless `is_strict_fifo` is set and
+    /// that remove can be assumed to precede all remaining removes.
     fn skips_earlier_copy(&self, matching: &Matching, insert: usize) -> bool {
         let remove = self.removes[matching.len()];
-        let is_stuck = |&other: &usize| {
+        let is_skipped = |&other: &usize| {
             self.inserts[other].returned.is_some()
                 && comes_first(self.inserts[other], self.inserts[insert])
                 && !self.is_matched[other]
         };
         self.is_strict_fifo
             && self.removes[matching.len() + 1..].iter().all(|later| comes_first(remove, later))
-            && (0..insert).any(|other| is_stuck(&other))
+            && (0..insert).any(|other| is_skipped(&other))
     }
 
     /// Returns whether two `(insert, remove)` pairs can be in the same matching.

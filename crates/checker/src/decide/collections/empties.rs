@@ -3,8 +3,8 @@
 //! The point must lie within the operation's interval, at a time when none of the values that are known to be
 //! removed is certainly present. In addition, each other value whose insert has returned by then needs a
 //! separate pending remove that has been called by then. The sets of such values and removes only grow over
-//! time, so comparing their sizes is sufficient. `queue` proves that each empty remove can choose its point
-//! independently.
+//! time, so comparing their sizes is sufficient. The `queue` module proves that each empty remove can choose
+//! its point independently.
 
 use super::intervals::{IntervalUnion, minimal_cover};
 use super::lifetime::{Lifetime, NEVER};
@@ -81,6 +81,7 @@ pub(super) fn find_points(
     collection.empties.iter().enumerate().map(find_point).collect()
 }
 
+/// Returns the times at which some value that is known to be removed is certainly present.
 fn removed_union(lifetimes: &[Lifetime]) -> IntervalUnion {
     IntervalUnion::new(
         lifetimes
@@ -107,7 +108,7 @@ pub(super) fn contradiction(
         return RawVerdict::Blocked(contradiction, Item::Empty(index));
     }
     // It suffices to take one more unremoved value than there are pending removes, plus a minimal cover of
-    // each interval in which the other values are present.
+    // each interval in which a value that is known to be removed is certainly present.
     let mut unremoved: Vec<&Lifetime> = lifetimes.iter().filter(|value| value.is_unremoved()).collect();
     anachron_sorted::by_key(&mut unremoved, |value| value.insert_return);
     unremoved.truncate(removes + 1);

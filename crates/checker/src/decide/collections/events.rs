@@ -30,8 +30,7 @@ pub enum Action {
 pub struct Event {
     /// The operation's ID.
     pub id: OperationId,
-    /// The operation's kind and result. A remove that never returned is treated as pending regardless of this
-    /// field.
+    /// The operation's kind and result. A `Remove` or `Empty` that never returned is treated as `Pending`.
     pub action: Action,
     /// The time of the call.
     pub call: i64,

@@ -1,5 +1,5 @@
-//! Tests with small histories that can be checked by hand, and with large ones that each stress one
-//! dimension.
+//! Tests with small histories that can be checked by hand, and with large ones that are deeply nested, long
+//! or highly concurrent.
 
 use anachron_vocabulary::OperationId;
 
@@ -39,7 +39,7 @@ fn expect_contradiction(discipline: Discipline, collection: &Collection) -> Cont
     }
 }
 
-fn minimal(elements: &[usize], empties: &[usize], pending: &[usize]) -> Contradiction {
+fn minimal_contradiction(elements: &[usize], empties: &[usize], pending: &[usize]) -> Contradiction {
     let [elements, empties, pending] = [elements, empties, pending].map(<[usize]>::to_vec);
     Contradiction { elements, empties, pending, minimal: true }
 }
@@ -52,15 +52,15 @@ fn is_linearizable(discipline: Discipline, collection: &Collection) -> bool {
 fn queue_rejects_reordered_removes() {
     // Insert 0, insert 1, remove 1, remove 0. Value 2 is unrelated.
     let crossed = [((0, 1), Some((6, 7))), ((2, 3), Some((4, 5))), ((8, 8), None)];
-    assert_eq!(expect_contradiction(Queue, &collection_of(&crossed)), minimal(&[0, 1], &[], &[]));
+    assert_eq!(expect_contradiction(Queue, &collection_of(&crossed)), minimal_contradiction(&[0, 1], &[], &[]));
     assert!(is_linearizable(Stack, &collection_of(&crossed)));
-    assert_eq!(expect_contradiction(PriorityQueue, &collection_of(&crossed)), minimal(&[0, 1], &[], &[]));
+    assert_eq!(expect_contradiction(PriorityQueue, &collection_of(&crossed)), minimal_contradiction(&[0, 1], &[], &[]));
 }
 
 #[test]
 fn stack_rejects_fifo_order() {
     let fifo = [((0, 1), Some((4, 5))), ((2, 3), Some((6, 7)))];
-    assert_eq!(expect_contradiction(Stack, &collection_of(&fifo)), minimal(&[0, 1], &[], &[]));
+    assert_eq!(expect_contradiction(Stack, &collection_of(&fifo)), minimal_contradiction(&[0, 1], &[], &[]));
     assert!(
         is_linearizable(Queue, &collection_of(&fifo))
             && is_linearizable(PriorityQueue, &collection_of(&fifo))
@@ -71,7 +71,7 @@ fn stack_rejects_fifo_order() {
 fn rejects_remove_before_insert() {
     let early = [((0, 9), Some((1, 9))), ((5, 6), Some((2, 4)))];
     for discipline in Discipline::ALL {
-        assert_eq!(expect_contradiction(discipline, &collection_of(&early)), minimal(&[1], &[], &[]));
+        assert_eq!(expect_contradiction(discipline, &collection_of(&early)), minimal_contradiction(&[1], &[], &[]));
     }
 }
 
@@ -84,7 +84,7 @@ fn empty_remove_requires_gap() {
         collection.empties = vec![empty(2, 11)];
         // For a stack, this is a violation even without the empty remove.
         let expected =
-            if discipline == Stack { minimal(&[0, 1], &[], &[]) } else { minimal(&[0, 1, 2], &[0], &[]) };
+            if discipline == Stack { minimal_contradiction(&[0, 1], &[], &[]) } else { minimal_contradiction(&[0, 1, 2], &[0], &[]) };
         assert_eq!(expect_contradiction(discipline, &collection), expected);
         collection.empties = vec![empty(2, 12)];
         assert_eq!(is_linearizable(discipline, &collection), discipline != Stack);
@@ -97,11 +97,11 @@ fn pending_remove_explains_lost_value() {
     let lost = [((0, 1), None), ((2, 3), Some((4, 5)))];
     for discipline in [Queue, PriorityQueue] {
         let mut collection = collection_of(&lost);
-        assert_eq!(expect_contradiction(discipline, &collection), minimal(&[0, 1], &[], &[]));
+        assert_eq!(expect_contradiction(discipline, &collection), minimal_contradiction(&[0, 1], &[], &[]));
         collection.pending = vec![pending(6)];
         assert_eq!(
             expect_contradiction(discipline, &collection),
-            minimal(&[0, 1], &[], &[]),
+            minimal_contradiction(&[0, 1], &[], &[]),
             "called too late"
         );
         collection.pending = vec![pending(5)];
@@ -112,14 +112,14 @@ fn pending_remove_explains_lost_value() {
     for discipline in [Queue, PriorityQueue] {
         let mut collection = collection_of(&two_lost);
         collection.pending = vec![pending(0), pending(6)];
-        assert_eq!(expect_contradiction(discipline, &collection), minimal(&[0, 1, 2], &[], &[0]));
+        assert_eq!(expect_contradiction(discipline, &collection), minimal_contradiction(&[0, 1, 2], &[], &[0]));
     }
     // In a stack, it is the later value that must have been removed.
     let buried = [((0, 1), Some((4, 5))), ((2, 3), None)];
     let mut collection = collection_of(&buried);
-    assert_eq!(expect_contradiction(Stack, &collection), minimal(&[0, 1], &[], &[]));
+    assert_eq!(expect_contradiction(Stack, &collection), minimal_contradiction(&[0, 1], &[], &[]));
     collection.pending = vec![pending(6)];
-    assert_eq!(expect_contradiction(Stack, &collection), minimal(&[0, 1], &[], &[]), "called too late");
+    assert_eq!(expect_contradiction(Stack, &collection), minimal_contradiction(&[0, 1], &[], &[]), "called too late");
     collection.pending = vec![pending(5)];
     assert!(is_linearizable(Stack, &collection), "just in time");
 }

@@ -65,8 +65,8 @@ pub(super) fn tighten(collection: &Collection) -> Option<Result<Vec<Lifetime>, C
     for (index, element) in collection.elements.iter().enumerate() {
         let insert = element.insert;
         let removed = element.remove.map_or((NEVER, NEVER), |remove| (remove.call, remove.returned));
-        let inserted = insert.returned.unwrap_or(insert.call);
-        if !both_in_range(insert.call, inserted)
+        let return_or_call = insert.returned.unwrap_or(insert.call);
+        if !both_in_range(insert.call, return_or_call)
             || element.remove.is_some_and(|remove| !both_in_range(remove.call, remove.returned))
         {
             return None;

@@ -1,9 +1,9 @@
 //! Minimizes a contradiction by dropping values and empty removes.
 //!
 //! By the projection lemma (see the parent module), a linearizable history stays linearizable when an item
-//! (all operations on one value, or one empty remove) is dropped. An item that cannot be dropped now
-//! therefore cannot be dropped from a smaller set either, so one pass over single items is enough. Larger
-//! chunks are tried first for speed (delta debugging: Zeller and Hildebrandt 2002).
+//! (all operations on one value, or one empty remove) is dropped. An item that a contradiction needs is
+//! therefore also needed by every smaller contradiction within it, so one pass over single items is enough.
+//! Larger chunks are tried first for speed (delta debugging: Zeller and Hildebrandt 2002).
 
 use anachron_vocabulary::OperationId;
 
@@ -16,7 +16,8 @@ pub(super) enum RawVerdict {
     /// Items that are not linearizable, regardless of what the collection's pending removes did.
     Contradiction(Contradiction),
     /// A contradiction that consists of one blocked item and a minimal cover of its interval by the values
-    /// that block it.
+    /// that block it. An item is *blocked* if its remove cannot take effect at any point in its interval,
+    /// because some other value is certainly present there.
     Blocked(Contradiction, Item),
 }
 
@@ -120,13 +121,15 @@ impl Minimizer<'_> {
         Some((self.decide)(&self.collection.project(&subset))?.lift(&subset))
     }
 
-    /// Returns whether `subset` has a value that a pending remove may have taken.
+    /// Returns whether `subset` has a value that no completed remove returned, so that a pending remove, if
+    /// there is one, may have taken it.
     fn needs_pending(&self, subset: &Contradiction) -> bool {
         subset.elements.iter().any(|&index| self.collection.elements[index].remove.is_none())
     }
 
-    /// Returns the pending removes that were called no later than the last return in `subset`. Later ones
-    /// come after all of its operations in every linearization, and cannot affect them.
+    /// Returns the pending removes that were called no later than the last return in `subset`. Later pending
+    /// removes come after all completed operations of `subset` in every linearization, and cannot affect
+    /// them.
     fn relevant_removes(&self, subset: &Contradiction) -> Vec<usize> {
         let element_end = |&index: &usize| {
             let element = &self.collection.elements[index];

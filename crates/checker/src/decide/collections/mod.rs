@@ -32,10 +32,10 @@
 //!   outcome is bounded in the same way if its value was removed, and is omitted otherwise.
 //! - **Presence.** A value is *certainly present* strictly between the return of its insert and the call of
 //!   its remove. A *gap* is an instant at which no value is certainly present. The collection can be empty at
-//!   a gap, so the history can be cut there: values whose remove has been called go before the cut, and the
-//!   others after it. A value that could go on either side (its insert has not yet returned) is inserted and
-//!   removed at the gap itself. Clamping the linearization points of each side to the gap keeps them within
-//!   their intervals, so the history is linearizable if and only if both sides are.
+//!   a gap, so the history can be cut there: values whose remove has been called go before the cut, and all
+//!   other values go after it. A value that could go on either side (its insert has not yet returned) is
+//!   inserted and removed at the gap itself. Clamping the linearization points of each side to the gap keeps
+//!   them within their intervals, so the history is linearizable if and only if both sides are.
 
 mod deadlines;
 mod dispatch;
@@ -128,8 +128,8 @@ pub enum CollectionVerdict {
 
 /// A subset of a collection's values and empty removes that is not linearizable.
 ///
-/// It includes the pending removes that could have removed one of its values, although no outcome of theirs
-/// resolves the contradiction. Every other pending remove was called after all listed operations had
+/// It includes the pending removes that could have removed one of its values, although the contradiction
+/// holds whatever those removes did. Every other pending remove was called after all listed operations had
 /// returned, or cannot have removed any of these values.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Contradiction {

@@ -77,7 +77,7 @@ fn brute_force(discipline: Discipline, events: &[Event]) -> bool {
 
 /// Asserts that `order` is a linearization: valid, complete, free of duplicates and consistent with real
 /// time.
-fn verify(discipline: Discipline, events: &[Event], order: &[OperationId]) {
+fn assert_linearization(discipline: Discipline, events: &[Event], order: &[OperationId]) {
     let by_id = |id: OperationId| {
         events.iter().find(|event| event.id == id).expect("the order lists only operations of the history")
     };
@@ -124,6 +124,8 @@ struct Tally {
     build_errors: u64,
 }
 
+/// Asserts that the algorithm agrees with the brute-force search and that its linearization or contradiction
+/// is valid, and counts the result in `tally`.
 fn compare_with_brute_force(discipline: Discipline, events: &[Event], tally: &mut Tally) {
     let expected = brute_force(discipline, events);
     let context = || format!("{discipline:?} {events:#?}");
@@ -141,7 +143,7 @@ fn compare_with_brute_force(discipline: Discipline, events: &[Event], tally: &mu
     match discipline.decide(&collection) {
         Some(CollectionVerdict::Order(order)) => {
             assert!(expected, "{}", context());
-            verify(discipline, events, &order);
+            assert_linearization(discipline, events, &order);
             tally.linearizable += 1;
         }
         Some(CollectionVerdict::Clash(contradiction)) => {
@@ -197,7 +199,7 @@ fn compare_with_brute_force(discipline: Discipline, events: &[Event], tally: &mu
 /// Returns the number of histories to test per discipline: `ANACHRON_COLLECTIONS` if it is set, or else
 /// `default` scaled by `cases`.
 #[allow(clippy::disallowed_methods)] // a test may read its environment
-fn rounds(default: u64) -> u64 {
+fn round_count(default: u64) -> u64 {
     let setting = std::env::var("ANACHRON_COLLECTIONS").ok();
     setting.map_or_else(
         || cases(default),
@@ -207,7 +209,7 @@ fn rounds(default: u64) -> u64 {
 
 #[test]
 fn random_operations_agree_with_brute_force() {
-    let rounds = rounds(40_000);
+    let rounds = round_count(40_000);
     for discipline in Discipline::ALL {
         let mut tally = Tally::default();
         let mut rng = TestRng::new(20_250_922);
@@ -230,7 +232,7 @@ fn random_operations_agree_with_brute_force() {
 
 #[test]
 fn small_workloads_agree_with_brute_force() {
-    let rounds = rounds(20_000);
+    let rounds = round_count(20_000);
     for discipline in Discipline::ALL {
         let mut tally = Tally::default();
         for seed in 0..rounds {
@@ -268,7 +270,7 @@ fn small_workloads_agree_with_brute_force() {
 
 #[test]
 fn duplicates_agree_with_brute_force() {
-    let rounds = rounds(20_000);
+    let rounds = round_count(20_000);
     let algorithms: [(Discipline, RemovalOrder, CheckFn); 3] = [
         (Discipline::Queue, RemovalOrder::Fifo, super::queue),
         (Discipline::Stack, RemovalOrder::Lifo, super::stack),
@@ -313,7 +315,7 @@ fn duplicates_agree_with_brute_force() {
             match duplicates::decide(&events, removal_order, check, &mut Budget::default()) {
                 Some(ObjectVerdict::Linearizable(order)) => {
                     assert!(expected, "{}", context());
-                    verify(discipline, &events, &order);
+                    assert_linearization(discipline, &events, &order);
                     tally.linearizable += 1;
                 }
                 Some(ObjectVerdict::Contradiction(ids)) => {
@@ -407,7 +409,7 @@ fn large_workloads_are_linearizable() {
             let Some(CollectionVerdict::Order(order)) = verdict else {
                 panic!("{discipline:?}, {unknown_permille} ‰ unknown, seed {seed}: {verdict:?}");
             };
-            verify(discipline, &events, &order);
+            assert_linearization(discipline, &events, &order);
         }
     }
 }
@@ -433,7 +435,7 @@ fn injected_violations_have_small_contradictions() {
                             "{discipline:?} {corruption:?} {seed}"
                         );
                     }
-                    Some(CollectionVerdict::Order(order)) => verify(discipline, &events, &order),
+                    Some(CollectionVerdict::Order(order)) => assert_linearization(discipline, &events, &order),
                     None => panic!("undecided, although no remove is pending"),
                 }
             }

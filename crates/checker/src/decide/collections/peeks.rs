@@ -1,13 +1,13 @@
-//! Inserts peeks into a linearization of the other operations.
+//! Inserts the peeks of a collection into a linearization of its inserts and removes.
 //!
 //! ```text
 //! order: enqueue a, enqueue b, dequeue → a      peek → b goes at the end
 //! ```
 //!
-//! A peek changes nothing, so if the other operations are not linearizable, neither is the entire history.
+//! A peek changes nothing, so if the inserts and removes are not linearizable, neither is the entire history.
 //! Otherwise each peek takes the earliest position that real time allows and at which its result is the next
-//! element to be removed. If a peek has no such position, a different linearization might have one, so the
-//! caller falls back to the general search.
+//! element to be removed (or null, if the collection is empty there). If a peek has no such position, a
+//! different linearization might have one, so the caller falls back to the general search.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -50,8 +50,8 @@ pub(super) fn insert_peeks(subhistory: &Subhistory<'_>, order: &[OperationId]) -
     }
     peeks.sort_unstable();
     let mut peeks_at: SortedMap<usize, Vec<OperationId>> = SortedMap::new();
-    // The placed peeks that may overlap the current one, by return time, and the last position among those
-    // that precede it.
+    // `active` holds the placed peeks that may overlap the current one, ordered by return time. `floor` is
+    // the last position of any peek that returned before the current one was called.
     let (mut active, mut floor) = (BinaryHeap::new(), 0);
     for (call, end, id) in peeks {
         while let Some(&Reverse((returned, position))) = active.peek()
@@ -81,7 +81,8 @@ pub(super) fn insert_peeks(subhistory: &Subhistory<'_>, order: &[OperationId]) -
     Some(merged)
 }
 
-/// Maps each value to the ascending positions in `order` at which a peek would return it.
+/// Maps each value to the ascending positions in `order` at which a peek would return it. Null maps to the
+/// positions at which the collection is empty.
 fn peek_positions<'h>(
     model: Model,
     order: impl Iterator<Item = &'h Record>,

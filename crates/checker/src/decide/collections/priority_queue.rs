@@ -25,19 +25,19 @@
 //! of its remove if that is earlier. Operations at the same instant are ordered as follows: removes by rank,
 //! each directly after its own insert if that shares the instant, then empty removes, then the other inserts.
 //!
-//! Now let w, or an empty result, be returned by a remove at t, and let u be smaller. Since t is a gap of u,
-//! there are two cases. If u's insert returns at or after t, its point is also at or after t, unless u's
-//! remove follows immediately. If u's remove was called by t, its point is at or before t. In both cases u is
-//! absent when w is removed.
+//! Now let a remove at t return w, and let u be a smaller value (or any value, if w is the empty result).
+//! Since t is a gap of u, there are two cases. If u's insert returns at or after t, its point is also at or
+//! after t, unless u's remove follows immediately. If u's remove was called by t, its point is at or before
+//! t. In both cases u is absent when w is removed.
 //!
 //! **Pending removes.** If there are any, gaps ignore the values whose insert succeeded and that are not
-//! known to be removed. But a point is never chosen after more of those inserts have returned than at the
-//! first possible gap. So a value that needs a pending remove here needs one in every linearization. Its
-//! deadline is the first point of a larger value or an empty remove after its insert returned, and removing
-//! it then blocks no other value. The earliest call is assigned to the earliest deadline. If that fails, the
-//! deadlines are relaxed to the latest points that any linearization could choose. If it still fails, the
-//! history is not linearizable. Otherwise a different choice of points might succeed, and the result is
-//! inconclusive.
+//! known to be removed. However, each point is chosen so that no more of those inserts have returned by then
+//! than by the first possible gap. So a value that needs a pending remove here needs one in every
+//! linearization. Its deadline is the first point of a larger value or an empty remove after its insert
+//! returned, and removing it then blocks no other value. The earliest call is assigned to the earliest
+//! deadline. If that fails, the deadlines are relaxed to the latest points that any linearization could
+//! choose. If it still fails, the history is not linearizable. If only the relaxed deadlines can be met, a
+//! different choice of points might succeed, and the result is inconclusive.
 
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -77,7 +77,7 @@ pub(super) fn decide(collection: &Collection) -> Option<RawVerdict> {
 }
 
 /// Splits values that are sorted by rank into runs of equal rank, each with its start index.
-fn runs(lifetimes: &[Lifetime]) -> impl DoubleEndedIterator<Item = (usize, &[Lifetime])> {
+fn equal_rank_runs(lifetimes: &[Lifetime]) -> impl DoubleEndedIterator<Item = (usize, &[Lifetime])> {
     let mut first = 0;
     let runs: Vec<(usize, &[Lifetime])> = lifetimes
         .chunk_by(|a, b| a.rank == b.rank)
@@ -107,7 +107,7 @@ fn windows(lifetimes: &[Lifetime], has_pending: bool) -> Result<Vec<Window>, usi
     // The insert return times of the smaller values that a pending remove may have taken.
     let mut unremoved: BTreeSet<i64> = BTreeSet::new();
     let mut windows = vec![Window { earliest: NEVER, latest: NEVER, chosen: NEVER }; lifetimes.len()];
-    for (first, run) in runs(lifetimes) {
+    for (first, run) in equal_rank_runs(lifetimes) {
         for (index, value) in (first..).zip(run).filter(|(_, value)| !value.is_unremoved()) {
             let earliest = smaller.first_gap(value.remove_call);
             if earliest > value.remove_return {
@@ -134,8 +134,8 @@ fn windows(lifetimes: &[Lifetime], has_pending: bool) -> Result<Vec<Window>, usi
 /// Builds the contradiction for a value that is blocked by smaller ones throughout its remove's interval.
 fn blocked_contradiction(collection: &Collection, lifetimes: &[Lifetime], index: usize) -> RawVerdict {
     let value = &lifetimes[index];
-    // If a pending remove may have taken the unremoved values, the other values cover the interval by
-    // themselves.
+    // If a pending remove may have taken the unremoved values, the values that are known to be removed cover
+    // the interval by themselves.
     let is_blocking = |other: &&Lifetime| {
         other.rank < value.rank && (collection.pending.is_empty() || !other.is_unremoved())
     };
@@ -156,7 +156,7 @@ fn choose_points(
     let mut larger: BTreeSet<i64> = empties.iter().map(|point| point.chosen).collect();
     let mut points = vec![NEVER; lifetimes.len()];
     let mut needs_remove = Vec::new();
-    for (first, run) in runs(lifetimes).rev() {
+    for (first, run) in equal_rank_runs(lifetimes).rev() {
         for (index, value) in (first..).zip(run) {
             if value.is_unremoved() {
                 let deadline = larger.range((Excluded(value.insert_return), Unbounded)).next();
@@ -208,7 +208,7 @@ fn latest_deadlines(
         larger.add(point.earliest, empty.returned);
     }
     let mut deadlines = Vec::new();
-    for (first, run) in runs(lifetimes).rev() {
+    for (first, run) in equal_rank_runs(lifetimes).rev() {
         let is_unremoved = |&(index, _): &(usize, &Lifetime)| windows[index].earliest == NEVER;
         let unremoved = (first..).zip(run).filter(is_unremoved);
         deadlines.extend(unremoved.filter_map(|(_, value)| larger.get(value.insert_return)));
@@ -219,7 +219,7 @@ fn latest_deadlines(
     deadlines
 }
 
-/// Returns all operations sorted by linearization point.
+/// Returns the operations that took effect, sorted by linearization point.
 fn linearize(
     collection: &Collection,
     lifetimes: &[Lifetime],

@@ -22,29 +22,29 @@
 //! called, or a's remove returned before b's was called. A value that is never removed counts as removed
 //! after all others. Repeatedly take a value that no remaining value must precede.
 //!
-//! Suppose that none can be taken. Let u be the remaining value whose insert returns first, and w the one
-//! whose remove returns first. Then every remaining value has its insert called after u's returned, or its
-//! remove called after w's returned. This includes u and w themselves, so w → u by their removes and u → w by
-//! their inserts, and they are crossed.
+//! Suppose that none can be taken. Let u be the remaining value whose insert returns first, and w the
+//! remaining value whose remove returns first. Then for every remaining value, either its insert was called
+//! after u's insert returned, or its remove was called after w's remove returned. This includes u and w
+//! themselves, so w → u by their removes and u → w by their inserts, and they are crossed.
 //!
-//! Otherwise the process orders all values. Linearize each insert at the latest call among the inserts up to
-//! it in that order, and each remove likewise. Both points are within their intervals, because no earlier
-//! value has to follow this one, and both are non-decreasing along the order. The result is a valid queue
-//! history, and is the linearization returned.
+//! Otherwise the process orders all values. Linearize each insert at the latest call among that insert and
+//! the inserts before it in that order, and each remove likewise. Both points are within their intervals,
+//! because no earlier value has to follow this one, and both are non-decreasing along the order. The result
+//! is a valid queue history, and is the linearization returned.
 //!
 //! **Pending removes.** Let U be the values whose insert succeeded and that are not known to be removed. If
 //! the insert of such a value returned before the insert of a removed value w was called, it was removed
 //! before w, by a pending remove called no later than the return of w's remove. The same holds for an empty
 //! remove at time t, with a call no later than t. So it is necessary that the values of U whose insert
-//! returned before w's was called do not outnumber the pending removes called by the return of w's remove,
-//! and likewise for t.
+//! returned before w's insert was called do not outnumber the pending removes called by the return of w's
+//! remove, and likewise for t.
 //!
 //! This is also sufficient. Any deadline for removing a value of U also applies to the values whose inserts
 //! returned earlier. So deadlines increase with the inserts' returns, the counted sets are nested, and the i-th
 //! value by return is assigned the i-th remove by call. Condition 2 then holds for these values too: between
 //! two of them, the inserts' returns and the removes' calls have the same order, and a removed w that is
-//! crossed with one would be a missed deadline. Each condition involves only one w or one t, so each empty
-//! remove can choose its point independently.
+//! crossed with one of them would imply a missed deadline. Each condition involves only one w or one t, so
+//! each empty remove can choose its point independently.
 
 use super::empties::{self, PendingCounts};
 use super::lifetime::{Lifetime, UNKNOWN_RETURN, tighten};
@@ -137,7 +137,7 @@ fn linearize_segments(collection: &Collection, lifetimes: &[Lifetime], points: &
         let members: Vec<u32> = remaining[..length].iter().map(|&(_, index)| index).collect();
         remaining = &remaining[length..];
         match sort_values(lifetimes, &members) {
-            Ok(members) => schedule(lifetimes, &members, &mut order),
+            Ok(members) => append_operations(lifetimes, &members, &mut order),
             Err(crossed) => {
                 let crossed = crossed.map(|index| &lifetimes[index as usize]);
                 assert!(
@@ -183,6 +183,8 @@ fn sort_values(lifetimes: &[Lifetime], members: &[u32]) -> Result<Vec<u32>, [u32
         while placed[remove_returns[remove_return_cursor] as usize] {
             remove_return_cursor += 1;
         }
+        // `u` and `w` are as in the module's proof: the unplaced values whose insert and whose remove return
+        // first, respectively.
         let (u, w) = (insert_returns[insert_return_cursor], remove_returns[remove_return_cursor]);
         let mut advance = |calls: &[u32], next: &mut usize, key: fn(&Lifetime) -> i64, until: i64| {
             while let Some(&local) = calls.get(*next).filter(|&&local| key(value_at(local)) <= until) {
@@ -210,7 +212,7 @@ fn sort_values(lifetimes: &[Lifetime], members: &[u32]) -> Result<Vec<u32>, [u32
 }
 
 /// Assigns linearization points and appends the operations in that order, with inserts first on ties.
-fn schedule(lifetimes: &[Lifetime], members: &[u32], order: &mut Vec<OperationId>) {
+fn append_operations(lifetimes: &[Lifetime], members: &[u32], order: &mut Vec<OperationId>) {
     let mut inserts = Vec::with_capacity(members.len());
     let mut removes = Vec::with_capacity(members.len());
     let [mut insert_point, mut remove_point] = [i64::MIN; 2];

@@ -23,23 +23,23 @@
 //! **1.** The value is pushed and immediately popped at an instant within both intervals, so it blocks no
 //! other value, whatever the stack contains.
 //!
-//! **3.** *Only if:* the stack is never empty during the segment, so the same value is at its bottom
-//! throughout. *If:* clamp a linearization of the other values to the segment. Every operation stays within
-//! its interval, because none returns before the segment starts or is called after it ends. Push the bottom
-//! at the start, before all others, and pop it at the end, after all others.
+//! **3.** *Only if:* the stack is never empty during the segment, so the same value is at the bottom of the
+//! stack throughout. *If:* clamp a linearization of the other values to the segment. Every operation stays
+//! within its interval, because none returns before the segment starts or is called after it ends. Push the
+//! bottom at the start, before all others, and pop it at the end, after all others.
 //!
 //! **Pending removes.** Let U be the values whose insert succeeded and that are not known to be removed.
-//! Initially, assume that they stay on the stack forever. A segment that contains values of U gets stuck only
-//! if its bottom would have to be a value outside U, which is removed. So at some earlier gap, a pending
-//! remove must have popped the value of U whose insert returned first. That value is *evicted*, and peeling
-//! continues without it.
+//! Initially, assume that they stay on the stack forever. Peeling gets stuck on a segment that contains
+//! values of U only if the segment's bottom would have to be a value outside U, that is, a value that is
+//! removed. So at some earlier gap, a pending remove must have popped the value of U whose insert returned
+//! first. That value is *evicted*, and peeling continues without it.
 //!
 //! Evicted values are therefore removed in every linearization, each by some deadline. If the pending removes
 //! cannot meet those deadlines, the history is not linearizable. Otherwise the evicted values are inserted
-//! into the linearization of the others at the positions that give them the latest deadlines, and are
-//! assigned pending removes in deadline order (`placement`). This is tried with the other operations at their
-//! original points, and then at their latest points. If both attempts fail, a different linearization of the
-//! others might succeed, so the result is inconclusive.
+//! into the linearization of the remaining values at the positions that give them the latest deadlines, and
+//! are assigned pending removes in deadline order (`placement`). This is tried with the other operations at
+//! their original points, and then at their latest points. If both attempts fail, a different linearization
+//! of the remaining values might succeed, so the result is inconclusive.
 
 mod nesting;
 mod placement;

@@ -145,8 +145,9 @@ pub enum Corruption {
     Empty,
 }
 
-/// Injects an anomaly near the middle of the history, which may still be linearizable by coincidence. Returns
-/// `false` if there are too few removes to do so.
+/// Injects an anomaly into the middle half of the history. The result may still be linearizable by
+/// coincidence. Returns `false`, and changes nothing, if fewer than two removes in that half returned a
+/// value.
 pub fn corrupt(events: &mut Vec<Event>, corruption: Corruption, seed: u64) -> bool {
     let mut rng = TestRng::new(seed);
     let removes: Vec<usize> = (events.len() / 4..events.len() * 3 / 4)

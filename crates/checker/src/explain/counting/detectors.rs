@@ -24,6 +24,7 @@ const MAX_ENDPOINTS: usize = 40;
 /// In a queue, stack or priority queue counterexample of more than this many operations, only the last
 /// [`LAST_ENDPOINTS`] endpoints are examined.
 const LARGE_COUNTEREXAMPLE_SIZE: usize = 100;
+/// The number of endpoints examined in a large counterexample.
 const LAST_ENDPOINTS: usize = 6;
 /// The approximate number of operations that may be visited across all intervals.
 const MAX_VISITS: usize = 50_000_000;
@@ -38,14 +39,17 @@ const MAX_INCREMENTS: usize = 12;
 struct CountViolation {
     quantity: Quantity,
     interval: Interval,
+    /// Whether the quantity rose by more than is possible. If false, it fell by more than is possible.
     raises: bool,
+    /// The operations that can have changed the quantity in that direction within the interval.
     possible: Vec<OperationId>,
+    /// Operations that must have changed it in the opposite direction, as many as the argument needs.
     definite: Vec<OperationId>,
 }
 
 impl CountViolation {
-    /// Ranks arguments, lowest first. Fewer operations are better, and ties prefer an interval that lies
-    /// between two operations.
+    /// Returns the key by which arguments are ranked; the lowest is reported. Fewer operations are better.
+    /// Ties go to an interval that excludes the operations at its endpoints.
     fn cost(&self) -> (usize, bool, bool, bool) {
         let Interval { from, until } = self.interval;
         let operations = self.possible.len() + self.definite.len();
@@ -151,8 +155,8 @@ pub(crate) fn find_count_violation(
         if matches!(subject.model(), Model::Queue | Model::Stack | Model::PriorityQueue)
             && counterexample.len() > LARGE_COUNTEREXAMPLE_SIZE
         {
-            // Such a counterexample contains every earlier operation on its elements, and the violation is at
-            // its end.
+            // A large counterexample of these models contains every earlier operation on its elements, and
+            // the violation is at its end.
             endpoints.drain(..endpoints.len().saturating_sub(LAST_ENDPOINTS));
         }
         let max_endpoints = (MAX_VISITS / deltas.len().max(1) / 8).isqrt().clamp(4, MAX_ENDPOINTS);
@@ -204,7 +208,7 @@ fn check_interval(
                 && interval.must_contain(timing, *id)
         };
         let mut opposing: Vec<(OperationId, Bounds)> = inside().filter(is_opposing).copied().collect();
-        // Skip the sort if even all of them together are not enough.
+        // Skip the sort if even all of the opposing operations together are not enough.
         if !is_violation(net_change + opposing.iter().map(|(_, delta)| delta[side]).sum::<i128>()) {
             return None;
         }
@@ -277,7 +281,8 @@ pub(crate) fn excess_operations(
 }
 
 /// Returns the latest two grants in `group` such that the first owner still held the lock when the second was
-/// granted.
+/// granted. Considers only the last [`MAX_LISTED`] grants, and returns `None` for a semaphore or a reentrant
+/// lock.
 fn find_overlapping_grants(subject: &Subject<'_>, group: &[OperationId]) -> Option<[OperationId; 2]> {
     if matches!(subject.model(), Model::Semaphore | Model::ReentrantLock) {
         return None;

@@ -52,8 +52,8 @@ pub(super) fn element_step(fact: ElementFact) -> Vec<Fact> {
     vec![Fact::Element(fact)]
 }
 
-/// Returns one explanation step per operation, sorted by call time. If the previous operation returned
-/// before this one started, the step also states that.
+/// Returns one explanation step per operation, sorted by call time. If the previous operation returned before
+/// a step's operation started, the step also states that.
 pub(crate) fn operation_steps(subject: &Subject<'_>, ids: &[OperationId]) -> Vec<Vec<Fact>> {
     let mut ids = ids.to_vec();
     anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).call, subject.record(id).returned(), id));
@@ -178,7 +178,7 @@ fn none_between_steps(subject: &Subject<'_>, fact: ElementFact) -> Option<Vec<Ve
         .then(|| vec![vec![all_removed], element_step(fact)])
 }
 
-/// Finds a missing element, or a stale read of an element that was no longer in a set.
+/// Finds a missing element, or a stale read of an element that was absent from a set.
 pub(crate) fn find_missing_element(
     subject: &Subject<'_>,
     counterexample: &[CounterexampleOperation],

@@ -1,4 +1,4 @@
-//! Facts about how much a quantity can change within an interval. `counting` checks them.
+//! Facts about how much a quantity can change within an interval. The `counting` module checks them.
 
 use anachron_vocabulary::{OperationId, Value};
 
@@ -53,7 +53,8 @@ pub enum CountFact {
         /// The increments that may have taken effect within the interval.
         others: Vec<OperationId>,
     },
-    /// Conclusion: no subset of the optional increments accounts for the change in the counter.
+    /// Conclusion: the observed change in the counter is not the sum of the increments that must have taken
+    /// effect and any subset of those that may have.
     NoChoice {
         /// As in [`CountFact::Increments`].
         stretch: Interval,

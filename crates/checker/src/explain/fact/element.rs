@@ -37,7 +37,8 @@ pub enum ElementFact {
         takers: Vec<OperationId>,
     },
     /// Apart from `since` and `at`, every operation that can have removed (or inserted) the element returned
-    /// before `since` started, or started after `at` returned.
+    /// before `since` started, or started after `at` returned. After an [`ElementFact::AllTaken`] for the
+    /// element, removals of unknown outcome are ignored.
     NoneBetween {
         /// The element.
         element: Value,
@@ -83,7 +84,8 @@ pub enum ElementFact {
         /// The read.
         read: OperationId,
     },
-    /// Conclusion: two reads of a list violate the prefix property. See
+    /// Conclusion: of two reads of a list, neither result is a prefix of the other, or `second` started after
+    /// `first` returned and its result is shorter. This is the list counterpart of
     /// [`Fact::NotBeginning`](super::Fact::NotBeginning).
     Disagree {
         /// The first read.

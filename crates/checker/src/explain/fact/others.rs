@@ -4,7 +4,7 @@
 use crate::proof::Moment;
 use crate::{Counterexample, CounterexampleOperation};
 
-/// A fact about the operations that a counterexample omits.
+/// A fact that relates a counterexample to the rest of the history, that is, to the operations that it omits.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(deprecated)]
 pub enum OthersFact {

@@ -35,7 +35,7 @@ pub(super) enum Status {
 /// The state of the peeling algorithm for the values that have a presence interval.
 #[derive(Debug)]
 pub(super) struct Nesting<'a> {
-    /// Sorted by the return of the insert.
+    /// The values, sorted by the return time of their inserts.
     values: Vec<&'a Lifetime>,
     /// The sorted endpoints of the presence intervals.
     points: Vec<i64>,
@@ -48,14 +48,16 @@ pub(super) struct Nesting<'a> {
     cover: CoverageTree,
     /// The insert call times of the values that do not yet reach the left end of their segment.
     insert_calls: MinTree,
-    /// The remove return times of the values that do not yet reach the right end. They are complemented, so
-    /// that the latest is the minimum.
+    /// The remove return times of the values that do not yet reach the right end. They are stored as bitwise
+    /// complements, so that the latest is the minimum.
     remove_returns: MinTree,
     /// The complemented remove return times of the remaining values that reach the left end.
     reaching_left: MinTree,
     /// The number of ends of its segment that each value reaches.
     ends_reached: Vec<u8>,
+    /// The values that reach both ends of their segment and have not been peeled yet.
     ready: Vec<usize>,
+    /// The number of values peeled so far.
     peeled: u32,
 }
 
@@ -137,9 +139,10 @@ impl<'a> Nesting<'a> {
     /// Peels off bottoms. Whenever that gets stuck on values that are not known to be removed, evicts the one
     /// whose insert returned first and continues. Returns the deadlines of the evicted values.
     ///
-    /// When peeling is stuck, the removed values of the last segment leave no gap from its left end until
-    /// after that insert's return. So one of them, whose insert was called by the left end, is at the bottom
-    /// during that time, and the evicted value must be popped before it.
+    /// When peeling is stuck, the removed values of the last segment leave no gap from the segment's left end
+    /// until after the evicted value's insert returned. So one of those values, whose insert was called by
+    /// the left end, is at the bottom during that time, and the evicted value must be popped before that
+    /// bottom value is.
     pub(super) fn peel_and_evict(&mut self) -> Vec<i64> {
         self.peel();
         let mut deadlines = Vec::new();
@@ -170,6 +173,7 @@ impl<'a> Nesting<'a> {
             ..self.begins.partition_point(|&begin| begin < right)
     }
 
+    /// Marks the values of the segment `left..right` that reach its left end.
     fn mark_left_end(&mut self, left: usize, right: usize) {
         let range = self.values_in(left, right);
         let (ends_reached, ready) = (&mut self.ends_reached, &mut self.ready);
@@ -180,6 +184,7 @@ impl<'a> Nesting<'a> {
         });
     }
 
+    /// Marks the values of the segment `left..right` that reach its right end.
     fn mark_right_end(&mut self, left: usize, right: usize) {
         let range = self.values_in(left, right);
         let (ends_reached, ready) = (&mut self.ends_reached, &mut self.ready);

@@ -38,10 +38,10 @@ struct Placement {
 /// `None` if some value has no remove that was called early enough.
 ///
 /// Each value is pushed at the last position of minimum stack depth within its insert's interval. The element
-/// below it there is popped later than the one below any other position, so it gets the latest deadline that
-/// these steps allow. Other evicted values do not affect this, because any that are on top of it are popped
-/// just before it, at the same step. Assigning the earliest call to the earliest deadline is therefore
-/// optimal.
+/// on top of the stack at that position is popped no earlier than the top element at any other position in
+/// the interval, so the value gets the latest deadline that these steps allow. Other evicted values do not
+/// affect the deadline, because any that are on top of the value are popped just before it, at the same step.
+/// Assigning the earliest call to the earliest deadline is therefore optimal.
 pub(super) fn insert_evicted(
     steps: &[Step],
     evicted: &[&Lifetime],
