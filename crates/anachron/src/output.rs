@@ -132,7 +132,8 @@ impl Outputs {
         }
     }
 
-    /// Checks that a file can be written, without changing it. Opening a named pipe blocks until it has a reader.
+    /// Checks that a file can be written, without changing it, and adds it to the set. Opening a named pipe blocks until it has a
+    /// reader.
     ///
     /// # Errors
     /// Fails if the path is unusable; see [`Rejection`].
@@ -201,7 +202,7 @@ impl OutputFile {
         &self.path
     }
 
-    /// Returns whether this is a regular file rather than a pipe or a device.
+    /// Returns whether this is a regular file rather than a pipe, a device or a file descriptor such as `/dev/stdout`.
     pub fn is_regular(&self) -> bool {
         matches!(self.destination, Destination::File(..))
     }
@@ -215,6 +216,8 @@ impl OutputFile {
     }
 
     /// Writes the content without making it visible yet. Setting `interrupted` makes further writes fail.
+    ///
+    /// A pipe or a device is written immediately, regardless of `interrupted`.
     ///
     /// # Errors
     /// Fails if `content` or the file system fails, or on an interrupt. The old file is then unchanged.
@@ -230,8 +233,8 @@ impl OutputFile {
             };
             let temp = TempFile::next_to(path, old.as_ref())?;
             Writer::fill(temp.file(), interrupted, content)?;
-            // Some file systems only report a full disk now. Syncing also prevents a power failure from
-            // leaving an empty file.
+            // Some file systems report a full disk only when syncing. Syncing also prevents a power failure
+            // from leaving an empty file.
             temp.file().sync_all()?;
             Ok(Some((temp, path.clone())))
         };

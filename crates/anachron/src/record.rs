@@ -119,7 +119,7 @@ impl Recorder {
         expect_report(self.with_budget(self.semantics.0.clone()).check(self.history()))
     }
 
-    /// Returns the operations recorded so far, in order of call.
+    /// Returns the operations recorded so far, in order of call. Empty transactions are omitted.
     pub fn history(&self) -> History {
         let mut entries = self.log.entries();
         entries
@@ -133,10 +133,10 @@ impl<S: Semantics> Recorder<S> {
         Self { semantics: Arc::new(semantics), log: Arc::new(Log::new()), client: None, budget: None }
     }
 
-    /// Returns a handle whose operations, and those of its clones, belong to one new client on any thread.
+    /// Returns a handle whose operations, and those of its clones, belong to one new client, whichever thread runs them.
     ///
     /// A client runs one operation at a time and has one row in the timeline. Session guarantees, such as those of causal
-    /// consistency, apply to each client. Give every async task or database connection its own.
+    /// consistency, apply to each client. Give every async task or database connection its own handle.
     ///
     /// Without such a handle, each thread is one client for the methods that take a closure, and each call to
     /// [`begin`](Self::begin) creates a new client.

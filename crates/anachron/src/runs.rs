@@ -49,7 +49,7 @@ pub use text::Layout;
 /// The maximum number of events in a short trace. No built-in scenario produces this many.
 const SHORT_TRACE_EVENTS: usize = 20_000;
 
-/// An error that prevents a run from having a verdict.
+/// An error from preparing, simulating or self-checking a run.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -126,7 +126,7 @@ impl<'a> Runner<'a> {
         Self { trace_labels, ..self }
     }
 
-    /// Reserves part of the time limit for [`Report::levels`].
+    /// Sets whether to reserve part of the time limit for [`Report::levels`]. The default is `false`.
     pub fn all_levels(self, all_levels: bool) -> Self {
         Self { all_levels, ..self }
     }
@@ -139,7 +139,8 @@ impl<'a> Runner<'a> {
     /// Simulates the run, checks its history and explains any violation.
     ///
     /// # Errors
-    /// Fails if `interrupt` is set during the simulation. A later interrupt only makes the verdict undecided.
+    /// Fails if `interrupt` is set during the simulation. A later interrupt is not an error, but may leave the verdict
+    /// undecided.
     pub fn run(self, interrupt: &'a AtomicBool) -> Result<Report<'a>, Error> {
         let deadline = Deadline::start(self.limits, interrupt);
         let limits = deadline.verdict_limits(self.all_levels);

@@ -13,7 +13,7 @@
 //! # Ok::<(), anachron::scenarios::Error>(())
 //! ```
 //!
-//! A [`Source`] is a parsed scenario together with its text, for error locations, and the strategies that it may name.
+//! A [`Source`] is a parsed scenario together with its text (used to locate errors) and the strategies that it may name.
 //! The built-in scenarios are compiled into the library, so they need no files at run time.
 
 mod delays;
@@ -47,7 +47,7 @@ pub struct BuiltIn {
 /// The catalogue, ordered by scenario number. Scenarios without a number come last.
 pub const CATALOGUE: &[BuiltIn] = include!(concat!(env!("OUT_DIR"), "/catalogue.rs"));
 
-/// A shrunk scenario for each injectable bug that a campaign finds.
+/// A shrunk scenario for each injectable bug that a fault-injection campaign finds.
 pub const INJECTED_BUGS: &[BuiltIn] = include!(concat!(env!("OUT_DIR"), "/injected_bugs.rs"));
 
 /// The scenarios that reproduce published measurements.

@@ -152,7 +152,7 @@ pub fn sweep<M: Send + Clone>(
 /// Shrinks a failing run to a small scenario that fails in the same way.
 ///
 /// # Errors
-/// Fails if the variant does not exist or is invalid, or if the run does not fail.
+/// Fails if the variant does not exist or is invalid, or if the run passes or is undecided.
 pub fn shrink(scenario: &Scenario, variant: &str, seed: u64) -> Result<Shrunk, Error> {
     let (variant, _) = prepare(scenario, variant)?;
     shrink_with(

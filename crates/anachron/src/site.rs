@@ -17,8 +17,8 @@
 //! | `course/figures/*.svg` | The chapters' diagrams |
 //! | `stories/index.html` | The searchable catalogue, with a thumbnail of each scenario's run |
 //! | `stories/ID.html` | A scenario's description |
-//! | `frames/ID.html` | Its run alone, for embedding in other pages |
-//! | `scenarios/ID.json` | Its file |
+//! | `frames/ID.html` | The scenario's run alone, for embedding in other pages |
+//! | `scenarios/ID.json` | The scenario file |
 //! | `answers.html` | The page that grades the answers in a link |
 //! | `site.js`, `site.css`, `engine.js` | Assets shared by all pages |
 //!
@@ -87,7 +87,7 @@ pub const CHAPTER_COUNT: usize = CHAPTERS.len();
 /// The directories that contain the site's files, relative to its root.
 pub const DIRECTORIES: [&str; 6] = ["", "course", "course/figures", "stories", "frames", "scenarios"];
 
-/// The scenario IDs whose files would replace the site's own.
+/// The scenario IDs that would overwrite `stories/index.html` or `scenarios/schema.json`.
 const RESERVED_IDS: [&str; 2] = ["index", "schema"];
 
 /// An error from building the site or a scenario's page.
@@ -98,7 +98,7 @@ pub enum Error {
     /// The scenario directory does not exist.
     #[error("directory `{}` not found", display_path(.0))]
     DirectoryNotFound(PathBuf),
-    /// The scenario directory is a file.
+    /// The path given as the scenario directory is not a directory.
     #[error("`{}` is not a directory\nhint: pass the directory that contains your scenario files", display_path(.0))]
     NotADirectory(PathBuf),
     /// The scenario directory has no scenario files.
@@ -128,7 +128,7 @@ pub struct Site {
 }
 
 impl Site {
-    /// Creates a site with every chapter and every built-in scenario.
+    /// Creates a site with every chapter and every scenario of the catalogue.
     ///
     /// # Errors
     /// Fails only if the library was built with an invalid scenario.
@@ -138,7 +138,7 @@ impl Site {
         Ok(Self { chapters: CHAPTERS.to_vec(), custom: Vec::new(), catalogue })
     }
 
-    /// Keeps only the chapters with these numbers, which start at 1. Links to the others become plain text.
+    /// Keeps only the chapters with these numbers, which start at 1. Links to omitted chapters become plain text.
     pub fn retain_chapters(&mut self, numbers: &[usize]) {
         let selected: Vec<&Document> =
             numbers.iter().filter_map(|number| CHAPTERS.get(number.checked_sub(1)?)).collect();

@@ -103,7 +103,7 @@ impl Stream {
 
     /// Sets the maximum number of lines by which an operation may be out of call order. Call this before iterating.
     ///
-    /// A smaller lag reports violations sooner. A lag of 0 also makes them final.
+    /// A smaller lag reports violations sooner. A lag of 0 also makes them final, unless a line has arrived late.
     pub fn lag(mut self, lines: usize) -> Self {
         self.session.lag = lines;
         self
@@ -132,7 +132,7 @@ impl Stream {
 impl Iterator for Stream {
     type Item = Event;
 
-    /// Blocks until the next event. Returns `None` once [`finish`](Stream::finish) has a result.
+    /// Blocks until the next event. Returns `None` once the check has ended; call [`finish`](Stream::finish) for its result.
     fn next(&mut self) -> Option<Event> {
         while self.session.events.is_empty() && self.end.is_none() {
             self.end = self.session.handle(self.input.next()).transpose();
@@ -163,7 +163,7 @@ fn needs_entire_history(checker: &Checker) -> bool {
     is_other_format || checker.level.is_some() || checker.all_levels || checker.certify || checker.verify
 }
 
-/// Returns whether the input uses the default field names, which the compact reader requires.
+/// Returns whether the input uses the default field names, which the fast-path parser requires.
 fn has_default_field_names(checker: &Checker) -> bool {
     checker.read_options.names == Naming::default()
 }

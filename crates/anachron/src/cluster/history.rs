@@ -20,7 +20,7 @@ pub(super) fn check(
         "" => Input::new(History::default())?,
         text => Input::parse(text.as_bytes(), &ReadOptions::default())?,
     };
-    align(&mut input, start);
+    align_timestamps(&mut input, start);
     let mut checker = Checker::new().limits(limits).certify(true).detail(Detail::Verdict);
     let declared = declared_model(text);
     if declared.is_some() {
@@ -46,8 +46,9 @@ fn declared_model(text: &str) -> Option<Model> {
     Model::from_name(first["model"].as_str()?)
 }
 
-/// Measures the history's times from `start`, like those of the faults, if they are readings of the client's clocks.
-fn align(Input(parsed): &mut Input, start: VirtualTime) {
+/// Shifts the history's timestamps so that they are relative to `start`, as the times of the faults are. Does nothing unless
+/// they are nanosecond readings of the client's wall clock or monotonic clock.
+fn align_timestamps(Input(parsed): &mut Input, start: VirtualTime) {
     let first = parsed.history.records.iter().map(|record| record.call.0).min().unwrap_or(0);
     let Some(base) = [EPOCH, UPTIME].into_iter().find(|base| first >= base.cast_signed()) else { return };
     if parsed.history.time_unit == TimeUnit::Nanoseconds {

@@ -14,10 +14,12 @@ use super::file::{CLIENT_HOST, ClientProgram, ClusterFile};
 /// The paths and contents of the Python package's modules, so that a Python client works without installing it.
 const PYTHON_PACKAGE: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/python.rs"));
 
-/// The variables that programs inherit, because they locate other programs and libraries. Any other could change a run.
+/// The environment variables that programs inherit unchanged, because they locate other programs and libraries. Inheriting the
+/// rest of the environment could change a run.
 const INHERITED: [&str; 4] = ["LD_LIBRARY_PATH", "PYTHONPATH", "JAVA_HOME", "NODE_PATH"];
 
-/// Returns the real path of `python3`, which may be a wrapper script that starts slowly and depends on the environment.
+/// Returns the path of the Python interpreter itself. The `python3` on `PATH` may be a wrapper script that starts slowly and
+/// depends on the environment.
 pub(super) fn find_python() -> Result<PathBuf, Error> {
     let output = Command::new("python3")
         .args(["-c", "import sys; print(sys.executable)"])
@@ -31,7 +33,7 @@ pub(super) fn find_python() -> Result<PathBuf, Error> {
     }
 }
 
-/// Returns `PATH`, extended to a standard length with a directory that does not exist.
+/// Returns `PATH`, padded to a multiple of 2,048 bytes with a directory that does not exist.
 ///
 /// The size of the environment shifts a program's memory and with it the times of garbage collections, so a run would otherwise
 /// differ between two shells that find the same programs.
@@ -43,7 +45,7 @@ fn padded_path() -> OsString {
     path
 }
 
-/// Returns the servers, followed by the client's host.
+/// Returns the specification of each server's host, followed by that of the client's host.
 pub(super) fn specs(
     file: &ClusterFile,
     python: Option<&Path>,
@@ -69,9 +71,9 @@ pub(super) fn specs(
     );
     common.push(variable("CLUSTER_DIR", &file.directory));
     common.extend(file.variables.iter().map(|(name, value)| variable(name, value)));
-    let host = |name: &str, run: &str, own: &[(OsString, OsString)]| {
+    let host = |name: &str, run: &str, extra: &[(OsString, OsString)]| {
         let mut spec = HostSpec::default();
-        (spec.name, spec.run, spec.environment) = (name.to_owned(), run.to_owned(), [&common, own].concat());
+        (spec.name, spec.run, spec.environment) = (name.to_owned(), run.to_owned(), [&common, extra].concat());
         spec
     };
     let mut specs = Vec::new();
@@ -81,7 +83,7 @@ pub(super) fn specs(
         specs.push(spec);
     }
     let names: Vec<&str> = file.servers.iter().map(|server| &*server.name).collect();
-    let mut own = vec![
+    let mut client_variables = vec![
         variable("ANACHRON_SEED", &seed.to_string()),
         // A fixed width keeps the addresses on the stack unchanged when shrinking shortens a run.
         variable(
@@ -92,11 +94,11 @@ pub(super) fn specs(
         variable("ANACHRON_RATE", &file.rate.to_string()),
         variable("ANACHRON_SERVERS", &names.join(" ")),
     ];
-    own.extend(file.model.map(|model| variable("ANACHRON_MODEL", &model.name())));
+    client_variables.extend(file.model.map(|model| variable("ANACHRON_MODEL", &model.name())));
     specs.push(match &file.client {
-        ClientProgram::Shell(command) => host(CLIENT_HOST, command, &own),
+        ClientProgram::Shell(command) => host(CLIENT_HOST, command, &client_variables),
         ClientProgram::Python(class) => {
-            own.extend([
+            client_variables.extend([
                 variable("ANACHRON_PYTHON", &python.unwrap_or("python3".as_ref())),
                 variable("ANACHRON_CLASS", class),
             ]);
@@ -104,7 +106,7 @@ pub(super) fn specs(
             let mut spec = host(
                 CLIENT_HOST,
                 r#"exec "$ANACHRON_PYTHON" -m anachron._lab.simulated "$ANACHRON_CLASS""#,
-                &own,
+                &client_variables,
             );
             spec.files = PYTHON_PACKAGE;
             spec

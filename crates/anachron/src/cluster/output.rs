@@ -21,14 +21,15 @@ use crate::check::{Model, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
 
-/// The number of lines in an excerpt of a log, and their width.
+/// The maximum number of lines in an excerpt of a log.
 const EXCERPT_LINES: usize = 10;
+/// The width to which the lines of an excerpt are truncated.
 const EXCERPT_COLUMNS: usize = 200;
 
-/// The result of a run in which every write failed.
+/// The explanation for a run in which no write was acknowledged.
 const NO_WRITES: &str = "no write succeeded, so the reads prove nothing";
 
-/// The number of faults that the text lists.
+/// The maximum number of faults listed in the text output.
 const MAX_LISTED_FAULTS: usize = 12;
 
 /// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
@@ -80,7 +81,7 @@ impl ClusterRun {
         self.scenario.node_name(node)
     }
 
-    /// Formats a time of the simulation. The time before the first operation is negative.
+    /// Formats a virtual time relative to the start of the workload. Earlier times are negative.
     fn format_time(&self, time: VirtualTime) -> String {
         seconds(time.0.cast_signed() - self.start.0.cast_signed())
     }
@@ -100,7 +101,7 @@ impl ClusterRun {
         })
     }
 
-    /// Returns the ends of the logs that explain the finding.
+    /// Returns the last log lines of the hosts involved in the finding.
     fn finding_logs(&self) -> String {
         let nodes = match &self.finding {
             Some(Finding::Exit(exit)) => vec![exit.node],
@@ -128,7 +129,7 @@ impl ClusterRun {
         self.status() == Status::Empty && self.report.verdict() == Verdict::Pass
     }
 
-    /// Renders the checker's result. A pass omits the linearization, which is too long to be useful.
+    /// Renders the checker's result. For a pass, omits the linearization, which is too long to be useful.
     fn verdict_text(&self, style: Style) -> String {
         if self.is_pass_without_writes() {
             let client = NodeId::from_index(self.scenario.cluster.nodes.len() - 1);
@@ -151,7 +152,7 @@ impl ClusterRun {
         format!("{}\n\n{}", text.lines().next().unwrap_or_default(), footer(&facts, style))
     }
 
-    /// Renders the verdict, any other finding, and the faults of a run that has not passed.
+    /// Renders the verdict, any failure outside the history, and a summary of the run. Unless the run passed, also lists the faults.
     pub fn text(&self, style: Style) -> String {
         let finding = self.finding_headline().map(|headline| {
             paragraph(if style.ascii { "X " } else { "✗ " }, &format!("FAILED: {headline}"), style)
@@ -192,7 +193,8 @@ impl ClusterRun {
         out + &footer(&facts, style)
     }
 
-    /// Returns notes and warnings, each with its `note:` or `warning:` prefix, on what the simulation does not cover.
+    /// Returns the checker's notes, followed by notes and warnings on what the simulation does not cover. Each starts with `note:`
+    /// or `warning:`.
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks: Vec<String> =
             self.report.notes().iter().map(|note| format!("note: {note}")).collect();
@@ -251,7 +253,7 @@ impl ClusterRun {
     /// Writes the logs of all hosts, merged in the order of virtual time and interleaved with the faults.
     ///
     /// # Errors
-    /// Fails if `out` does.
+    /// Fails if writing to `out` fails.
     pub fn write_log(&self, out: &mut impl Write) -> io::Result<()> {
         merged_log(&self.scenario, &self.outcome).try_for_each(|line| writeln!(out, "{line}"))
     }
@@ -273,7 +275,7 @@ impl ClusterRun {
     /// Writes the HTML report, with the faults, the operations and the logs on one timeline. `command` replays the run.
     ///
     /// # Errors
-    /// Fails if `out` does.
+    /// Fails if writing to `out` fails.
     pub fn write_html(&self, command: &str, out: &mut impl Write) -> io::Result<()> {
         let nodes: Vec<NodeName> = self
             .scenario
@@ -282,13 +284,13 @@ impl ClusterRun {
             .iter()
             .map(|name| NodeName { name: name.clone(), note: None })
             .collect();
-        // What happened before the first operation appears at time 0.
+        // Events from before the start of the workload appear at time 0.
         let shift = |event: &Event| Event {
             time: VirtualTime(event.time.0.saturating_sub(self.start.0)),
             ..event.clone()
         };
         let events: Vec<Event> = self.outcome.events.iter().map(shift).collect();
-        let ruling =
+        let property_verdict =
             self.finding_headline().filter(|_| self.report.verdict() != Verdict::Violation).map(|headline| {
                 PropertyVerdict {
                     is_right: Some(false),
@@ -297,7 +299,7 @@ impl ClusterRun {
                     operations: Vec::new(),
                 }
             });
-        let ruling = ruling.or_else(|| {
+        let property_verdict = property_verdict.or_else(|| {
             self.is_pass_without_writes().then(|| PropertyVerdict {
                 is_right: None,
                 headline: format!("Inconclusive: {NO_WRITES}"),
@@ -321,7 +323,7 @@ impl ClusterRun {
             unanswered: Vec::new(),
             command: command.to_owned(),
             run: Some((self.seed, self.fingerprint())),
-            ruling,
+            ruling: property_verdict,
         };
         Page { title: name, views: vec![view], open: 0, source: None }.write(out)
     }

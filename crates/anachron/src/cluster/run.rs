@@ -1,4 +1,4 @@
-//! One run of a cluster: its simulation, its verdict and its findings.
+//! One run of a cluster: its simulation, its verdict and any failure that the history does not show.
 
 use std::fs;
 use std::io::{self, Write};
@@ -21,7 +21,7 @@ use crate::check::{Report, Verdict, VerdictKind};
 use crate::output::display_path;
 use crate::runs::Status;
 
-/// The time that the client has to exit after the faults have healed.
+/// The time allowed for the client to exit after the faults have healed.
 const FINISH_LIMIT: VirtualDuration = VirtualDuration::secs(180);
 
 /// The exit code with which the client reports that the cluster is unavailable (`EX_TEMPFAIL`).
@@ -43,11 +43,11 @@ pub struct ClusterRun {
     pub(super) scenario: Scenario,
     pub(super) seed: u64,
     pub(super) outcome: Outcome,
-    /// The time of the first operation, from which all displayed times are measured.
+    /// The start of the workload, when the client printed its first line. Displayed times are relative to it.
     pub(super) start: VirtualTime,
     pub(super) report: Report,
     pub(super) finding: Option<Finding>,
-    /// The time at which the run was stopped on request.
+    /// The time after `start` at which the caller asked for the run to be stopped, if any.
     pub(super) until: Option<VirtualDuration>,
 }
 
@@ -109,8 +109,8 @@ impl ClusterRun {
         &self.report
     }
 
-    /// Returns the overall result. A server that exits and a cluster that does not recover are a [`Status::Failure`]. A run in
-    /// which every write failed is [`Status::Empty`].
+    /// Returns the overall result. Unless the history has a violation, a server that exits or a cluster that does not recover
+    /// gives [`Status::Failure`]. An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`].
     pub fn status(&self) -> Status {
         match self.report.verdict() {
             Verdict::Violation => Status::Violation,
@@ -131,8 +131,8 @@ impl ClusterRun {
             && !writes.any(|record| matches!(record.outcome, anachron_vocabulary::Outcome::Ok(_)))
     }
 
-    /// Returns a short hash of the executables, libraries and Java archives that the run has loaded. A replay is promised only
-    /// while they are unchanged.
+    /// Returns a short hash of the executables, libraries and Java archives that the run has loaded. A replay is guaranteed to
+    /// match only while they are unchanged.
     pub fn binaries_hash(&self) -> String {
         let hashes = self.outcome.binaries.iter().filter_map(|path| Some(sha256(&fs::read(path).ok()?)));
         let mut hashes: Vec<String> = hashes.collect();
@@ -144,7 +144,7 @@ impl ClusterRun {
     /// Writes the history as the client printed it.
     ///
     /// # Errors
-    /// Fails if `out` does.
+    /// Fails if writing to `out` fails.
     pub fn write_history(&self, out: &mut impl Write) -> io::Result<()> {
         out.write_all(self.outcome.history.trim_start().as_bytes())
     }
@@ -226,7 +226,7 @@ fn invariant_violation(invariant: &'static str, text: String, after: VirtualDura
     RunFailure::Broken(InvariantViolation { invariant, at: VirtualTime::ZERO + after, text, times: 1 })
 }
 
-/// Creates the directory for the hosts' disks, and returns its real path.
+/// Creates the directory for the hosts' disks, and returns its canonical path. Fails if it exists and is not empty.
 fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
     let name = display_path(path);
     let entries = fs::create_dir_all(path).and_then(|()| fs::read_dir(path));
@@ -252,7 +252,7 @@ fn classify(
         let log = merged_log(scenario, outcome).fold(String::new(), |text, line| text + &line + "\n");
         Err(Error::BrokenTest { message: format!("{problem}\n{logs}{hint}").trim_end().to_owned(), log })
     };
-    // A client may end its workload between two operations.
+    // A client may exit slightly early if the end of the workload falls between two operations.
     let slack = VirtualDuration(scenario.duration.0 / 20).min(VirtualDuration::secs(1));
     let all: Vec<NodeId> = scenario.node_ids().collect();
     match (outcome.start, &outcome.termination) {
@@ -293,7 +293,7 @@ fn classify(
             "hint: check that the servers have started, and that the client flushes standard output",
         ),
         (Some(start), None) => match outcome.finish {
-            // A pass would say nothing about these faults.
+            // The client exited early, so a pass would say nothing about the faults that had not been injected yet.
             Some(finish)
                 if finish + slack < start + scenario.duration
                     && scenario.faults.iter().any(|fault| start.0 + fault.at.0 > finish.0) =>

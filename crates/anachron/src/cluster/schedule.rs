@@ -1,4 +1,4 @@
-//! Converts between a cluster file's `schedule` and faults. Its entries are those of a scenario's `faults`, written in TOML.
+//! Parses and writes a cluster file's `schedule`, whose entries are those of a scenario's `faults`, written in TOML.
 
 use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration};
@@ -8,7 +8,7 @@ use toml::{Spanned, Table};
 
 use super::file::{CLIENT_HOST, Diagnostics, Server};
 
-/// Parses a scenario that has a cluster's hosts and these faults.
+/// Builds a scenario from a cluster's hosts and the given faults, using the scenario parser to validate them.
 pub(super) fn parse_scenario(
     servers: &[Server],
     duration: VirtualDuration,
@@ -27,6 +27,7 @@ pub(super) fn parse_scenario(
         .map_err(|errors| errors.iter().map(|error| error.message.clone()).collect())
 }
 
+/// Parses the entries of a `schedule`, adding any problems to `errors`. A lasting fault with no end heals after `duration`.
 pub(super) fn parse(
     entries: &[Spanned<Table>],
     servers: &[Server],

@@ -10,7 +10,7 @@ use super::run::Finding;
 use super::{ClusterRun, Error, RunOptions, schedule};
 use crate::runs::Status;
 
-/// The limit on runs, each of which takes seconds.
+/// The maximum number of runs for shrinking. It is low because each run takes seconds.
 const MAX_RUNS: u64 = 100;
 
 /// The result of shrinking a failing run.
@@ -43,7 +43,7 @@ impl ClusterRun {
     /// `on_progress` receives the number of runs and of faults after each improvement.
     ///
     /// # Errors
-    /// Fails if the run has not failed, or on an interrupt.
+    /// Fails if the run has not failed, if the result cannot be represented in TOML, or on an interrupt.
     pub fn shrink(
         &self,
         path: &Path,
@@ -83,7 +83,8 @@ impl ClusterRun {
         })
     }
 
-    /// Returns the cluster file with the seed, duration and faults of `scenario`, and the variables of this run.
+    /// Returns the cluster file with the seed, duration and faults of `scenario`, and the environment variables of this
+    /// run. Its `directory` is adjusted for a file saved at `path`.
     fn explicit_file(&self, scenario: &Scenario, path: &Path) -> Result<String, String> {
         let file = &self.cluster.file;
         let seed = i64::try_from(scenario.variants[0].seed).map_err(|_| "the seed is too large for TOML")?;
@@ -111,7 +112,7 @@ impl ClusterRun {
     }
 }
 
-/// Returns the path from one absolute directory to another.
+/// Returns the relative path from one absolute directory to another, or `to` itself if they share at most the root.
 fn relative_path(from: &Path, to: &Path) -> PathBuf {
     let shared = from.components().zip(to.components()).take_while(|(left, right)| left == right).count();
     if shared <= 1 {

@@ -84,7 +84,7 @@ pub(super) fn standard_input() -> Option<FileId> {
     duplicate(io::stdin()).map(|(_, id)| id)
 }
 
-/// Returns standard output and standard error, unless they are devices.
+/// Returns standard output and standard error, with their IDs, unless they are character devices such as terminals.
 pub(super) fn standard_outputs() -> impl Iterator<Item = (File, FileId)> {
     [duplicate(io::stdout()), duplicate(io::stderr())].into_iter().flatten()
 }

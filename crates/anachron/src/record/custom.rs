@@ -92,13 +92,13 @@ impl<S: Specification<State: Debug, Operation: Debug, Reply: Debug>> Recorder<S>
         });
         let checker = self.with_budget(Checker::new());
         expect_report(
-            checker.check_custom(history, |history, budget| decide(specification, &entries, history, budget)),
+            checker.check_custom(history, |history, budget| check_keys(specification, &entries, history, budget)),
         )
     }
 }
 
 /// Checks each key separately and explains the first violation. `entries` correspond to the records of `history`.
-fn decide<S: Specification<State: Debug, Operation: Debug, Reply: Debug>>(
+fn check_keys<S: Specification<State: Debug, Operation: Debug, Reply: Debug>>(
     specification: &S,
     entries: &[Entry<S::Operation, S::Reply>],
     history: &History,

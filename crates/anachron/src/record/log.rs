@@ -101,7 +101,7 @@ impl<S: Semantics> Log<S> {
         Client::Handle(self.next_handle.fetch_add(1, Ordering::Relaxed))
     }
 
-    /// Stores an operation before it starts, so that a snapshot never has its effects without the operation itself.
+    /// Stores an operation before it starts, so that a snapshot that shows its effects also contains the operation.
     pub(super) fn begin(&self, client: Client, key: String, operation: S::Operation) -> Pending<S> {
         let buffer = Arc::clone(&self.buffers[thread_number() % BUFFERS]);
         let mut entries = buffer.lock();
@@ -191,7 +191,7 @@ impl<S: Semantics> Pending<S> {
         entry.end = Some(end);
     }
 
-    /// Replaces the operation, for one that is not fully known at its call.
+    /// Replaces the recorded operation. Used for transactions, whose steps are not known at the time of the call.
     pub(super) fn amend(&self, operation: S::Operation) {
         self.buffer.lock()[self.index].operation = operation;
     }

@@ -59,7 +59,8 @@ pub trait NondeterministicSpecification {
     /// Returns the states in which the object may start. There must be at least one.
     fn initial(&self) -> Vec<Self::State>;
 
-    /// Returns every state that may follow if `operation` returns `reply` in `state`, or none if it cannot.
+    /// Returns every state that may follow if `operation` returns `reply` in `state`. The list is empty if that
+    /// reply is impossible.
     ///
     /// `reply` is `None` if the outcome is unknown. In that case, return the states for all possible replies.
     /// This must be a pure function.

@@ -57,7 +57,8 @@ fn is_lock_operation(operation: &Operation) -> bool {
 
 /// Blocking operations. Each method runs its closure, records the interval and the result, and returns the result.
 ///
-/// If the closure returns, the operation counts as successful. For one that can fail, use [`begin`](Self::begin).
+/// If the closure returns, the operation counts as successful. For an operation that can fail, use
+/// [`begin`](Self::begin).
 impl Recorder {
     /// Records any [`Operation`].
     pub fn call<T: ToReply>(&self, key: impl Display, operation: Operation, run: impl FnOnce() -> T) -> T {
@@ -224,7 +225,7 @@ impl Recorder {
         self.call(key, Operation::ReleasePermits(permits), run);
     }
 
-    /// Records a claim of leadership. The closure returns whether `candidate` is now the leader.
+    /// Records a claim of leadership. The closure returns whether `candidate` is the leader afterwards.
     pub fn claim(&self, key: impl Display, candidate: impl ToValue, run: impl FnOnce() -> bool) -> bool {
         self.call(key, Operation::Claim(candidate.to_value()), run)
     }

@@ -71,7 +71,7 @@ to_value!([T: ToValue] [T], Vec<T>, VecDeque<T>, BTreeSet<T> => |list| list.iter
 to_value!([T: ToValue, const N: usize] [T; N] => |array| array.as_slice().to_value());
 to_value!([A: ToValue, B: ToValue] (A, B) => |pair| [pair.0.to_value(), pair.1.to_value()].to_value());
 
-/// Converts an integer. One outside the range of `i64` keeps its identity, but not its numeric order.
+/// Converts an integer. One outside the range of `i64` becomes a literal, which preserves equality but not numeric order.
 fn integer<T: Copy + ToString + TryInto<i64>>(number: T) -> Value {
     number.try_into().map_or_else(|_| Value::Literal(number.to_string().into()), Value::Integer)
 }

@@ -9,7 +9,8 @@ use anachron_scenario::{Scenario, canonical_json};
 use super::{Error, Report, Runner};
 use crate::scenarios::built_in;
 
-/// The maximum estimated number of events in the other variants' runs for a report with a short trace to include them.
+/// A report with a short trace omits the other variants if their runs are estimated to have more events than this in total.
+/// The limit does not apply to built-in scenarios.
 const MAX_OTHER_EVENTS: usize = 10_000;
 
 /// An HTML report that shows a run next to the other variants of its scenario.

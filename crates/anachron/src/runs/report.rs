@@ -35,7 +35,7 @@ pub enum Status {
     Failure,
     /// The checker reached no verdict.
     Undecided,
-    /// No operation succeeded, so there is nothing to check.
+    /// No operation succeeded, so there is nothing to check. Also covers a cluster run in which no write succeeded.
     Empty,
 }
 
@@ -106,7 +106,7 @@ impl<'a> Report<'a> {
         &self.variant
     }
 
-    /// Returns the variants that the scenario claims as fixes, or `None` if it has no `claims` field.
+    /// Returns the variants that the scenario lists as fixing its anomaly, or `None` if it has no `claims` field.
     pub fn claimed_fixes(&self) -> Option<Vec<&'a Variant>> {
         let Source { scenario, text, .. } = self.source();
         let fixes = Claims::parse(text)?.fixes;
@@ -208,7 +208,7 @@ impl<'a> Report<'a> {
     }
 
     /// Simulates the seed twice more, with and without tracing, and compares the runs. Events are compared
-    /// only if this run has a [full trace](Runner::full_trace); otherwise only the fingerprints are.
+    /// only if this run has a [full trace](Runner::full_trace) that was not truncated; otherwise only the fingerprints are.
     ///
     /// # Errors
     /// Returns [`Error::Nondeterministic`] if the runs differ.
@@ -254,7 +254,7 @@ impl<'a> Report<'a> {
         self.run.trace().iter().try_for_each(|event| writeln!(out, "{}", jsonl::event(history, nodes, event)))
     }
 
-    /// Replaces the checker's verdict, and discards everything that was derived from it.
+    /// Replaces the checker's verdict, discards its explanation and restores the variant's original expectation.
     #[cfg(feature = "programs")]
     pub(crate) fn replace_verdict(&mut self, verdict: anachron_checker::HistoryVerdict) {
         (self.run.trial.judgement, self.run.explanation) = (verdict, None);

@@ -69,7 +69,7 @@ impl Report<'_> {
         ])
     }
 
-    /// Renders the numbers of operations and messages, and the state after healing.
+    /// Renders the numbers of operations and messages, and whether the replicas converge and make progress after healing.
     pub fn statistics(&self, style: Style) -> String {
         let result = &self.run.trial;
         let ((sent, lost), period) = match self.traced_interval() {
@@ -138,7 +138,7 @@ impl Report<'_> {
         let Some(isolation) = self.isolation() else { return String::new() };
         let clause = |verb, verdict, subsumes: fn(IsolationLevel, IsolationLevel) -> bool| {
             let levels =
-                || IsolationLevel::STANDARD.iter().copied().filter(|&l| isolation.verdict(l) == verdict);
+                || IsolationLevel::STANDARD.iter().copied().filter(|&level| isolation.verdict(level) == verdict);
             let extremes =
                 levels().filter(|&level| !levels().any(|other| other != level && subsumes(other, level)));
             let titles: Vec<_> = extremes.map(IsolationLevel::title).collect();

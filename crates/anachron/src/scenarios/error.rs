@@ -31,7 +31,7 @@ pub enum Error {
     #[error("{}", errors.iter().map(|error| format_error(name, error)).collect::<Vec<_>>().join("\n"))]
     Invalid { name: String, errors: Vec<ScenarioError> },
     /// A change to one of the scenario's fields cannot be applied, or makes the scenario invalid.
-    #[error("cannot set `{}`: {}", escape(change), escape_between_hints(reason))]
+    #[error("cannot set `{}`: {}", escape(change), escape_keeping_hints(reason))]
     Change { change: String, reason: String },
     /// The scenario has no variant with this name.
     #[error(
@@ -58,7 +58,7 @@ pub enum Error {
     OutOfMemory { runs: usize, operations: usize, bytes: usize },
 }
 
-/// The likely meaning of an unknown scenario name.
+/// What the user probably meant by an unknown scenario name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Suggestion {
@@ -96,6 +96,6 @@ fn escape(input: impl Display) -> String {
 }
 
 /// Escapes a message, except for the line feeds that start a hint. Any other line feed comes from the input.
-fn escape_between_hints(message: &str) -> String {
+fn escape_keeping_hints(message: &str) -> String {
     message.split("\nhint: ").map(escape).collect::<Vec<_>>().join("\nhint: ")
 }

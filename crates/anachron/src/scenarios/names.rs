@@ -1,4 +1,4 @@
-//! Spelling suggestions, and shell quoting for replay commands.
+//! Spelling suggestions, scenario IDs derived from file names, and shell quoting for replay commands.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -6,14 +6,16 @@ use std::path::Path;
 use anachron_report::Style;
 use anachron_scenario::{Scenario, nearest};
 
-/// Returns the candidate that `name` is a misspelling or a substring of.
+/// Returns the candidate of which `name` is a likely misspelling. Failing that, returns the first candidate that contains
+/// `name`, provided that `name` is longer than three bytes.
 pub fn closest<'a>(name: &str, candidates: &[&'a str]) -> Option<&'a str> {
     let containing =
         || candidates.iter().copied().find(|candidate| name.len() > 3 && candidate.contains(name));
     nearest(name, candidates.iter().copied()).or_else(containing)
 }
 
-/// Returns a "did you mean" hint to append to an error message, including its leading line feed, or an empty string.
+/// Returns a "did you mean" hint to append to an error message, including its leading line feed. Returns an empty
+/// string if no candidate is close to `name`.
 pub fn did_you_mean(name: &str, candidates: &[impl AsRef<str>]) -> String {
     let candidates: Vec<&str> = candidates.iter().map(AsRef::as_ref).collect();
     closest(name, &candidates)

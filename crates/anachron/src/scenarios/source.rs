@@ -1,4 +1,4 @@
-//! A loaded scenario and its origin.
+//! Loads and modifies a scenario, prepares its variants to run, and builds their replay commands.
 
 use std::ffi::OsStr;
 use std::hash::Hasher as _;
@@ -19,13 +19,13 @@ use anachron_trace::{Fingerprint, FingerprintHasher};
 use super::error::format_error;
 use super::{Error, Suggestion, built_in, catalogue_ids, closest, delays, quote, quote_path};
 
-/// The memory that a run and its check need per operation.
+/// The estimated memory that a run and its check need per operation.
 const BYTES_PER_OPERATION: usize = 256;
 
 /// The strategy name under which a variant refers to a node program.
 pub(crate) const PROGRAM_STRATEGY: &str = "program";
 
-/// Configures a node program for a scenario, or returns why it cannot run it.
+/// Configures a node program for a scenario, or returns the reason why the program cannot run that scenario.
 type ProgramFactory = Arc<dyn Fn(&Scenario) -> Result<Box<dyn strategy::Strategy>, String> + Send + Sync>;
 
 /// A parsed scenario, its text, and the strategies that it may name.
@@ -33,7 +33,8 @@ type ProgramFactory = Arc<dyn Fn(&Scenario) -> Result<Box<dyn strategy::Strategy
 pub struct Source {
     /// The scenario, with all changes applied.
     pub scenario: Scenario,
-    /// The path of the file. For a built-in scenario, it is relative to the repository.
+    /// The path of the file. For a built-in scenario, it is relative to the repository. For a scenario with no file, this
+    /// is its ID.
     pub file: String,
     /// The ID or path that loads the scenario, quoted for a shell.
     pub name: String,
@@ -59,8 +60,8 @@ pub struct Source {
 impl Source {
     /// Loads a scenario that uses the built-in strategies.
     ///
-    /// A name with an extension or a directory is a path. Any other name is the ID of a built-in scenario, of a campaign or of
-    /// a cell of the guarantee matrix, or otherwise a path.
+    /// A name with an extension or a directory is a path. Any other name is first looked up as the ID of a built-in scenario,
+    /// a campaign or a cell of the guarantee matrix, and is treated as a path if none matches.
     ///
     /// # Errors
     /// Fails if the scenario does not exist, cannot be read or is invalid.
@@ -111,7 +112,7 @@ impl Source {
         Self {
             file: scenario.id.clone(),
             name: scenario.id.clone(),
-            original: unmodified_built_in(&scenario, &text),
+            original: original_if_modified(&scenario, &text),
             scenario,
             text,
             strategies: &STRATEGIES,
@@ -169,7 +170,7 @@ impl Source {
         for bug in bugs {
             new.options = format!("{} --inject-bug {}", new.options, quote(bug.as_ref(), Style::default()));
         }
-        // Earlier bugs are not in the text, so parsing it has dropped them.
+        // Bugs injected by earlier calls are not in the text, so parsing it has dropped them. Inject them all again.
         new.injected_bugs.extend_from_slice(bugs);
         for bug in &new.injected_bugs {
             for variant in new.scenario.variants.iter_mut().filter(|v| !v.strategy.weakenings.contains(bug)) {
@@ -180,11 +181,11 @@ impl Source {
                 ));
             }
         }
-        new.original = unmodified_built_in(&new.scenario, &new.text);
+        new.original = original_if_modified(&new.scenario, &new.text);
         Ok(new)
     }
 
-    /// Returns the variant with this name, or the first variant.
+    /// Returns the variant with this name, or the first variant if `name` is `None`.
     ///
     /// # Errors
     /// Fails if the scenario has no such variant.
@@ -228,17 +229,17 @@ impl Source {
 
     /// Returns the shell command that runs a variant with a seed.
     pub(crate) fn run_command(&self, variant: &Variant, seed: u64) -> String {
-        let Self { executable, name, options, program_args: trailing, .. } = self;
-        format!("{executable} run {name} --variant {}{options} --seed {seed}{trailing}", variant.name)
+        let Self { executable, name, options, program_args, .. } = self;
+        format!("{executable} run {name} --variant {}{options} --seed {seed}{program_args}", variant.name)
     }
 
     /// Returns the shell command that replays a run and compares its fingerprint.
     pub fn replay_command(&self, variant: &Variant, seed: u64, fingerprint: Fingerprint) -> String {
-        let Self { executable, name, options, program_args: trailing, .. } = self;
+        let Self { executable, name, options, program_args, .. } = self;
         let variant = &variant.name;
         format!(
             "{executable} run {name} --variant {variant}{options} --seed {seed} --engine {ENGINE} \
-             --expect-run {fingerprint}{trailing}"
+             --expect-run {fingerprint}{program_args}"
         )
     }
 
@@ -356,12 +357,12 @@ fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Sugg
     let file = Some(path.with_extension("json")).filter(|file| file.is_file());
     file.map(Suggestion::File)
         .or_else(|| AnomalyKind::from_name(name).map(|kind| Suggestion::Anomaly(kind.name())))
-        .or_else(|| strategies.iter().find(|entry| entry.name == name).map(|e| Suggestion::Strategy(e.name)))
+        .or_else(|| strategies.iter().find(|entry| entry.name == name).map(|entry| Suggestion::Strategy(entry.name)))
         .or_else(|| closest(name, &catalogue_ids()).map(Suggestion::Scenario))
 }
 
 /// Returns the built-in scenario with the same ID, if `text` differs from it.
-fn unmodified_built_in(scenario: &Scenario, text: &str) -> Option<Scenario> {
+fn original_if_modified(scenario: &Scenario, text: &str) -> Option<Scenario> {
     built_in(&scenario.id).filter(|original| original.text != text)?.scenario().ok()
 }
 

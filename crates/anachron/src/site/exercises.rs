@@ -45,7 +45,7 @@ impl Exercises {
         self.0.iter().filter(|exercise| chapter.contains(&marker(exercise))).map(id).collect()
     }
 
-    /// Returns the HTML that replaces a marker.
+    /// Returns the HTML that replaces an exercise's marker, or `None` if `comment` is not such a marker.
     pub(super) fn render(&self, comment: &str) -> Option<String> {
         let exercise = self.0.iter().find(|exercise| comment.trim() == marker(exercise))?;
         let (id, question) = (id(exercise), escape(exercise["ask"].as_str().unwrap_or_default()));

@@ -84,7 +84,8 @@ pub(super) fn scenario_figure(
     })
 }
 
-/// Checks and renders a history file. Returns `None` if it is not one of the course's downloads.
+/// Checks and renders a history file. Returns `None` if it is not one of the course's downloads, or if the model is
+/// unknown.
 fn history_figure(file: &str, model: &str, initial: Value) -> Option<String> {
     let (_, text) = DOWNLOADS.iter().find(|(path, _)| file.strip_prefix("docs/") == Some(path))?;
     let model = Model::from_name(model)?;

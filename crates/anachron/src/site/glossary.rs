@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn every_released_term_is_accepted() {
+    fn every_term_of_version_0_1_is_found() {
         for term in include_str!("../../tests/data/glossary-terms-0.1.txt").lines() {
             assert!(find(term).is_some(), "{term} not found");
         }

@@ -91,18 +91,19 @@ fn heading(markdown: &str) -> &str {
     markdown.lines().find_map(|line| line.strip_prefix("# ")).unwrap_or_default()
 }
 
-/// Returns the last cell of the chapter's row in the introduction.
+/// Returns a chapter's learning goal: the last cell of its row in the introduction's table.
 fn learning_goal(path: &str) -> &'static str {
     let link = format!("]({})", path.trim_start_matches("course/"));
     let row = INTRODUCTION.lines().find(|line| line.starts_with("| ") && line.contains(&link));
     row.and_then(|row| row.trim_end_matches(" |").rsplit(" | ").next()).unwrap_or_default()
 }
 
-/// Estimates a chapter's duration to the nearest five minutes: 180 words per minute, 2 minutes per run and 3 per exercise.
+/// Estimates a chapter's duration to the nearest five minutes: 180 words per minute, 2 minutes per console block and 3 per
+/// exercise.
 fn estimate_minutes(chapter: &str, exercises: usize) -> usize {
     let words: usize = chapter.split("```").step_by(2).map(|prose| prose.split_whitespace().count()).sum();
-    let runs = chapter.split("```").skip(1).step_by(2).filter(|code| code.starts_with("console")).count();
-    (words / 180 + 2 * runs + 3 * exercises + 2) / 5 * 5
+    let console_blocks = chapter.split("```").skip(1).step_by(2).filter(|code| code.starts_with("console")).count();
+    (words / 180 + 2 * console_blocks + 3 * exercises + 2) / 5 * 5
 }
 
 /// Renders the links to the previous and next chapters.

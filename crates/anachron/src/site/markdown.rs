@@ -6,7 +6,8 @@
 //! [the code](../../crates/sim)       ─▶ <a href="#repository-1">, a note at the end that gives the path
 //! ```
 //!
-//! The repository shows terminal output where the site shows a figure, so comments select the text for each:
+//! The repository shows terminal output where the site shows a figure, so HTML comments mark the text that
+//! belongs in only one of them:
 //!
 //! ```text
 //! <!-- terminal -->
@@ -148,7 +149,7 @@ fn find_diagram(link: &str, page: &str) -> Option<Document> {
     DIAGRAMS.iter().copied().find(|(diagram, _)| path.strip_prefix("docs/") == Some(diagram))
 }
 
-/// Returns whether a link's label is an image other than a diagram. Those are screenshots of what the site shows
+/// Returns whether a link's label is an image other than a diagram. Such images are screenshots of what the site shows
 /// interactively, and are omitted.
 fn is_screenshot(label: &[Event<'_>], page: &str) -> bool {
     matches!(label, [Event::Start(Tag::Image { dest_url, .. }), ..] if find_diagram(dest_url, page).is_none())
@@ -294,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn no_link_is_reduced_to_its_label() {
+    fn every_link_is_kept_on_the_full_site() {
         let site = Site::new().expect("valid scenarios");
         let exercises = Exercises::for_chapters(&[]);
         for (path, text) in CHAPTERS.iter().chain(OTHER_PAGES) {

@@ -31,16 +31,16 @@ pub(super) fn resolve<'a>(events: &[Event<'a>], path: &str, site: &Site) -> Vec<
     // The scenario that the page last ran or mentioned.
     let mut subject = None;
     // The number of enclosing elements (code blocks, links and images) whose content must not be rewritten.
-    let mut verbatim = 0;
+    let mut verbatim_depth = 0;
     for (index, event) in events.iter().enumerate() {
         match event {
             Event::Start(Tag::CodeBlock(_)) => {
-                verbatim += 1;
+                verbatim_depth += 1;
                 subject = events.get(index + 1).and_then(|code| scenario_run_by(code, site));
             }
-            Event::Start(Tag::Link { .. } | Tag::Image { .. }) => verbatim += 1,
-            Event::End(TagEnd::CodeBlock | TagEnd::Link | TagEnd::Image) => verbatim -= 1,
-            Event::Code(name) if verbatim == 0 => {
+            Event::Start(Tag::Link { .. } | Tag::Image { .. }) => verbatim_depth += 1,
+            Event::End(TagEnd::CodeBlock | TagEnd::Link | TagEnd::Image) => verbatim_depth -= 1,
+            Event::Code(name) if verbatim_depth == 0 => {
                 if let Some(source) = site.scenario(name) {
                     subject = Some(source);
                     resolved.push(link(source));
@@ -51,7 +51,7 @@ pub(super) fn resolve<'a>(events: &[Event<'a>], path: &str, site: &Site) -> Vec<
                     continue;
                 }
             }
-            Event::Text(text) if verbatim == 0 && is_scenario_page => {
+            Event::Text(text) if verbatim_depth == 0 && is_scenario_page => {
                 // An ID without a hyphen may be an ordinary word.
                 let link_to = |word: &str| site.scenario(word).filter(|_| word.contains('-')).map(link);
                 resolved.extend(mark_up(text, &link_to));
@@ -64,13 +64,14 @@ pub(super) fn resolve<'a>(events: &[Event<'a>], path: &str, site: &Site) -> Vec<
     resolved
 }
 
-/// Returns the scenario that a console block runs.
+/// Returns the scenario that a console block runs, if its first command is `anachron run`.
 fn scenario_run_by<'s>(code: &Event<'_>, site: &'s Site) -> Option<&'s Source> {
     let Event::Text(code) = code else { return None };
     site.scenario(code.strip_prefix("$ anachron run ")?.split_whitespace().next()?)
 }
 
-/// Returns the title of the variant that the code span at `index` names, if its paragraph mentions variants.
+/// Returns the title of the variant that the code span at `index` names, if the word "variant" occurs earlier in its
+/// paragraph or directly after it. The variant is looked up in `subject`, unless "variant of" and a scenario ID follow.
 fn variant_title<'s>(
     events: &[Event<'_>],
     index: usize,
@@ -95,7 +96,7 @@ fn variant_title<'s>(
 }
 
 /// Converts a scenario's plain text to events, with inline code for `snake_case` words and for text in backticks.
-/// `replace` may return an event for any word.
+/// If `replace` returns an event for a word, that event is used instead.
 pub(super) fn mark_up<'a>(text: &str, replace: &dyn Fn(&str) -> Option<Event<'a>>) -> Vec<Event<'a>> {
     let is_in_word = |c: char| c.is_alphanumeric() || c == '_' || c == '-';
     let (mut events, mut rest) = (Vec::new(), text);

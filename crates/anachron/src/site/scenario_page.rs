@@ -15,7 +15,7 @@ use crate::studies::Render;
 /// The style of timelines in Markdown.
 const MARKDOWN_STYLE: Style = Style { width: 100, ascii: false, colour: false };
 
-/// The titles of the sections that the site lays out differently.
+// The titles of the sections that the site lays out differently.
 const SUMMARY: &str = "Summary";
 const RESULT: &str = "Result";
 
@@ -70,7 +70,7 @@ impl<'s> ScenarioPage<'s> {
         })
     }
 
-    /// Like [`new`](Self::new), in the style for [`markdown`](Self::markdown).
+    /// Like [`new`](Self::new), but uses the style that [`markdown`](Self::markdown) requires.
     ///
     /// # Errors
     /// See [`new`](Self::new).
@@ -258,8 +258,8 @@ fn expected_result(variant: &Variant) -> String {
         },
         None => verdict,
     }];
-    // An empty list does not mean that every weaker level is violated: the levels may be undefined for this history, and
-    // isolation levels are not among them.
+    // An empty `holds` does not mean that every weaker level is violated: the levels may be undefined for this history, and
+    // `holds` never lists isolation levels.
     let levels = strongest_levels(holds.as_deref().unwrap_or_default());
     if !levels.is_empty() {
         parts.push(format!("satisfies {}", levels.join(", ")));

@@ -23,7 +23,7 @@ const CHARACTER_WIDTH: usize = 7;
 const MAX_OPERATIONS: usize = 5;
 const MAX_CLIENTS: usize = 4;
 const MAX_NODES: usize = 5;
-/// The maximum number of messages drawn per operation. Messages between nodes and client messages are counted separately.
+/// The maximum number of messages drawn per operation. It applies separately to messages between nodes and to client messages.
 const MAX_MESSAGES: usize = 4;
 /// The maximum number of faults and status changes that get their own position on the time axis.
 const MAX_CHANGES: usize = 10;
@@ -127,7 +127,8 @@ fn label(id: OperationId, record: &Record, contradiction: &Contradiction<'_>) ->
     }
 }
 
-/// Returns the first message on each link that carries a highlighted operation or its response.
+/// Returns the first message on each link that carries the operation or its response, within the limit of [`MAX_MESSAGES`].
+/// Returns no messages unless the operation is highlighted.
 fn messages_of(operation: &Operation<'_>, events: &[Event]) -> Vec<Message> {
     if operation.tone == Tone::Plain {
         return Vec::new();
@@ -212,7 +213,7 @@ impl Axis {
         let changes = events.iter().filter(is_change).map(time_of);
         times.extend(changes.filter(|time| (first..last).contains(time)).take(MAX_CHANGES));
 
-        let place = |step: usize| {
+        let lay_out = |step: usize| {
             let (mut positions, mut x) = (BTreeMap::new(), 0);
             for &time in &times {
                 let ending = operations.iter().filter(|operation| operation.end() == time);
@@ -226,12 +227,13 @@ impl Axis {
             (positions, x + step)
         };
         let span = RIGHT - LEFT;
-        let fitting = (2..span).rev().map(place).find(|(_, width)| *width <= span);
-        let (positions, width) = fitting.unwrap_or_else(|| place(1));
+        let fitting = (2..span).rev().map(lay_out).find(|(_, width)| *width <= span);
+        let (positions, width) = fitting.unwrap_or_else(|| lay_out(1));
         Self(positions.into_iter().map(|(time, x)| (time, LEFT + x * span / width)).collect())
     }
 
-    /// Returns the position of the first drawn time that is not before `time`.
+    /// Returns the x coordinate of the first drawn time that is not before `time`, or the left or right edge if `time` is
+    /// outside the axis.
     fn x(&self, time: i64) -> usize {
         match self.0.first_key_value() {
             Some((&first, _)) if time < first => LEFT,

@@ -41,7 +41,7 @@ fn invariant_titles() -> impl Iterator<Item = &'static str> {
 }
 
 impl Topic {
-    /// Finds a topic. The names of terms and invariants may differ in case and hyphens.
+    /// Finds a topic by name. For terms and invariants, case is ignored, and hyphens and underscores match spaces.
     pub fn find(name: &str) -> Option<Self> {
         let is_named = |invariant: &&Invariant| {
             [invariant.name, invariant_title(invariant.name)].map(normalize).contains(&normalize(name))

@@ -20,7 +20,7 @@ use crate::check::assertion::{report_path, save_report};
 /// The environment variable that selects a single seed.
 const SEED_VARIABLE: &str = "ANACHRON_SEED";
 
-/// The limits on shrinking. Tests are usually unoptimized, and a timely result matters more than a minimal one.
+// The limits on shrinking. Tests are usually unoptimized, and a timely result matters more than a minimal one.
 const MAX_SHRINK_RUNS: u64 = 8_000;
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(30);
 
@@ -30,7 +30,8 @@ impl Campaign {
     /// The failure is shrunk for up to 30 seconds. Its HTML report and scenario are saved in `$ANACHRON_REPORT_DIR`, or by default
     /// in `target/anachron`. If the environment variable `ANACHRON_SEED` is set, only that seed is run, and a replica's panic is
     /// also passed to the panic hook, so that `RUST_BACKTRACE=1` shows its backtrace. Unless the campaign has a
-    /// [`generator`](Self::generator), that seed is run with both generators, so that a replay command from either works.
+    /// [`generator`](Self::generator), that seed is run with both the swarm and the classic generator, so that a replay
+    /// command from either works.
     ///
     /// If every run passes, the [coverage](Findings::coverage) is printed to standard error, where `cargo test -- --show-output`
     /// shows it.
@@ -114,7 +115,7 @@ impl Campaign {
             explanation: explanation.as_ref(),
             original: None,
         };
-        // The report's embedded simulator does not contain this replica, so the report offers no way to rerun it.
+        // The browser build of the simulator does not contain this replica, so the report cannot rerun the scenario.
         let views = vec![run.view(&nodes, replay.to_owned())];
         let page = Page { title: scenario.title.clone(), views, open: 0, source: None };
         let files = [
@@ -142,7 +143,7 @@ impl Campaign {
     ) -> Option<(Experiment, Shrunk)> {
         let never_interrupted = &AtomicBool::new(false);
         let original = experiment.run(failure.seed, self.limits, never_interrupted);
-        // The shrinker would reject every candidate of such a run.
+        // The shrinker rejects runs that hit the step limit, or that have neither a successful operation nor a panic.
         if original.run.step_limit_reached || original.run.history.is_vacuous() && original.panic().is_none()
         {
             return None;
@@ -169,7 +170,7 @@ impl Campaign {
     }
 }
 
-/// Returns the seed in `ANACHRON_SEED`, if it is set.
+/// Returns the seed in `ANACHRON_SEED`, or `None` if it is unset or empty. Fails if it is not a valid seed.
 pub(crate) fn replayed_seed() -> Result<Option<u64>, String> {
     let Some(text) = env::var_os(SEED_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
     let seed = text.to_str().and_then(|text| text.parse().ok()).filter(|&seed| seed < u64::MAX);

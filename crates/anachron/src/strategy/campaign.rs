@@ -87,7 +87,7 @@ impl Campaign {
         Self { seeds: Some(seeds), ..self }
     }
 
-    /// Runs seeds until `time` has passed or the [`seeds`](Self::seeds) that were set are used up.
+    /// Makes the campaign run seeds until `time` has passed. If [`seeds`](Self::seeds) is set, it also stops after the last seed.
     pub fn time(self, time: Duration) -> Self {
         Self { time: Some(time), ..self }
     }
@@ -97,7 +97,7 @@ impl Campaign {
         Self { generator: Some(generator), ..self }
     }
 
-    /// Runs every seed with this number of nodes, and keeps that number while shrinking.
+    /// Sets the number of nodes for every seed. Shrinking keeps that number.
     pub fn nodes(self, nodes: u16) -> Self {
         Self { nodes: Some(nodes), ..self }
     }
@@ -159,7 +159,7 @@ impl Campaign {
             scenario.variants = vec![Variant { node_choices, operator, ..variant }];
             scenario
         });
-        // A given scenario must run unchanged, which only the classic generator does.
+        // A scenario supplied by the user must run unchanged, and only the classic generator leaves it unchanged.
         let generator = if self.scenario.is_some() { Generator::Classic } else { generator };
         let prepare = |scenario: &Scenario, variant: &Variant| self.prepare(scenario, variant);
         Ok(Plan {
@@ -232,7 +232,8 @@ impl Campaign {
             let experiment = &case.experiment;
             let (result, coverage) =
                 experiment.run_with_coverage(&experiment.environment(seed), limits, never_interrupted);
-            // A generated scenario that was saved and passed back in must fail in the same way.
+            // A generated scenario that was saved and passed to `Campaign::scenario` also counts as generated, so that it
+            // fails in the same way.
             let is_generated = self.scenario.as_ref().is_none_or(|given| {
                 given.id.starts_with("campaign-") && given.fault_plan.is_some()
                     || given.id.starts_with("swarm-") && !given.id.ends_with("-smallest")
@@ -275,7 +276,7 @@ pub(super) struct Plan<'a> {
     pub(super) runner: Runner<'a>,
 }
 
-/// A type-erased replica type with its configuration.
+/// A [`Replica`] implementation and its configuration, with the type erased.
 pub(super) trait AnyReplica: Send + Sync {
     fn strategy(&self) -> Box<dyn Strategy>;
 

@@ -56,7 +56,7 @@ impl fmt::Display for Findings {
     }
 }
 
-/// Formats each state with the number of runs that reached it, given as `(state, reached, total)`.
+/// Formats each state with the share of runs that reached it. Each item is `(state, runs that reached it, total runs)`.
 pub(crate) fn coverage_lines(states: impl Iterator<Item = (&'static str, u64, u64)>) -> String {
     let mut lines = String::new();
     for (state, runs, total) in states {
@@ -105,7 +105,7 @@ pub enum FailureKind {
     NotLinearizable,
     /// An invariant was violated, for example by two leaders in one term.
     Invariant,
-    /// Operations do not complete after all faults are healed.
+    /// Operations do not complete after all faults are healed, or the run reached its step limit.
     Liveness,
     /// The replicas do not converge after all faults are healed.
     Divergence,

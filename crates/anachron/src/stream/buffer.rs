@@ -39,7 +39,7 @@ impl Buffer {
         match self {
             Self::Memory(buffered) => buffered.extend_from_slice(text),
             Self::File { len, .. } if bytes == text => *len += bytes.len(),
-            // The file is compressed or has another encoding.
+            // The file is compressed or needs decoding, so rereading it would not give the text.
             Self::File { .. } => *self = Self::Memory([&self.read(0, usize::MAX)?, text].concat()),
         }
         Ok(())

@@ -110,8 +110,9 @@ pub(super) struct Engine {
     latest_call: i64,
     /// The latest time of a separate call or return event.
     latest_event: i64,
-    /// Whether any line held both a call and its return. If so, there may be pending operations that are not known yet.
+    /// Whether any line held both a call and its return. If so, operations may be in progress that have not been logged yet.
     pub(super) has_combined_lines: bool,
+    /// Whether any operation has succeeded.
     pub(super) has_success: bool,
     pub(super) operations: u64,
     /// The last line that was checked.
@@ -174,8 +175,8 @@ impl Engine {
     pub(super) fn push(&mut self, line: u64, record: ParsedLine) -> Result<(), EngineError> {
         self.add(line, record)?;
         self.line = line;
-        // No operation on a later line can have been called before one that was logged more than `lag` lines
-        // ago.
+        // An operation on a later line cannot have been called before one that was logged more than `lag`
+        // lines ago, unless its outcome is unknown.
         let expired = if self.recent_calls.len() > self.lag { self.recent_calls.pop_front() } else { None };
         self.advance(if self.has_combined_lines { expired.unwrap_or(i64::MIN) } else { self.latest_event });
         self.update_checkpoints();
@@ -200,7 +201,7 @@ impl Engine {
         self.record_findings(findings, watermark);
     }
 
-    /// Passes a line to the online checker and the journal.
+    /// Passes a line to the online checker and the journal. A single-line failed operation is only validated and remembered.
     fn add(&mut self, line: u64, parsed: ParsedLine) -> Result<(), EngineError> {
         // The file reader splits a drain into single removals, and the algorithms for collections do not support peeks.
         if let ParsedLine::Operation { operation: Operation::Drain | Operation::Peek, .. }
@@ -274,6 +275,7 @@ impl Engine {
         Ok(())
     }
 
+    /// Converts the online checker's rejection of a line into an error with a hint.
     fn rejection(&self, line: u64, call: i64, reason: &InputError) -> EngineError {
         match reason {
             InputError::Late(watermark) => {

@@ -13,7 +13,7 @@ use super::engine::{Engine, FoundViolation};
 use super::{Progress, Summary, Violation, json_lines_options};
 use crate::check::{Checker, Error, History, Input, Limits, Setting, Value, VerdictKind};
 
-/// Maximum number of operations or objects in a list.
+/// Maximum number of operations listed for a violation, and of undecided objects listed in a summary.
 const MAX_LISTED: usize = 40;
 
 /// Checks that an excerpt is a violation on its own. If it is, returns what remains of `limits` for the explanation.
@@ -48,7 +48,7 @@ impl Engine {
         let prefix = text
             .and_then(|text| parse_with(first_lines(&text, found.line), &json_lines_options(checker)).ok());
         if let Some(mut prefix) = prefix {
-            truncate(&mut prefix, found.watermark);
+            truncate_at_watermark(&mut prefix, found.watermark);
             if let Some(report) = explain(prefix, limits)? {
                 return Ok(Summary::with_violation(progress, None, Some(report)));
             }
@@ -160,8 +160,8 @@ impl Engine {
     }
 }
 
-/// Removes the events at or after `watermark`, because lines that have not been read might explain them.
-fn truncate(parsed: &mut Parsed, watermark: i64) {
+/// Removes the calls and results at or after `watermark`, because unread lines might explain an apparent violation among them.
+fn truncate_at_watermark(parsed: &mut Parsed, watermark: i64) {
     let has_ended = |record: &Record| record.end.is_some_and(|end| end.0 < watermark);
     let is_kept =
         |record: &Record| record.call.0 < watermark && (has_ended(record) || !record.operation.is_read());
@@ -169,7 +169,7 @@ fn truncate(parsed: &mut Parsed, watermark: i64) {
     parsed.history.records.retain(is_kept);
     for record in &mut parsed.history.records {
         // A return at or after the watermark is kept only if it reveals nothing about the state. A successful
-        // acquire or release does, and may depend on a line that has not been read.
+        // acquire or release does reveal the state, and may depend on a line that has not been read.
         let is_unconditional = matches!(
             record.operation,
             Operation::Write(_)
@@ -190,7 +190,8 @@ fn truncate(parsed: &mut Parsed, watermark: i64) {
     }
 }
 
-/// Returns whether the violation is a single removal. The element's insertion and first removal may have been discarded.
+/// Returns whether the violation consists of a single removal from a collection. Earlier operations that inserted and removed
+/// the same element may have been discarded, so it is unknown whether the element ever existed.
 fn removes_unknown_element(violation: &online::Violation) -> bool {
     matches!(
         &violation.window[..],

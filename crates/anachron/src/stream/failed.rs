@@ -22,7 +22,7 @@ pub(super) struct FailedOperation {
 #[derive(Default)]
 pub(super) struct RecentFailures {
     failed: VecDeque<FailedOperation>,
-    /// Operations that were called and may still fail, by line.
+    /// Operations that were called and may still fail, by the line number of their call.
     pending: BTreeMap<u64, StreamOperation>,
 }
 
@@ -43,8 +43,8 @@ impl RecentFailures {
         }
     }
 
-    pub(super) fn record_return(&mut self, key: Key, line: u64, end: Option<i64>, outcome: &Outcome) {
-        if let Some(request) = self.pending.remove(&line)
+    pub(super) fn record_return(&mut self, key: Key, call_line: u64, end: Option<i64>, outcome: &Outcome) {
+        if let Some(request) = self.pending.remove(&call_line)
             && *outcome == Outcome::Failed
         {
             self.push(FailedOperation { key, request, end });

@@ -10,7 +10,8 @@ pub(super) const CHUNK_BYTES: usize = 1 << 16;
 const PAUSE: Duration = Duration::from_millis(20);
 /// The longest wait for input, which bounds the response time to an interrupt.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Number of empty polls after which the model is inferred from the lines that have arrived.
+/// Number of empty polls after which a pause is reported as [`InputEvent::Idle`]. The model is then inferred from the lines that
+/// have arrived.
 const POLLS_UNTIL_IDLE: u64 = 2;
 
 /// The result of waiting for input.

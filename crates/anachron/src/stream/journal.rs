@@ -1,6 +1,7 @@
 //! Checkpoints of the online checker and the records since then, for replay when a line arrives late.
 //!
-//! There are at most two checkpoints. Replay starts from the older one, so it covers at least one full interval.
+//! There are at most two checkpoints. Replay starts from the older one, so it normally covers at least one full interval
+//! between checkpoints.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -63,7 +64,7 @@ struct Checkpoint {
 /// The result of a replay.
 pub(super) struct ReplayResult {
     pub(super) online: OnlineChecker,
-    /// The objects that the checker had already abandoned at the checkpoint.
+    /// The objects that the checker had already stopped checking at the checkpoint.
     pub(super) abandoned: BTreeSet<Key>,
     /// Each finding, with the watermark at which it was made.
     pub(super) findings: Vec<(Finding, i64)>,
@@ -111,7 +112,8 @@ impl Journal {
         self.checkpoint(online);
     }
 
-    /// Adds a checkpoint and discards all but the previous one. Discards all of them if the state is too large to copy.
+    /// Adds a checkpoint, keeping only the latest of the existing ones. If the state is too large to copy, discards all checkpoints
+    /// instead.
     pub(super) fn checkpoint(&mut self, online: &OnlineChecker) {
         let bytes = online.bytes();
         self.countdown = MIN_INTERVAL.max(bytes / COPIED_BYTES_PER_RECORD);
@@ -139,7 +141,8 @@ impl Journal {
         }
     }
 
-    /// Checks the records again up to `watermark`, as if the late ones had arrived first.
+    /// Checks the records again up to `watermark`, as if the late ones had arrived first. Returns `None` if there is no
+    /// checkpoint.
     pub(super) fn replay(&self, watermark: i64, budget: &mut Budget<'_>) -> Option<ReplayResult> {
         let start = self.checkpoints.front()?;
         let mut online = start.online.clone();

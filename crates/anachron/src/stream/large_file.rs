@@ -17,8 +17,8 @@ use crate::check::{Checker, Model, Phase, Report};
 
 /// Smaller files are read in full, so that a pass has a certificate.
 const LARGE_FILE_BYTES: usize = 64 << 20;
-/// Converts the size threshold to a number of operations. A violating file with no more operations than that
-/// is read in full, so that the explanation uses the entire history.
+/// The divisor that converts the size threshold to a number of operations. A file with a violation and at most
+/// that many operations is read in full, so that the explanation uses the entire history.
 const BYTES_PER_OPERATION: u64 = 256;
 
 /// The result of [`Checker::check_large_file`].
@@ -55,7 +55,8 @@ impl Checker {
     /// Checks a JSON Lines file of at least 64 MiB with about 25 bytes of memory per register operation, or 40 per queue operation.
     ///
     /// Returns `None` if the file has to be read in full: it is small, unreadable or in another format, its model is not a register or
-    /// queue with unique values, or a setting needs the entire history. An interrupt also gives `None`.
+    /// queue with unique values, it uses custom field names, or a setting needs the entire history. An interrupt also gives `None`,
+    /// as does a violation that an excerpt cannot confirm or whose history has few enough operations to be explained in full.
     pub fn check_large_file(&self, path: impl AsRef<Path>) -> Option<LargeFile> {
         let (path, threshold) = (path.as_ref(), size_threshold(LARGE_FILE_BYTES) as u64);
         let is_large =

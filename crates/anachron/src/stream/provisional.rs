@@ -43,7 +43,7 @@ struct Entry {
 #[derive(Default)]
 pub(super) struct Provisional {
     entries: BTreeMap<Key, Entry>,
-    /// Object and line of announced violations whose retraction has not been reported.
+    /// The object and line of each announced violation that has been retracted, until the retraction is reported.
     retractions: Vec<(Key, u64)>,
     has_late_lines: bool,
     needs_replay: bool,
@@ -115,7 +115,7 @@ impl Engine {
                     }
                 }
                 Finding::Undecided(key, reason) => {
-                    // If the late line is still in the journal, a replay can try it at every position.
+                    // If the late line is still in the journal, a replay can pass it to the checker in time.
                     self.provisional.needs_replay |= matches!(reason, UndecidedReason::ToldLate(_));
                     self.undecided.entry(key).or_insert(reason);
                 }
@@ -139,7 +139,8 @@ impl Engine {
         }
     }
 
-    /// Takes a checkpoint if one is due and no replay needs the oldest one. Restarts the journal if it is full.
+    /// Takes a checkpoint if one is due and no replay may still need the oldest checkpoint. Restarts the journal if it is
+    /// full.
     pub(super) fn update_checkpoints(&mut self) {
         if self.journal.is_full() {
             self.replay();
@@ -158,8 +159,8 @@ impl Engine {
         }
     }
 
-    /// Revisits the provisional violations between two chunks of input. If `may_finalize` is set, the
-    /// earliest may become final.
+    /// Revisits the provisional violations between two chunks of input. If `may_finalize` is set and the
+    /// lines are known to be in call order, the earliest becomes final once its grace period has passed.
     pub(super) fn reassess_provisional(&mut self, may_finalize: bool) {
         if self.is_replay_due() {
             self.replay();
@@ -220,7 +221,7 @@ impl Engine {
             return false;
         };
         self.online = replayed.online;
-        // An object that was abandoned before the checkpoint is not checked again, so it keeps its result.
+        // An object that the checker had stopped checking before the checkpoint is not checked again, so it keeps its result.
         let entries = std::mem::take(&mut self.provisional.entries);
         let (replayable, kept): (BTreeMap<Key, Entry>, _) =
             entries.into_iter().partition(|(_, entry)| entry.is_replayable);
@@ -264,23 +265,23 @@ fn may_explain(late: &StreamOperation, found: &FoundViolation) -> bool {
 
 /// Returns whether a violation would remain whatever operations were added to the history.
 fn is_irrefutable(model: Model, violation: &Violation) -> bool {
-    let Some(last) = violation.window.iter().find(|operation| operation.mark == violation.at) else {
+    let Some(trigger) = violation.window.iter().find(|operation| operation.mark == violation.at) else {
         return false;
     };
     let precedes = |operation: &StreamOperation, other: &StreamOperation| {
         operation.answer.as_ref().is_some_and(|(end, _)| *end < other.call)
     };
-    let mut others = violation.window.iter().filter(|operation| operation.mark != last.mark);
-    match (model, &last.operation, result_value(last)) {
+    let mut others = violation.window.iter().filter(|operation| operation.mark != trigger.mark);
+    match (model, &trigger.operation, result_value(trigger)) {
         // A list only grows at its end.
         (Model::List, Operation::Read, Some(Value::List(elements))) => others.any(|other| match result_value(other) {
-            Some(Value::List(before)) if precedes(other, last) => !elements.starts_with(before),
+            Some(Value::List(before)) if precedes(other, trigger) => !elements.starts_with(before),
             Some(Value::List(other)) => !elements.starts_with(other) && !other.starts_with(elements),
             _ => false,
         }),
         // Fencing tokens are unique and increasing.
         (Model::FencingLock, Operation::Acquire, Some(Value::Integer(token))) => others.any(|other| {
-            matches!(result_value(other), Some(Value::Integer(before)) if before == token || before > token && precedes(other, last))
+            matches!(result_value(other), Some(Value::Integer(before)) if before == token || before > token && precedes(other, trigger))
         }),
         // A transaction reads its own writes.
         (Model::Transactions, Operation::Transaction(steps), Some(Value::List(results))) => {

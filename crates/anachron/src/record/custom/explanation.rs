@@ -33,10 +33,12 @@ const MAX_COLUMNS: usize = 120;
 struct Prefix<'a, S: Specification> {
     specification: &'a S,
     events: &'a BTreeMap<OperationId, Event<S>>,
-    /// The operations that must still be placed, by call and by return.
+    /// The successful operations that must still be placed, ordered by call time.
     by_call: BTreeSet<(i64, OperationId)>,
+    /// The same operations, ordered by return time.
     by_return: BTreeSet<(i64, OperationId)>,
     state: S::State,
+    /// The length of the order.
     placed: usize,
     /// The last [`MAX_CHANGES`] operations that changed the state.
     changes: Vec<Change<S::State>>,
@@ -51,19 +53,20 @@ struct Change<T> {
 }
 
 impl<S: Specification> Prefix<'_, S> {
-    /// Returns the latest time at which the next operation may have been called.
-    fn horizon(&self) -> i64 {
+    /// Returns the latest time at which the next operation may have been called: the earliest return among the
+    /// operations that must still be placed.
+    fn earliest_return(&self) -> i64 {
         self.by_return.first().map_or(i64::MAX, |&(returned, _)| returned)
     }
 
-    /// Returns the required operations that real-time order allows to come next.
+    /// Returns the unplaced successful operations that real-time order allows to come next.
     fn candidates(&self) -> Vec<OperationId> {
-        self.by_call.iter().take_while(|(call, _)| *call <= self.horizon()).map(|&(_, id)| id).collect()
+        self.by_call.iter().take_while(|(call, _)| *call <= self.earliest_return()).map(|&(_, id)| id).collect()
     }
 
     /// Appends an operation to the order. Returns false if real-time order or the specification forbids it.
     fn place(&mut self, id: OperationId) -> bool {
-        let Some(event) = self.events.get(&id).filter(|event| event.call <= self.horizon()) else {
+        let Some(event) = self.events.get(&id).filter(|event| event.call <= self.earliest_return()) else {
             return false;
         };
         let Some(after) = self.specification.step(&self.state, &event.operation, event.reply.as_ref()) else {
@@ -103,7 +106,7 @@ pub(super) fn explain<S: Specification<State: Debug, Operation: Debug, Reply: De
     let _ = counterexample.longest_order.iter().all(|&id| order.place(id));
     while order.candidates().into_iter().any(|id| order.place(id)) {}
 
-    // Start at the first change whose outcome the counterexample depends on.
+    // Start at the first change whose outcome the counterexample depends on, but keep at least `MIN_CHANGES`.
     let is_essential = |id| {
         counterexample
             .operations
