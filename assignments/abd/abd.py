@@ -23,7 +23,7 @@ class Abd(Node):
         """Handles a client's write of `request.body["value"]` to `request.body["key"]`."""
         self.reply(request, error(NOT_SUPPORTED, "writes are not implemented"))
 
-    # Add a handler for each message of your protocol. For example, `on_query` receives the message of
+    # Add a handler for each message of your protocol. For example, `on_query` receives the message sent by
     # `self.send(peer, {"type": "query"})`.
 
 

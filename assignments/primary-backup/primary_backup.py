@@ -22,7 +22,7 @@ class PrimaryBackup(Node):
 
     on_read = on_write = on_cas = on_request
 
-    # Add a handler for each message of your protocol. For example, `on_heartbeat` receives the message of
+    # Add a handler for each message of your protocol. For example, `on_heartbeat` receives the message sent by
     # `self.send(peer, {"type": "heartbeat"})`.
 
 

@@ -29,7 +29,7 @@ class Raft(Node):
 
     on_read = on_write = on_cas = on_request
 
-    # Add a handler for each message of your protocol. For example, `on_request_vote` receives the message of
+    # Add a handler for each message of your protocol. For example, `on_request_vote` receives the message sent by
     # `self.send(peer, {"type": "request_vote"})`.
 
 

@@ -1,7 +1,7 @@
 //! Locates `scenarios/` and `docs/`, parts of which the crate embeds, and lists the built-in scenarios, the
 //! course's diagrams and the modules of the Python package.
 //!
-//! Each directory becomes a Rust slice in `OUT_DIR`, so adding a scenario or a diagram only takes a new file.
+//! Each directory becomes a Rust slice in `OUT_DIR`, so a scenario or a diagram is added by creating its file.
 //! Scenarios are ordered by number and then by name.
 
 use std::path::{Path, PathBuf};
@@ -41,6 +41,7 @@ fn embedded_root() -> PathBuf {
     if embedded.join("scenarios").is_dir() { embedded } else { package.join("../..") }
 }
 
+/// Writes the list of the scenarios in `dir` to `file` in `OUT_DIR`.
 fn write_scenarios(dir: &Path, file: &str) {
     println!("cargo:rerun-if-changed={}", dir.display());
     let mut scenarios = Vec::new();
@@ -49,7 +50,7 @@ fn write_scenarios(dir: &Path, file: &str) {
         let id = path.file_stem().and_then(|stem| stem.to_str()).expect("file names are UTF-8").to_owned();
         if path.extension().is_some_and(|extension| extension == "json") && !OTHER_FILES.contains(&&*id) {
             let text = fs::read_to_string(&path).expect("the scenario is readable");
-            scenarios.push((number(&text).unwrap_or(u32::MAX), id, path.display().to_string()));
+            scenarios.push((scenario_number(&text).unwrap_or(u32::MAX), id, path.display().to_string()));
         }
     }
     scenarios.sort();
@@ -57,7 +58,7 @@ fn write_scenarios(dir: &Path, file: &str) {
     write_slice(file, scenarios.into_iter().map(item));
 }
 
-/// Lists the SVG files in the course's `figures/` directory, which need not exist.
+/// Writes the list of the SVG files in the course's `figures/` directory, which need not exist, to `OUT_DIR`.
 fn write_diagrams(course: &Path) {
     let dir = course.join("figures");
     // Cargo would rerun this script on every build if the watched path were missing.
@@ -84,12 +85,12 @@ fn write_slice(file: &str, items: impl Iterator<Item = String>) {
 
 /// Extracts the `number` field without a JSON parser. The result only determines the order of the scenarios, and a test
 /// checks that order against the parsed scenarios.
-fn number(text: &str) -> Option<u32> {
+fn scenario_number(text: &str) -> Option<u32> {
     let line = text.lines().find_map(|line| line.trim().strip_prefix("\"number\":"))?;
     line.trim().trim_end_matches(',').parse().ok()
 }
 
-/// Lists the modules of the Python package, with their contents.
+/// Writes the list of the Python package's modules, with their contents, to `OUT_DIR`.
 fn write_python_package(root: &Path) {
     let mut modules = Vec::new();
     for package in ["anachron", "anachron/_lab"] {

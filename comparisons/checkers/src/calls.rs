@@ -72,9 +72,10 @@ pub enum Event {
 
 /// Returns the call and return events in time order, each with its thread ID.
 ///
-/// A thread has at most one pending operation. If a client makes a call while its previous operation is pending (because
-/// that one timed out, or returns at the same instant), it continues on a new thread. At equal times, calls precede
-/// returns, so such operations are concurrent. An operation with an unknown outcome has no return event.
+/// A thread has at most one pending operation. If a client makes a call while its previous operation is pending, the
+/// client continues on a new thread. This happens if the previous operation timed out, or if it returns at the instant
+/// of the new call. At equal times, calls precede returns, so operations that meet at an instant are concurrent. An
+/// operation with an unknown outcome has no return event.
 pub fn to_events<S: SequentialModel>(calls: &[Call<S>]) -> Vec<(usize, Event)> {
     let mut events: Vec<(i64, bool, Event)> = Vec::with_capacity(2 * calls.len());
     for (index, call) in calls.iter().enumerate() {

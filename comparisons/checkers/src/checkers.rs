@@ -45,7 +45,7 @@ impl Checker {
         }
     }
 
-    /// Returns the version that `Cargo.toml` pins.
+    /// Returns the checker's version. For a third-party checker, this must match the version that `Cargo.toml` pins.
     pub fn version(self) -> &'static str {
         match self {
             Self::Anachron => env!("CARGO_PKG_VERSION"),

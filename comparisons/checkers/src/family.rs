@@ -142,7 +142,10 @@ pub fn find_family(name: &str) -> Option<&'static Family> {
 }
 
 impl Family {
-    /// Generates a history. The result depends only on the arguments.
+    /// Generates a history. The result depends only on the family and the arguments.
+    ///
+    /// # Panics
+    /// Panics if the history has too few suitable operations to inject the family's violation.
     pub fn history(&self, concurrency: usize, operations: usize, seed: u64) -> History {
         let shape = Shape {
             model: self.model,

@@ -50,7 +50,7 @@ fn group_thousands(digits: &str) -> String {
     out
 }
 
-/// Makes untrusted text safe for a Markdown table cell, and truncates it to `max_chars` characters.
+/// Makes untrusted text safe for a Markdown table cell, and replaces anything after `max_chars` characters with `…`.
 pub fn sanitize_for_table(text: &str, max_chars: usize) -> String {
     let clean = |c: char| match c {
         '|' => '/',

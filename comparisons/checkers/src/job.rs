@@ -1,8 +1,8 @@
 //! Runs one checker on one history, in a worker process.
 //!
 //! The separate process isolates a checker that exceeds a limit or overflows its stack. The worker writes two lines to
-//! standard output: `ready` once it has converted the history, and then the result. The parent enforces the limits (see
-//! [`runner`](crate::runner)).
+//! standard output: `ready` once it has converted the history, and then the result. If the checker does not support the
+//! history, it writes only `unsupported`. The parent enforces the limits (see [`runner`](crate::runner)).
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};

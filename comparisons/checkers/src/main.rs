@@ -249,7 +249,7 @@ fn describe_machine() -> String {
     format!("{}, {cores} cores, {gib} GiB", model.unwrap_or("unknown processor"))
 }
 
-/// Returns the current commit, with the suffix `-dirty` if there are uncommitted changes.
+/// Returns the current commit, with the suffix `-dirty` if there are uncommitted changes, or `unknown` if `git` fails.
 fn commit() -> String {
     let git = Command::new("git")
         .args(["describe", "--always", "--dirty", "--exclude=*"])

@@ -204,7 +204,7 @@ fn largest_decided_table(rows: &[Row], checkers: &[Checker]) -> String {
     text
 }
 
-/// Counts the verdicts of all rows, for the last line of output.
+/// Formats the number of histories with each verdict, for the last line of output.
 pub fn format_totals(rows: &[Row]) -> String {
     let count = |verdict| rows.iter().filter(|row| row.verdict() == Some(verdict)).count();
     format!(

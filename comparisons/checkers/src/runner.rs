@@ -116,7 +116,7 @@ impl Benchmark {
     /// # Errors
     /// Returns an error that names the job and its seed if two verdicts disagree, a history that is linearizable by
     /// construction is rejected, two workers generate different histories, Anachron's checker crashes, or a worker cannot
-    /// be started.
+    /// be started or prints unexpected output.
     pub fn run(&self, mut on_result: impl FnMut(&Job, &Outcome)) -> Result<Vec<Row>, String> {
         let mut rows = Vec::new();
         for &family in &self.families {
@@ -168,8 +168,8 @@ impl Benchmark {
     }
 }
 
-/// Returns `selected`, or `defaults` if it is empty, sorted and deduplicated. Sizes must ascend so that the
-/// larger ones can be skipped after a failure.
+/// Returns a sorted and deduplicated copy of `selected`, or of `defaults` if nothing is selected. Sizes must ascend so
+/// that the larger ones can be skipped after a failure.
 fn sorted_or_default(selected: &[usize], defaults: &[usize]) -> Vec<usize> {
     let mut sorted = if selected.is_empty() { defaults } else { selected }.to_vec();
     sorted.sort_unstable();
@@ -280,7 +280,8 @@ fn run_job(executable: &Path, job: &Job, limits: Limits) -> Result<(Outcome, Opt
     }
 }
 
-/// Classifies a finished check. A verdict that exceeded a limit does not count.
+/// Classifies a finished check. The verdict is discarded if the check exceeded a limit, and an undecided check that
+/// came within 100 ms of the time limit counts as a timeout.
 fn classify(verdict: Verdict, time: Duration, peak_kib: u64, limits: Limits) -> Outcome {
     if verdict == Verdict::Undecided {
         let near_time_limit = time + Duration::from_millis(100) >= limits.time;
@@ -307,7 +308,7 @@ fn spawn_line_reader(pipe: impl Read + Send + 'static) -> Receiver<String> {
     receiver
 }
 
-/// Describes a crash by the exit status and the first line of standard error, if any.
+/// Describes a crash as a stack overflow, or else by the exit status and the first non-blank line of standard error.
 fn describe_crash(status: ExitStatus, stderr: &Receiver<String>) -> String {
     let stderr: Vec<String> = stderr.iter().filter(|line| !line.trim().is_empty()).collect();
     if stderr.iter().any(|line| line.contains("overflowed its stack")) {

@@ -132,7 +132,8 @@ impl SequentialModel for Register {
     }
 }
 
-/// One key of a key-value store: a string that can be read, replaced, appended to and deleted. It is initially empty.
+/// One key of a key-value store: a string that supports get, put, append, delete and compare-and-set. It is
+/// initially empty.
 #[derive(Debug)]
 pub struct Text;
 

@@ -29,7 +29,7 @@ fn find_reason<'t>(reasons: &'t str, family: &str) -> Option<&'t str> {
         .map(|(_, reason)| reason.trim())
 }
 
-/// Compares Anachron with the fastest other checker in a row. Returns `None` unless that checker matched or beat it.
+/// Returns a loss if the fastest other checker in the row matched or beat Anachron, and `None` otherwise.
 fn find_loss(row: &Row) -> Option<Loss<'_>> {
     let anachron_time = row.outcomes.get(&Checker::Anachron).and_then(Outcome::time);
     let others = row.outcomes.iter().filter(|(checker, _)| **checker != Checker::Anachron);

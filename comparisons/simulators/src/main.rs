@@ -47,7 +47,8 @@ const SIMULATORS: [Simulator; 3] = [
 
 const PAYLOAD_SIZE: usize = 32;
 
-/// Runs are repeated until they have used this much CPU time, because the kernel updates it only every few milliseconds.
+/// Runs are repeated until they have used this much CPU time, because the kernel updates its CPU time counter only
+/// every few milliseconds.
 const MIN_CPU_SECONDS: f64 = 0.3;
 
 /// Returns the peer after `last` in round-robin order, skipping `me`.
@@ -56,7 +57,7 @@ fn next_peer(last: u16, me: u16, nodes: u16) -> u16 {
     if next == me { (next + 1) % nodes } else { next }
 }
 
-/// Returns this thread's CPU time, or the wall-clock time elapsed since `since` if that is unavailable.
+/// Returns this thread's CPU time. If the kernel does not report it, returns the wall-clock time elapsed since `since`.
 fn cpu_time(since: Instant) -> Duration {
     let schedstat = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
     let nanos =
@@ -97,7 +98,7 @@ fn main() {
         }
     }
     println!("\nRaft, 5 nodes, 200 operations, 10 s:");
-    // This benchmark needs the checker, so it runs in the main workspace, where that is already built.
+    // This benchmark needs the checker, so it runs in the main workspace, where the checker is already built.
     let mut bench = Command::new("cargo");
     bench.args(["bench", "--quiet", "-p", "anachron-experiment", "--bench", "raft_runs"]);
     let status = bench.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../..")).status();

@@ -21,9 +21,12 @@
 //! …                  scenarios and results, at the paths that the commands use
 //! ```
 //!
-//! Artefacts and figure lists are untrusted input. A command runs only if it and all of its arguments are on an allow-list,
-//! none of whose entries can start a program. It runs in a temporary directory, with an [`Executable`] that the caller chooses,
-//! and its paths cannot lead outside. Reproducing never modifies the artefact.
+//! An artefact is created from a figure list: a text file with one `anachron` command for each figure of the paper.
+//!
+//! Artefacts and figure lists are untrusted input. A command runs only if its subcommand and all of its arguments are on
+//! an allow-list, which contains nothing that can start another program. The command runs in a temporary directory, with
+//! an [`Executable`] that the caller chooses, and its paths cannot lead outside that directory. Reproducing never
+//! modifies the artefact.
 //!
 //! [`published`] reruns the experiments of other papers and compares the results with their numbers.
 
@@ -58,8 +61,8 @@ use sandbox::{Sandbox, check_path, read_inside};
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
 const TEXT_FORMAT: u32 = 5;
-/// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the swarm generator, and comparisons include
-/// pipelined Raft. Older artefacts are rerun with the defaults that created them.
+/// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the `swarm` fault generator, and comparisons
+/// include pipelined Raft. Older artefacts are rerun with the defaults that created them.
 const SWARM_TEXT_FORMAT: u32 = 5;
 
 /// An error from creating or reproducing an artefact.
@@ -152,7 +155,8 @@ impl Figure {
         self.title.as_deref().unwrap_or(&self.command)
     }
 
-    /// Returns whether the title or the command contains one of `words`, ignoring case, or `words` is empty.
+    /// Returns whether the title or the command contains one of `words`, ignoring case. An empty list matches every
+    /// figure.
     pub fn matches(&self, words: &[String]) -> bool {
         matches_filter(&format!("{} {}", self.title.as_deref().unwrap_or_default(), self.command), words)
     }
@@ -224,7 +228,8 @@ impl Artefact {
     /// Validates every command and input, and copies the inputs to a temporary directory. Nothing is run yet.
     ///
     /// # Errors
-    /// Fails if a command is not allowed, or if a path or link may lead outside the artefact.
+    /// Fails if a command is not allowed, if an input cannot be read or copied, or if a path or link may lead outside the
+    /// artefact.
     pub fn prepare<'a>(&'a self, executable: &'a Executable) -> Result<Reproduction<'a>, Error> {
         let mut commands = Vec::new();
         for (figure, number) in self.figures().iter().zip(1..) {
@@ -262,8 +267,8 @@ impl Reproduction<'_> {
     /// Reruns the figure with this index in [`Artefact::figures`]. A figure may need the files of earlier ones.
     ///
     /// # Errors
-    /// Fails if the command cannot be started or `interrupted` is set. A command that runs and fails is reported in the
-    /// [`Differences`] instead.
+    /// Fails if the command cannot be started, a file cannot be read or written, or `interrupted` is set. A command that
+    /// runs and fails is reported in the [`Differences`] instead.
     pub fn rerun(&mut self, index: usize, interrupted: &AtomicBool) -> Result<Differences, Error> {
         let command = &self.commands[index];
         let run = command.run(self.executable, &self.sandbox, index + 1, interrupted)?;

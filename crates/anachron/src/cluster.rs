@@ -65,7 +65,7 @@ pub enum Error {
     /// A server does not start, or the client does not work.
     #[error("{message}")]
     BrokenTest {
-        /// The problem, the ends of the relevant logs, and possibly a hint.
+        /// The problem, the last lines of the relevant logs, and possibly a hint.
         message: String,
         /// The complete logs of all hosts.
         log: String,
@@ -102,7 +102,7 @@ impl Cluster {
     /// Reads a cluster file.
     ///
     /// # Errors
-    /// Fails if the file cannot be read or is invalid, or if it needs Python and there is none.
+    /// Fails if the file cannot be read or is invalid, or if its client needs Python and no interpreter is found.
     pub fn load(path: impl AsRef<Path>) -> Result<Self, Error> {
         let path = path.as_ref();
         let unreadable = |source| Error::Read { path: path.to_owned(), source };
@@ -157,7 +157,7 @@ impl Cluster {
         ClusterRun::new(self, self.scenario(seed), seed, options, interrupted)
     }
 
-    /// Plans a sweep, which runs seeds in parallel and can be saved, sharded and merged like that of a scenario.
+    /// Plans a sweep, which runs seeds in parallel and can be saved, sharded and merged like a scenario's sweep.
     ///
     /// The options that select variants, parameters and metrics do not apply. A seed for which [`run`](Self::run) returns an
     /// error counts as a run failure.

@@ -4,9 +4,10 @@
 //! cargo run --release --manifest-path comparisons/checkers/Cargo.toml --bin model-checkers > reports/exploration.md
 //! ```
 //!
-//! The shared benchmark is a three-node ABD register (Attiya, Bar-Noy and Dolev, 1995) with two clients, each of which writes and then
-//! reads. Both checkers are configured with FIFO links. stateright explores the model in this file, while
-//! Anachron explores the implementation that its simulator runs.
+//! The shared benchmark is a three-node ABD register (Attiya, Bar-Noy and Dolev, 1995) with two clients, each of which
+//! writes and then reads. Both checkers are configured with FIFO links. stateright explores the model in this file,
+//! while Anachron explores the implementation that its simulator runs. Anachron is also measured on Raft, for which
+//! there is no stateright model here.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -211,7 +212,8 @@ const RAFT: &str = r#"{
   "variants": [{ "name": "raft", "title": "Raft", "strategy": { "name": "raft" }, "expect": { "verdict": "linearizable" } }]
 }"#;
 
-/// Explores a scenario until it has visited `max_states`. Returns the number of states, and whether no violation was found.
+/// Explores a scenario until the search is complete or has visited `max_states` states. Returns the number of states,
+/// and `true` if no violation was found.
 fn run_anachron(json: &str, settings: Settings, max_states: usize) -> (usize, bool) {
     let scenario = Scenario::parse(json).expect("the built-in scenario is valid");
     let result = explore(&STRATEGIES, &scenario, &scenario.variants[0], settings, &mut |progress| {
@@ -265,7 +267,7 @@ const NOTES: &str = "
   granularity, so the state counts differ too.
 - Each figure is the best of three interleaved runs, on one core of a shared machine.";
 
-/// Runs one model checker.
+/// A function that runs one model checker, and returns the number of states and `true` if it found no violation.
 type Search<'a> = &'a dyn Fn() -> (usize, bool);
 
 #[allow(clippy::cast_precision_loss)] // The results are rounded for display.

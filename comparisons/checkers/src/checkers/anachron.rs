@@ -11,7 +11,8 @@ use super::{Limits, PreparedCheck, Verdict, timed};
 
 pub(super) fn prepare(model: Model, history: History, limits: Limits) -> PreparedCheck {
     let options = CheckOptions::new(model).initial(initial(model));
-    // The budget covers only the search's tables, but the limit applies to the entire process. Reserve a quarter for the rest.
+    // The checker's memory budget covers only its search tables, but the benchmark's limit applies to the entire
+    // process. Reserve a quarter of that limit for other allocations.
     let memory = usize::try_from(limits.memory / 4 * 3).expect("the limit fits in `usize`");
     let limits = check::Limits { time: Some(limits.time), memory, threads: check::cores() };
     Box::new(move || {

@@ -1,4 +1,4 @@
-//! File checksums: SHA-256, and the 128-bit hash that the artefacts of early development builds use.
+//! File checksums: SHA-256, and the legacy 128-bit hash found in older artefacts.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! Parses and runs the command behind a figure.
+//! Parses and runs the command that produces a figure.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -40,7 +40,7 @@ pub(super) struct Command {
 pub(super) struct Run<'a> {
     pub subcommand: &'a str,
     pub code: i32,
-    /// Standard error, if the command failed.
+    /// Standard error, if the exit code is one of [`ERROR_CODES`].
     pub stderr: Option<String>,
     /// The name of the file that holds standard output.
     pub stdout_file: String,
@@ -58,7 +58,8 @@ impl Command {
         Ok(Self { arguments: words.split_off(1), approved })
     }
 
-    /// Makes the defaults of older releases explicit: the classic fault generator, and their modes for `compare`.
+    /// Adds arguments that select the defaults of older releases, unless the command overrides them: the `classic` fault
+    /// generator for `campaign` and `mutants`, and the original list of modes for `compare`.
     pub(super) fn with_classic_defaults(mut self) -> Self {
         let arguments: Vec<&str> = match &*self.approved.subcommand {
             "campaign" | "mutants" if !self.approved.has("--generator") => vec!["--generator", "classic"],
@@ -123,7 +124,8 @@ impl Command {
     }
 }
 
-/// Splits a line into words, with a shell's rules for quotes and backslashes. Nothing is expanded.
+/// Splits a line into words, much as a shell does. Quotes group words, and a backslash outside single quotes escapes the
+/// next character. Nothing is expanded.
 fn split_words(line: &str) -> Result<Vec<String>, String> {
     let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None::<char>);
     let mut chars = line.chars();
@@ -150,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_split_by_shell_rules() {
+    fn splitting_respects_quotes_and_backslashes() {
         let line = r#"anachron sweep 'my file.json' --define "slow = took > 50ms" a\ b ''"#;
         let expected = ["anachron", "sweep", "my file.json", "--define", "slow = took > 50ms", "a b", ""];
         assert_eq!(split_words(line), Ok(expected.map(str::to_owned).to_vec()));

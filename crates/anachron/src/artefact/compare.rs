@@ -64,7 +64,8 @@ impl Differences {
     }
 }
 
-/// Returns whether a changed file from another release still agrees with the artefact, given its old and new text.
+/// Returns whether a regenerated file has the same results as the one that another release recorded. `texts` holds the
+/// recorded and the regenerated text, if both are available.
 fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option<(&str, &str)>) -> bool {
     let extension = Path::new(name).extension().unwrap_or_default().to_ascii_lowercase();
     match (extension.to_str(), texts) {
@@ -86,6 +87,8 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
     }
 }
 
+/// Describes the first line that differs by more than wall-clock times, as a suffix for "FILE differs". Extra lines at
+/// the end of the longer text are ignored.
 fn first_difference(old: &str, new: &str) -> Option<String> {
     let truncate = |line: &str| line.chars().take(80).collect::<String>();
     let is_different =
@@ -94,7 +97,8 @@ fn first_difference(old: &str, new: &str) -> Option<String> {
     Some(format!(" in line {number}:\n      was  {}\n      is   {}", truncate(old), truncate(new)))
 }
 
-/// Returns whether two outputs are equal apart from wall-clock times. Always false for a command that prints none.
+/// Returns whether two outputs are equal apart from wall-clock times. Always false for subcommands other than `check`
+/// and `run`.
 fn differs_only_in_timings(subcommand: &str, old: &str, new: &str) -> bool {
     matches!(subcommand, "check" | "run") && without_timings(old) == without_timings(new)
 }

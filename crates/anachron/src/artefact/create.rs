@@ -58,7 +58,8 @@ impl Artefact {
     /// working directory. The manifest is written last, so an incomplete directory is never an artefact.
     ///
     /// # Errors
-    /// Fails if the directory is not empty, if a command is not allowed or fails, or if `interrupted` is set.
+    /// Fails if the directory is not empty, a file cannot be read or written, the list has no commands, a command is not
+    /// allowed or fails, or `interrupted` is set.
     pub fn create(
         directory: &Path,
         figure_list: &Path,
@@ -132,6 +133,7 @@ fn parse_list<'a>(text: &'a str, executable: &Executable) -> Result<Vec<Entry<'a
     Ok(entries)
 }
 
+/// Writes the README, the licence and the manifest to the sandbox, and optionally the executable and its container file.
 fn add_metadata(
     sandbox: &Sandbox,
     manifest: &Manifest,
@@ -153,7 +155,7 @@ fn add_metadata(
     sandbox.write(MANIFEST, format!("{json}\n").as_bytes())
 }
 
-/// Copies the files to their destination and adds their checksums. The manifest goes last.
+/// Copies the files to their destination and adds their checksums. The manifest is written last.
 fn install(source: &Path, destination: &Path) -> Result<(), Error> {
     let write = |name: &str, bytes: &[u8]| {
         let path = destination.join(name);

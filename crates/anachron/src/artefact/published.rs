@@ -51,7 +51,8 @@ pub fn built_in() -> Vec<Figure> {
     parse(embedded!("scenarios/published/figures.json")).expect("the built-in figures are valid")
 }
 
-/// Keeps the figures whose scenario or description contains one of `words`, ignoring case, or all if there are no words.
+/// Keeps the figures whose scenario or description contains one of `words`, ignoring case, or all figures if
+/// `words` is empty.
 pub fn select(mut figures: Vec<Figure>, words: &[String]) -> Vec<Figure> {
     figures.retain(|figure| super::matches_filter(&format!("{} {}", figure.story, figure.of), words));
     figures
@@ -80,7 +81,7 @@ impl Reproducer {
     /// Measures a figure with seeds `0..seeds`, and calls `on_run` after each run. Returns `None` if `interrupted` is set.
     ///
     /// # Errors
-    /// Fails if the figure's scenario, field overrides or metric are invalid.
+    /// Fails if the figure's scenario or field overrides are invalid, or if no run produces a value for its metric.
     pub fn measure(
         &mut self,
         figure: &Figure,
@@ -142,7 +143,8 @@ impl Measurement {
         format!("{bound}{} {}", self.figure.published, self.figure.unit)
     }
 
-    /// Formats the tolerance with two significant digits, as in `±5.6 ms`. A bound has no tolerance.
+    /// Formats the tolerance with about two significant digits, as in `±5.6 ms`. Returns `None` if the published value
+    /// is an upper or lower bound, which has no tolerance.
     fn tolerance(&self) -> Option<String> {
         let tolerance = self.figure.tolerance();
         let decimals = [0.1, 1.0, 10.0].into_iter().filter(|&limit| tolerance < limit).count();

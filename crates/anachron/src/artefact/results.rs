@@ -174,7 +174,8 @@ fn split_blocks(text: &str) -> Vec<&str> {
 
 /// Returns the name and values of a table row, or nothing if the block is a heading or prose.
 ///
-/// In a narrow table, a row is a name followed by indented lines of headings and values.
+/// In a narrow table, a row is a name followed by indented lines of headings and values. If `has_marks` is set, the
+/// symbols in [`MARKS`] count as values too.
 fn parse_row(block: &str, has_marks: bool) -> Vec<&str> {
     let is_value = |word: &str| is_number(word.trim_start_matches('(')) || has_marks && MARKS.contains(&word);
     let mut words = block.split_whitespace();
@@ -222,7 +223,7 @@ fn parse_metric(line: &str) -> Vec<&str> {
     }
 }
 
-/// Returns the mark from a line such as `✗ sequential  violated`.
+/// Returns the verdict symbol from a consistency level's line, such as `✗ sequential  violated`.
 fn parse_level_mark(line: &str) -> Option<&str> {
     let has_state = line.split("  ").any(|cell| ["holds", "broken", "violated"].contains(&cell.trim()));
     leading_mark(line.trim_start()).filter(|_| has_state)
@@ -242,6 +243,7 @@ fn numbers_and_fingerprints(text: &str) -> impl Iterator<Item = &str> {
     words(text).filter(|word| is_number(word) || is_fingerprint(word))
 }
 
+/// Returns whether a word starts with a digit, after any minus signs. This includes ranges and numbers with a suffix.
 fn is_number(word: &str) -> bool {
     word.trim_start_matches('-').starts_with(|c: char| c.is_ascii_digit())
 }

@@ -21,7 +21,7 @@ const INHERITED: [&str; 15] = [
     "TEMP",
     "TMP",
     "SYSTEMROOT",
-    // The SVG converter needs the rest to find fonts.
+    // The SVG converter needs the remaining variables to find fonts.
     "HOME",
     "FONTCONFIG_FILE",
     "FONTCONFIG_PATH",
@@ -31,7 +31,7 @@ const INHERITED: [&str; 15] = [
     "XDG_DATA_HOME",
 ];
 
-/// Checks that a path is relative and has no `..`, on every platform.
+/// Checks that a path is relative and has no `..`. Backslashes are rejected too, because they are separators on Windows.
 pub(super) fn check_path(path: &str) -> Result<(), Error> {
     let descends = |component| matches!(component, Component::Normal(_) | Component::CurDir);
     let stays_inside = Path::new(path).components().all(descends) && !path.contains('\\');
@@ -53,7 +53,7 @@ pub(super) fn read_inside(root: &Path, name: &str) -> Result<Vec<u8>, Error> {
     fs::read(&target).map_err(read_error)
 }
 
-/// Returns the delay files that a scenario refers to, relative to `root`. A built-in scenario has none.
+/// Returns the files of measured delays that a scenario refers to, relative to `root`. A built-in scenario has none.
 pub(super) fn delay_files(root: &Path, scenario: &str) -> Result<Vec<String>, Error> {
     if !root.join(scenario).is_file() {
         return Ok(Vec::new());

@@ -10,7 +10,7 @@
 //! assert!(Deadline::start(Limits::default(), &interrupt).has_passed());
 //! ```
 //!
-//! All steps for one history share a [`Deadline`]. They expect a well-formed history whose operations the
+//! All steps for one history share a [`Deadline`]. The steps expect a well-formed history whose operations the
 //! model supports. To check any other history, use [`Checker`](super::Checker).
 
 mod deadline;
@@ -51,7 +51,7 @@ pub struct Wording {
 }
 
 impl Wording {
-    /// Returns the name of the limit that ended a search, and advice, which may be empty.
+    /// Returns the name of the limit that ended a search, and advice on raising it. The advice may be empty.
     pub(crate) fn describe_limit(self, limit: Limit) -> (String, String) {
         let quote = |setting, value| self.syntax.quote(setting, value);
         match limit {

@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::{env, thread};
 
-/// File systems commonly limit a name to 255 bytes.
+/// The maximum length of a report's file name, without the extension. File systems commonly limit a name to 255 bytes.
 const MAX_NAME_CHARS: usize = 120;
 
 /// Returns the path for the current test's HTML report, and creates its directory.

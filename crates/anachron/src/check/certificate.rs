@@ -20,7 +20,7 @@ use super::{Certificate, Input, Verified, VerifyError};
 ///
 /// `Ok` confirms [`Certificate::verdict`], which may be a violation, for the model and initial value in the certificate.
 /// A certificate that was made with [`FailedCas::Observed`](super::FailedCas::Observed) also verifies against an input that
-/// was read without it, and then sets [`Verified::assumes_failed_cas_observed`].
+/// was read without that option. The result then has [`Verified::assumes_failed_cas_observed`] set.
 ///
 /// # Errors
 /// Fails if the certificate is wrong, is for another history, or is inconclusive.

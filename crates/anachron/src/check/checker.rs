@@ -58,9 +58,9 @@ pub enum Detail {
     /// Only what the text of the report shows.
     #[default]
     Summary,
-    /// The verdict on strict serializability, even if a large history is checked against a weaker level.
+    /// Also the verdict on strict serializability, even if a large history is checked against a weaker level.
     Verdict,
-    /// The number of anomalous results, which the JSON and HTML reports show.
+    /// Also the number of anomalous results, which the JSON and HTML reports show.
     Full,
 }
 
@@ -117,7 +117,8 @@ impl Checker {
         Self { model: Some(model), ..self }
     }
 
-    /// Sets the initial value of every object. The default is the value that the file format implies, or else the model's.
+    /// Sets the initial value of every object. The default is the value that the file format implies, or else the
+    /// model's default.
     pub fn initial(self, value: impl Into<Value>) -> Self {
         Self { initial: Some(Initial::Value(value.into())), ..self }
     }
@@ -157,7 +158,8 @@ impl Checker {
     /// Sets the time limit for each history, which excludes reading it. The default is one minute.
     ///
     /// A check returns within 110% of the budget, provided that the budget is at least 20 ms and the process gets CPU time.
-    /// Work that overruns is abandoned: its thread stops at its next poll, which may be after the check has returned.
+    /// Work that overruns is abandoned: its thread stops when it next tests the deadline, which may be after the check
+    /// has returned.
     pub fn budget(mut self, time: Duration) -> Self {
         self.limits.time = Some(time);
         self
@@ -184,7 +186,7 @@ impl Checker {
         Self { certify, ..self }
     }
 
-    /// Verifies each object's certificate as part of the check. See [`Report::verification`].
+    /// Sets whether to verify each object's certificate as part of the check. See [`Report::verification`].
     pub fn verify(self, verify: bool) -> Self {
         Self { verify, ..self }
     }
@@ -194,7 +196,7 @@ impl Checker {
         Self { detail, ..self }
     }
 
-    /// Sets how hints and errors spell these settings.
+    /// Sets how hints and errors refer to settings, for example as command-line flags or as method calls.
     pub fn syntax(self, syntax: Syntax) -> Self {
         Self { syntax, ..self }
     }
@@ -290,7 +292,8 @@ impl Checker {
         let implied = parsed.initial_hint.clone().filter(|hint| {
             model.has_initial() && !matches!((model, hint), (Model::Counter | Model::List, Value::Text(_)))
         });
-        // The total of a bank is already inferred, and "any" would also admit a read of a negative balance.
+        // Ignore `Initial::Any` for a bank history. Its total balance is already inferred, and an arbitrary initial
+        // state would also admit a read of a negative balance.
         let is_bank = parsed.notes.iter().any(|note| matches!(note, Note::Bank));
         let initial = self.initial.as_ref().filter(|initial| !(is_bank && matches!(initial, Initial::Any)));
         Ok(match (initial, implied) {

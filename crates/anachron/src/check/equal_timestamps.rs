@@ -1,8 +1,8 @@
 //! Warns when a history is linearizable only because a client's consecutive operations share a timestamp.
 //!
-//! Intervals are closed, so an operation that is called at the time at which the same client's previous one returned is
-//! concurrent with it. If the linearization reverses such a pair on one object, the history is checked again with finer
-//! timestamps that keep the client's order.
+//! Intervals are closed, so if a client calls an operation at the very timestamp at which its previous operation
+//! returned, the two count as concurrent. If the linearization reverses such a pair on one object, the history is checked
+//! again with finer timestamps that keep the client's order.
 
 use std::collections::BTreeSet;
 
@@ -87,7 +87,7 @@ fn issue_order(history: &History, id: OperationId) -> (Timestamp, Timestamp, Ope
 /// the timestamp at which the second was called.
 fn reversed_pairs(history: &History, verdict: &HistoryVerdict) -> Vec<Pair> {
     let mut pairs = Vec::new();
-    // For each client, the placed operation on the current object that it issued last.
+    // For each client, the most recently issued of its operations that the current object's linearization has reached.
     let mut latest: Vec<Option<OperationId>> = vec![None; history.clients.len()];
     for subhistory in &verdict.parts {
         let Verdict::Linearizable(order) = &subhistory.verdict else { continue };
@@ -110,7 +110,7 @@ fn reversed_pairs(history: &History, verdict: &HistoryVerdict) -> Vec<Pair> {
 /// Splits each timestamp into ticks, so that a return precedes the same client's next call on the same
 /// object.
 ///
-/// With `only_client`, exactly that client's order is added to the real-time order. Without it, every
+/// With `only_client`, exactly that client's order is added to the real-time order. With `None`, every
 /// client's order is added, and some operations of different clients become ordered as well: a pass is then
 /// conclusive, but a violation is not.
 fn refine_timestamps(history: &History, only_client: Option<ClientId>) -> History {

@@ -6,18 +6,20 @@ use anachron_report::NodeName;
 use anachron_trace::{Endpoint, Event, EventKind, MessageId, Summary};
 use anachron_vocabulary::{NodeId, OperationId, Outcome, Value, VirtualTime};
 
-/// Returns the nodes that the history names, or none unless its timestamps are nanoseconds from zero, like a trace's.
+/// Returns the nodes that the history names. The list is empty unless the history's timestamps count nanoseconds from
+/// zero, as those of a trace do.
 pub(super) fn nodes(parsed: &Parsed) -> Vec<NodeName> {
     let history = &parsed.history;
     if history.time_unit != TimeUnit::Nanoseconds || history.origin() != Timestamp(0) {
         return Vec::new();
     }
-    // Further names have no `NodeId`.
+    // A `NodeId` has 16 bits, so any further nodes are omitted.
     let names = parsed.servers.names().iter().take(usize::from(u16::MAX) + 1);
     names.map(|name| NodeName { name: name.to_owned(), note: None }).collect()
 }
 
-/// Returns the start and end of each fault, and the events of the given operations, in time order.
+/// Returns the start and end of each fault, and the events of the given operations, in time order. Returns no
+/// events if there are neither faults nor nodes.
 pub(super) fn events(
     parsed: &Parsed,
     nodes: &[NodeName],
@@ -73,8 +75,8 @@ fn state_changes(fault: &str, targets: &[NodeId]) -> (Option<EventKind>, Option<
     }
 }
 
-/// Returns an operation's call, response and return. The response's send time is unknown, so its arrival time
-/// is used for both.
+/// Returns an operation's call and, if it ended, its return. A successful operation on a known node also has a
+/// response message. The time at which the response was sent is unknown, so its arrival time is used instead.
 fn operation_events(parsed: &Parsed, nodes: &[NodeName], id: OperationId) -> Vec<(Timestamp, EventKind)> {
     let record = parsed.history.record(id);
     let (client, message) = (record.client, MessageId(u64::from(id.0)));

@@ -7,8 +7,8 @@
 //! | One client acquires a lock twice | The lock is reentrant |
 //! | `write 1`, `write 2`, `read → 1` | The first write was retried |
 //!
-//! Every hint except the type mismatch is tested first: following it makes the history linearizable or
-//! changes its first violation.
+//! Every hint except the type mismatch is tested before it is shown: following it makes the history
+//! linearizable or changes its first violation.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ use super::{Setting, Syntax};
 /// The maximum number of updates that a hint assumes to have taken effect twice.
 const MAX_RETRIES: usize = 20;
 /// If a counterexample has more than [`MAX_RETRIES`] updates, only this many of the last ones are tested as possible
-/// retries. Each test costs a check.
+/// retries, because each test checks the entire history again.
 const LATEST_UPDATES: usize = 4;
 
 /// The settings that the caller left at their defaults.
@@ -64,7 +64,7 @@ impl Hints<'_> {
     }
 
     /// Checks `history`, and returns the verdict only if it is linearizable.
-    fn linearize(&self, history: &History, options: &CheckOptions) -> Option<HistoryVerdict> {
+    fn check_if_linearizable(&self, history: &History, options: &CheckOptions) -> Option<HistoryVerdict> {
         let result = self.checks.check(history, options)?;
         (result.kind() == VerdictKind::Linearizable).then_some(result)
     }
@@ -79,13 +79,14 @@ impl Hints<'_> {
         };
         let explains = |value: &&Value| {
             let options = self.options.clone().initial((*value).clone());
-            !matches!(value, Value::Null | Value::List(_)) && self.linearize(self.history, &options).is_some()
+            !matches!(value, Value::Null | Value::List(_))
+                && self.check_if_linearizable(self.history, &options).is_some()
         };
         let value = results.iter().find(explains).map(json_value);
         let value = if let Some(value) = value {
             value.to_string()
         } else {
-            self.linearize(self.history, &self.options.clone().any_initial())?;
+            self.check_if_linearizable(self.history, &self.options.clone().any_initial())?;
             "any".to_owned()
         };
         Some(format!(
@@ -114,7 +115,7 @@ impl Hints<'_> {
         if !self.assumed.initial || !is_supported || self.is_initial_overwritten() {
             return None;
         }
-        let result = self.linearize(self.history, &self.options.clone().any_initial())?;
+        let result = self.check_if_linearizable(self.history, &self.options.clone().any_initial())?;
         let (subhistory, _) = self.verdict.first_violation(self.history)?;
         let initial = result.parts.iter().find(|other| other.key == subhistory.key)?.initial.as_ref()?;
         let is_mentioned = self.history.records.iter().any(|record| {
@@ -126,7 +127,7 @@ impl Hints<'_> {
         let object = if name.is_empty() { "the object".to_owned() } else { format!("{name:?}") };
         let value = json_value(&initial.value);
         let suits_all_objects = is_mentioned
-            && self.linearize(self.history, &self.options.clone().initial(initial.value.clone())).is_some();
+            && self.check_if_linearizable(self.history, &self.options.clone().initial(initial.value.clone())).is_some();
         Some(if suits_all_objects {
             format!(
                 "{object} may have started with the value {value}; with {}, the history is linearizable",
@@ -178,7 +179,7 @@ impl Hints<'_> {
             }
             let mut history = self.history.clone();
             normalize(&mut history, *model);
-            self.linearize(&history, &CheckOptions::new(*model)).is_some()
+            self.check_if_linearizable(&history, &CheckOptions::new(*model)).is_some()
         };
         let other = alternatives(self.history, inferred).into_iter().find(accepts)?;
         Some(format!(
@@ -190,7 +191,8 @@ impl Hints<'_> {
 
     /// Suggests that retried updates took effect twice.
     ///
-    /// Removes the violations one at a time, each by duplicating an update of its counterexample with the same call and return.
+    /// Removes the violations one at a time. For each, it looks for an update in the counterexample that resolves the
+    /// violation when duplicated with the same call and return times.
     fn retries(&self) -> Option<String> {
         self.checks.remaining()?;
         let mut history = self.history.clone();
@@ -268,7 +270,8 @@ impl Hints<'_> {
     }
 }
 
-/// Returns whether an operation is a successful update, other than of a lock, that reveals nothing about the previous state.
+/// Returns whether an operation is a successful update that reveals nothing about the previous state. Lock operations
+/// do not count.
 fn is_blind_update(record: &Record) -> bool {
     let is_lock_operation = matches!(
         record.operation,

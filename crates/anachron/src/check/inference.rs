@@ -100,9 +100,9 @@ pub(super) fn alternatives(history: &History, inferred: Model) -> Vec<Model> {
     models.iter().copied().filter(is_compatible).collect()
 }
 
-/// Infers the kind of lock. Returns `None` unless every operation is a lock operation.
+/// Infers the kind of lock. Returns `None` if the history is empty or has an operation that is not a lock operation.
 fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, String>> {
-    let (mut owners, mut numbers, mut permits, mut tokens) = (false, false, false, false);
+    let (mut owners, mut numeric_arguments, mut permits, mut tokens) = (false, false, false, false);
     for record in &history.records {
         match &record.operation {
             Operation::Acquire => {
@@ -110,7 +110,7 @@ fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, String>
             }
             Operation::Release => {}
             Operation::ReleaseToken(_) => tokens = true,
-            Operation::AcquireAs(Value::Integer(_)) => numbers = true,
+            Operation::AcquireAs(Value::Integer(_)) => numeric_arguments = true,
             Operation::AcquireAs(_) | Operation::ReleaseAs(_) => owners = true,
             Operation::AcquirePermits(_) | Operation::ReleasePermits(_) => permits = true,
             _ => return None,
@@ -118,7 +118,7 @@ fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, String>
     }
     Some(if permits {
         Ok(Model::Semaphore)
-    } else if numbers {
+    } else if numeric_arguments {
         let model = |name| syntax.quote(Setting::Model, name);
         Err(format!(
             "the argument of `acquire` could be a number of permits or an owner\nhint: for permits, pass `{} {}`\n\
@@ -146,7 +146,7 @@ fn releases_granted_tokens(history: &History) -> bool {
         && super::caveats::count_fencing_tokens(history) > 0
 }
 
-/// Returns the model for a history in which an operation spans several keys.
+/// Returns the model for a history with transactions or multi-key operations, or `None` if it has neither.
 fn multi_key_model(history: &History) -> Option<Model> {
     let any =
         |predicate: fn(&Operation) -> bool| history.records.iter().any(|record| predicate(&record.operation));
@@ -189,7 +189,8 @@ fn uses_keys_as_sets(history: &History) -> bool {
     reads_set && (writes || appends) || reads_list && writes && !appends
 }
 
-/// Returns whether every operation is a read, and one returns a collection, which a register is unlikely to store.
+/// Returns whether every operation is a read, and at least one returns a collection, which a register is unlikely to
+/// store.
 fn only_reads_collections(history: &History) -> bool {
     let is_collection = |value: &Value| match value {
         Value::List(_) => true,

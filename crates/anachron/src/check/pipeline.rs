@@ -1,7 +1,8 @@
 //! Runs the phases of a check within its budget: the verdict, then its explanation, hints and weaker levels.
 //!
 //! Every algorithm polls the [`Deadline`], but a single step can still be slow on an extreme input. The phases therefore run
-//! on their own thread and publish their findings as they go. If the thread overruns, the report has what was published.
+//! on their own thread and publish their findings as they go. If the thread overruns the deadline, the report contains
+//! the findings published so far.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -42,10 +43,11 @@ pub(super) struct Task {
 /// The results of the phases that have finished.
 #[derive(Default)]
 pub(super) struct Findings {
-    /// Absent if only an isolation level was requested and it settles nothing about strict serializability.
+    /// The verdict on linearizability, once it is known. It remains `None` if only an isolation level was checked and the
+    /// result implies nothing about strict serializability.
     pub(super) verdict: Option<Arc<HistoryVerdict>>,
     pub(super) isolation: Option<Arc<Isolation>>,
-    /// Why the transactions have no isolation levels.
+    /// The reason that isolation levels are not defined for these transactions.
     pub(super) isolation_undefined: Option<String>,
     pub(super) verification: Option<Verification>,
     /// Notes on how the verdict depends on the interpretation of the input.
@@ -213,7 +215,8 @@ impl Task {
         let Self { checker, parsed, options, deadline, .. } = self;
         let assumed = Assumptions {
             model: checker.model.is_none(),
-            // A bank without a total has only reads of negative balances, which no initial value excuses.
+            // A bank history's initial total is inferred from its reads. If no total was found, every read
+            // showed a negative balance, which no initial value can explain.
             initial: checker.initial.is_none()
                 && parsed.initial_hint.is_none()
                 && !parsed.notes.contains(&Note::Bank),
@@ -224,6 +227,7 @@ impl Task {
 }
 
 /// Runs `work` on another thread. Returns `None` if it overruns the deadline, and leaves the thread to stop by itself.
+/// If no thread can be spawned, runs `work` to completion on the current thread.
 fn supervise<T: Send + 'static>(
     deadline: &Deadline<'_>,
     work: impl Fn() -> T + Clone + Send + 'static,

@@ -170,17 +170,19 @@ impl Report {
 
     /// Returns the history, normalized for its model.
     ///
-    /// For a large file that was not held in memory, this is an excerpt with the violation, or empty if there is none.
+    /// For a large file that was not held in memory, this is an excerpt that contains the violation, or an empty history
+    /// if there is no violation.
     pub fn history(&self) -> &History {
         &self.task.parsed.history
     }
 
-    /// Returns the model that was given or inferred. An empty history defaults to a register.
+    /// Returns the model that was given or inferred. For a history without successful operations, this is
+    /// [`Model::Register`] if none can be inferred.
     pub fn model(&self) -> Model {
         self.task.options.model
     }
 
-    /// Returns the kind of the violation, unless there is none or time ran out before it was identified.
+    /// Returns the kind of anomaly, or `None` if there is no violation or time ran out before it was identified.
     pub fn anomaly(&self) -> Option<AnomalyKind> {
         let is_known = self.verdict() == Verdict::Violation && self.findings.is_classified;
         self.findings.explanation.as_ref().filter(|_| is_known).map(|explanation| explanation.kind)
@@ -208,14 +210,16 @@ impl Report {
         &self.findings.hints
     }
 
-    /// Returns the result of [`Checker::verify`], unless time ran out first.
+    /// Returns the result of verifying the certificates, or `None` if [`Checker::verify`] was not set or the check ended
+    /// before the verification did.
     pub fn verification(&self) -> Option<Verification> {
         self.findings.verification
     }
 
     /// Returns a certificate of [`linearizability`](Self::linearizability) for the entire input.
     ///
-    /// An empty history and a custom specification have none. A large history may have none unless [`Checker::certify`] was set.
+    /// Returns `None` if no operation succeeded or the history was checked against a custom specification. A large
+    /// history may also have no certificate unless [`Checker::certify`] was set.
     pub fn certificate(&self) -> Option<Certificate> {
         let verdict =
             self.findings.verdict.as_ref().filter(|_| !self.task.is_excerpt && !self.is_custom())?;

@@ -23,7 +23,7 @@ pub enum Setting {
     FailedCas,
     /// [`Checker::certify`](super::Checker::certify).
     Certify,
-    /// The lag of a [`stream`](crate::stream).
+    /// The number of lines by which an operation in a [`stream`](crate::stream) may be out of order.
     Lag,
 }
 
@@ -35,7 +35,8 @@ pub enum Setting {
 pub struct Syntax(fn(Setting, &str) -> String);
 
 impl Syntax {
-    /// Spells settings with `spell`. Its second argument is the suggested value, a placeholder in capitals, or empty.
+    /// Creates a syntax that formats settings with `spell`. The function's second argument is the suggested value, a
+    /// placeholder in capitals, or an empty string.
     pub const fn new(spell: fn(Setting, &str) -> String) -> Self {
         Self(spell)
     }

@@ -1,4 +1,4 @@
-//! Derives the network, the clocks and the fault schedule of a seed from a cluster file.
+//! Derives a run's network, clocks and fault schedule from a cluster file and a seed.
 
 use anachron_experiment::swarm::{Kind, Swarm};
 use anachron_node::Random;
@@ -12,14 +12,16 @@ use super::schedule::parse_scenario;
 /// The ID of the random stream for everything in this module.
 const STREAM: u64 = 0x636c_7573_7465_7200;
 
-/// The limit on patterns in one schedule. With more, the servers would rarely have a quorum.
+/// The maximum number of fault patterns that the swarm generator combines in one schedule. With more, the servers would
+/// rarely have a quorum.
 const MAX_PATTERNS: usize = 4;
 
 /// The limit on kills and power losses per minute of a run, because starting a server takes most of the CPU time.
 const MAX_CRASHES_PER_MINUTE: u64 = 32;
 
-/// The limits on all faults among the servers and on the clients' links. With more, few operations would succeed.
+/// The limit on faults of all types among the servers. With more, few operations would succeed.
 const MAX_FAULTS_PER_MINUTE: u64 = 64;
+/// The limit on faults on the links between the clients and the servers, for the same reason.
 const MAX_CLIENT_FAULTS_PER_MINUTE: u64 = 16;
 
 /// The number of schedules that are sampled in search of one that has a fault.
@@ -33,7 +35,7 @@ pub(super) enum FaultType {
     /// A crash of the host.
     PowerLoss,
     DiskFull,
-    /// A fault that the swarm generator produces in its final form.
+    /// A fault that is used exactly as the swarm generator produces it.
     Other(Kind),
 }
 
@@ -99,18 +101,19 @@ pub(super) fn scenario(file: &ClusterFile, seed: u64) -> Scenario {
     scenario
 }
 
-/// Returns whether the file's `faults` have anything to act on.
+/// Returns whether any of the fault types in the file's `faults` can be generated for this cluster.
 pub(super) fn can_generate(file: &ClusterFile) -> bool {
     !sample_faults(file, &mut Random::new(0, STREAM)).is_empty()
 }
 
-/// Samples random faults until there is at least one.
+/// Samples random schedules and returns the first that has a fault. The result is empty if the file lists no fault types,
+/// or if all [`MAX_ATTEMPTS`] schedules are empty.
 fn sample_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault> {
     let attempts = if file.faults.is_empty() { 0 } else { MAX_ATTEMPTS };
     (0..attempts).map(|_| random_faults(file, random)).find(|faults| !faults.is_empty()).unwrap_or_default()
 }
 
-/// Returns the label of a fault. It distinguishes the two kinds of crash.
+/// Returns the label of a fault. For a crash, the label distinguishes a kill, a power loss and a lost disk.
 pub(super) fn label(scheduled: &ScheduledFault, hosts: &[String]) -> String {
     let name = |part: &Fault| match *part {
         Fault::Crash { node, wipe: true, .. } => Some(format!("{} loses its disk", hosts[node.index()])),
@@ -124,13 +127,15 @@ pub(super) fn label(scheduled: &ScheduledFault, hosts: &[String]) -> String {
     crashes.map_or_else(|| scheduled.label.clone(), |crashes| crashes.join(", "))
 }
 
+/// Generates one random schedule, which may be empty, from the fault types in the file.
 fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault> {
     let servers = file.servers.len();
     let kinds: Vec<Kind> = file.faults.iter().flat_map(FaultType::kinds).copied().collect();
     let mut faults = generate(file, servers, kinds.clone(), random.bits());
     faults.dedup_by(|next, previous| (next.at, &next.fault) == (previous.at, &previous.fault));
-    thin(&mut faults, file, MAX_CRASHES_PER_MINUTE, |fault| matches!(fault, Fault::Crash { .. }), random);
-    thin(&mut faults, file, MAX_FAULTS_PER_MINUTE, |_| true, random);
+    let is_crash = |fault: &Fault| matches!(fault, Fault::Crash { .. });
+    limit_rate(&mut faults, file, MAX_CRASHES_PER_MINUTE, is_crash, random);
+    limit_rate(&mut faults, file, MAX_FAULTS_PER_MINUTE, |_| true, random);
     let has = |fault_type| file.faults.contains(&fault_type);
     let salt = random.bits();
     for ScheduledFault { at, fault, .. } in &mut faults {
@@ -150,21 +155,22 @@ fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault>
         }
     }
     // Most anomalies need clients that reach both sides of a partition, so only some seeds disturb the clients' links.
-    let on_links = [Kind::Cut, Kind::Flapping, Kind::SlowLink, Kind::Lossy]
+    let link_kinds = [Kind::Cut, Kind::Flapping, Kind::SlowLink, Kind::Lossy]
         .into_iter()
         .filter(|kind| kinds.contains(kind));
     if servers == 1 || random.below(4) == 0 {
         let client = Endpoint::Node(NodeId::from_index(servers));
-        let mut with_client = generate(file, servers + 1, on_links.collect(), random.bits());
+        let mut with_client = generate(file, servers + 1, link_kinds.collect(), random.bits());
         with_client.retain(|scheduled| scheduled.fault.endpoints().contains(&client));
-        thin(&mut with_client, file, MAX_CLIENT_FAULTS_PER_MINUTE, |_| true, random);
+        limit_rate(&mut with_client, file, MAX_CLIENT_FAULTS_PER_MINUTE, |_| true, random);
         faults.extend(with_client);
     }
     faults
 }
 
-/// Removes random faults that satisfy `is_counted` until their rate is within the limit. Simultaneous ones stay together.
-fn thin(
+/// Removes faults that satisfy `is_counted`, at random, until at most `per_minute` of them remain per minute of the run.
+/// The limit is never less than the number of servers. Simultaneous faults are kept or removed together.
+fn limit_rate(
     faults: &mut Vec<ScheduledFault>,
     file: &ClusterFile,
     per_minute: u64,

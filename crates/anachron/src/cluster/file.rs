@@ -84,7 +84,7 @@ pub(super) enum ClientProgram {
 }
 
 impl ClientProgram {
-    /// Returns the file that has the client class.
+    /// Returns the path of the Python file that defines the client class, or `None` for a shell command.
     pub(super) fn python_file(&self) -> Option<&str> {
         match self {
             Self::Python(class) => Some(class.rsplit_once(':')?.0),
@@ -103,7 +103,7 @@ pub(super) enum Initial {
 pub(super) struct ClusterFile {
     /// The file as it was written.
     pub(super) table: Table,
-    /// The absolute directory that relative paths start from.
+    /// The absolute path of the directory against which relative paths are resolved.
     pub(super) directory: PathBuf,
     pub(super) seed: Option<u64>,
     pub(super) duration: VirtualDuration,
@@ -117,7 +117,9 @@ pub(super) struct ClusterFile {
     pub(super) variables: BTreeMap<String, String>,
     pub(super) servers: Vec<Server>,
     pub(super) client: ClientProgram,
+    /// The number of clients.
     pub(super) clients: u16,
+    /// The total number of operations per second.
     pub(super) rate: f64,
     pub(super) model: Option<Model>,
     pub(super) initial: Option<Initial>,
@@ -185,7 +187,7 @@ fn choose<T>(
 }
 
 impl ClusterFile {
-    /// Parses the text of a file in the absolute `directory`.
+    /// Parses the text of a cluster file. `directory` is the absolute path of the directory that contains the file.
     pub(super) fn parse(text: &str, directory: &Path) -> Result<Self, Vec<ScenarioError>> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         let mut errors = Diagnostics { text, errors: Vec::new() };
@@ -329,7 +331,7 @@ fn resolve_servers(
             } else if [CLIENT_HOST, "clients", "nodes", "leader", "localhost"].contains(&&*name)
                 || servers.iter().any(|other| other.name == name)
             {
-                errors.add(group.span(), format!("the host name `{name}` is already in use"));
+                errors.add(group.span(), format!("the host name `{name}` is reserved or already in use"));
                 break;
             }
             servers.push(Server { name, number, setup: setup.clone(), run: run.clone(), restarts: *restart });

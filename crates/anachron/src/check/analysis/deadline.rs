@@ -20,8 +20,8 @@ use crate::check::{Setting, Syntax};
 /// The time limit for a group of checks that the user did not request, such as all hints.
 const OPTIONAL_CHECKS_TIME: Duration = Duration::from_secs(2);
 
-/// The grace period is the budget divided by this. The explanation may overrun the budget by that much, so
-/// that a violation found late is still explained.
+/// The budget is divided by this number to give the grace period. The explanation may overrun the budget by
+/// the grace period, so that a violation found late is still explained.
 const GRACE_DIVISOR: u32 = 20;
 
 /// An estimate of the time to normalize a history, print its result and exit, per operation, on a 2 GHz processor.
@@ -30,8 +30,8 @@ const OUTPUT_TIME_PER_OPERATION: Duration = Duration::from_nanos(800);
 /// Work is abandoned when it is this far past the budget, which leaves time to print the result within 110%.
 const OVERRUN_PERCENT: u32 = 7;
 
-/// The time allowed for a search to stop and free its memory. If a quarter of the budget is less, that is
-/// used instead, but never less than [`MIN_STOPPING_TIME`].
+/// The time allowed for a search to stop and free its memory. For a small budget, it is reduced to a quarter
+/// of the budget, but not below [`MIN_STOPPING_TIME`].
 const STOPPING_TIME: Duration = Duration::from_millis(70);
 
 /// Enough time to start a thread and decide a trivial history, however small the budget.
@@ -149,7 +149,8 @@ impl<'a> Deadline<'a> {
         }
     }
 
-    /// Records that minimization was cut short, if the verdict used all of `limits` and left a counterexample that is not minimal.
+    /// Records that minimization was cut short, if the time in `limits` has run out and the first counterexample is not
+    /// minimal.
     pub(crate) fn record_minimization_timeout(
         &self,
         history: &History,
@@ -170,7 +171,8 @@ impl<'a> Deadline<'a> {
         work(&mut Budget::with_stop(&mut || self.has_passed()).memory(self.limits.memory))
     }
 
-    /// Runs `work` with a budget that ends after `time`. Also returns whether it was stopped.
+    /// Runs `work` with a budget that ends after `time` or on an interrupt. Returns its result and whether it was
+    /// stopped, in which case a timeout is recorded for `phase`.
     fn run<T>(
         &self,
         phase: &'static str,
@@ -221,14 +223,15 @@ impl<'a> Deadline<'a> {
         Some(self.add_extent(explanation?, &result.run.history, &experiment.options, result.verdict()))
     }
 
-    /// Allots time to a group of optional checks. `phase` completes the phrase "ran out while".
+    /// Allots half of the remaining time, up to [`OPTIONAL_CHECKS_TIME`], to a group of optional checks. `phase`
+    /// completes the phrase "time ran out while".
     pub(crate) fn optional_checks(&self, phase: &'static str) -> OptionalChecks<'_> {
         let share = self.remaining() / 2;
         let end = Instant::now() + share.min(OPTIONAL_CHECKS_TIME);
         OptionalChecks { deadline: self, end, phase: (share < OPTIONAL_CHECKS_TIME).then_some(phase) }
     }
 
-    /// Returns a note that lists the phases that ran out of time, if any did.
+    /// Returns a note that lists the phases that ran out of time, or `None` if none did or the check was interrupted.
     pub fn note(&self, syntax: Syntax) -> Option<String> {
         let phases = self.cut_short.lock().unwrap_or_else(PoisonError::into_inner);
         let (last, others) = phases.split_last().filter(|_| !self.is_interrupted())?;
@@ -250,7 +253,8 @@ pub(crate) struct OptionalChecks<'a> {
 }
 
 impl OptionalChecks<'_> {
-    /// Returns the time left, or `None` if there is none.
+    /// Returns the time left, or `None` if there is none or the check was interrupted. If time has run out and a larger
+    /// budget would help, also records the timeout.
     pub(crate) fn remaining(&self) -> Option<Duration> {
         let left = self.end.saturating_duration_since(Instant::now());
         if left.is_zero()

@@ -41,11 +41,12 @@ pub struct Isolation {
 impl Isolation {
     /// Checks a history, and returns its verdict on strict serializability along with its levels.
     ///
-    /// The verdict is absent if the request does not need it and no violation implies it. `publish` receives partial results,
-    /// in case the check is abandoned.
+    /// The verdict is `None` if the history is large, `request` asks only for an expected level, and that level is not
+    /// found to be violated. `publish` receives partial results, in case the check is abandoned.
     ///
     /// # Errors
-    /// Returns why the levels are not defined, or `None` if the model is not transactions.
+    /// Fails with `Some(reason)` if isolation levels are not defined for this history, and with `None` if the model is
+    /// not [`Model::Transactions`].
     pub fn check(
         history: &History,
         options: &CheckOptions,
@@ -114,7 +115,8 @@ impl Isolation {
         }
     }
 
-    /// Decides one level, and explains its violation. Returns `None` if the levels are not defined.
+    /// Decides one level, and explains the violation if there is one. Returns `None` if isolation levels are not defined
+    /// for this history.
     pub fn decide(
         history: &History,
         options: &CheckOptions,
@@ -139,8 +141,8 @@ impl Isolation {
         self.explained.first().map(|(_, explanation)| explanation)
     }
 
-    /// Returns whether it is worth retrying with a different initial value or model, to find a hint. For a
-    /// large history, that is so only if there is a garbage read.
+    /// Returns whether it is worth retrying with a different initial value or model, to find a hint. A large
+    /// history is retried only if it has a garbage read (a read of a value that was never written).
     pub(crate) fn should_look_for_hints(&self) -> bool {
         self.transactions <= SMALL_HISTORY
             || self.explained.iter().any(|(counterexample, _)| counterexample.kind() == AnomalyKind::Phantom)
@@ -157,6 +159,7 @@ impl Isolation {
     }
 }
 
+/// Creates an isolation checker. The error has the same meaning as that of [`Isolation::check`].
 fn new_checker<'h>(
     history: &'h History,
     options: &'h CheckOptions,

@@ -22,7 +22,7 @@ use super::{Isolation, Wording, level_status};
 use crate::check::{Setting, Verdict};
 
 impl Isolation {
-    /// Returns the result for the expected level, if there is one.
+    /// Renders the result for the expected level. Returns `None` if no level is expected.
     pub(crate) fn format_expected_level(&self, wording: Wording) -> Option<String> {
         let (level, style) = (self.expected?, wording.style);
         let mut text = match self.find_counterexample(level) {
@@ -50,7 +50,7 @@ impl Isolation {
         Some(text)
     }
 
-    /// Returns the expected level, the weakest violated levels, the strongest that hold, and the undecided ones.
+    /// Renders the expected level, the weakest violated levels, the strongest levels that hold, and the undecided levels.
     pub fn summary(&self, wording: Wording) -> String {
         let style = wording.style;
         let mut text = self.format_expected_level(wording).unwrap_or_default();
@@ -94,7 +94,7 @@ impl Isolation {
         text
     }
 
-    /// Returns the numbered steps of each counterexample.
+    /// Renders the numbered steps of each distinct counterexample. Returns `None` if there are no counterexamples.
     pub(crate) fn counterexamples(&self, style: Style) -> Option<String> {
         let render = |(counterexample, explanation): &(IsolationCounterexample, Explanation)| {
             let size = thousands(counterexample.transactions().len() as u64);
@@ -110,7 +110,7 @@ impl Isolation {
         (!self.explained.is_empty()).then(|| distinct.map(render).collect::<Vec<_>>().join("\n"))
     }
 
-    /// Returns one row per level.
+    /// Renders a table with one row per level.
     pub fn table(&self, wording: Wording) -> String {
         let titles: Vec<_> = self.levels().map(|level| (level, level.name().replace('-', " "))).collect();
         let rows = titles.iter().map(|(level, title)| {

@@ -122,7 +122,7 @@ impl Levels<'_> {
         level.implied_by().iter().all(|&stronger| self.results.state(stronger) != State::Holds)
     }
 
-    /// Describes evidence line by line, unless it has a long order.
+    /// Describes evidence line by line. Returns no lines if one of its orders is longer than [`MAX_ORDER_LEN`].
     fn evidence_lines(&self, evidence: &Evidence) -> Vec<String> {
         let longest = orders(self.history, evidence).iter().map(|(_, order)| order.len()).max();
         if longest.is_some_and(|longest| longest > MAX_ORDER_LEN) {
@@ -131,7 +131,7 @@ impl Levels<'_> {
         evidence.describe(self.history).to_string().lines().map(str::to_owned).collect()
     }
 
-    /// Returns the staleness bound of a quantitative level.
+    /// Returns the staleness bound for k-atomicity or Δ-atomicity, and `None` for any other level.
     fn staleness_bound(&self, level: Level) -> Option<&StalenessBound> {
         match level {
             Level::KAtomicity => Some(&self.results.k_atomicity),
@@ -158,7 +158,8 @@ impl Levels<'_> {
         }
     }
 
-    /// Returns the level's bound, why it is undecided or undefined, or briefly why it holds.
+    /// Returns a short text for a level: its staleness bound, the reason that it is undecided or undefined, or a summary
+    /// of the evidence that it holds. For a violation, returns "see above" if the verdict shows it, and `None` otherwise.
     fn summary(&self, level: Level, wording: Wording) -> Option<String> {
         if let Some(staleness) = self.staleness_bound(level) {
             return Some(self.describe_bound(level, staleness, wording));

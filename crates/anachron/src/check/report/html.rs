@@ -25,7 +25,8 @@ const LISTED_LEVELS: [IsolationLevel; 6] = [
 ];
 
 impl Report {
-    /// Returns the isolation levels that the check settled, starting with any that was requested but is not usually listed.
+    /// Returns the isolation levels that the check decided. The requested level comes first if it is not one of
+    /// [`LISTED_LEVELS`].
     fn coverage(&self) -> Coverage {
         let requested = self.task.checker.level.filter(|level| !LISTED_LEVELS.contains(level));
         let settled = requested.into_iter().chain(LISTED_LEVELS).filter_map(|level| {
@@ -44,9 +45,9 @@ impl Report {
     /// is read again for this.
     ///
     /// # Errors
-    /// Fails if writing fails, or if such a file has changed. Also fails if the history has no verdict on linearizability, because
-    /// it is empty, or is large and was checked against an isolation level without
-    /// [`Checker::certify`](crate::check::Checker::certify).
+    /// Fails if writing fails, or if a file that must be read again has changed since the check. Also fails if the
+    /// history has no verdict on linearizability. That happens if no operation succeeded, or if a large history was
+    /// checked against an isolation level without [`Checker::certify`](crate::check::Checker::certify).
     pub fn write_html(&self, out: impl Write) -> io::Result<()> {
         self.write_html_with(Path::new(&self.name), "", false, out)
     }

@@ -16,7 +16,8 @@ const MIN_LISTED: usize = 1_000;
 impl Report {
     /// Passes each record of the JSON Lines output to `emit`, ending with the verdict. `file` identifies the history.
     ///
-    /// The records do not include [`notes`](Self::notes). Listing a huge counterexample stops when the budget ends.
+    /// The records do not include [`notes`](Self::notes). The list of a very large counterexample's operations is cut
+    /// short when the budget runs out.
     ///
     /// # Errors
     /// Returns the first error from `emit`.

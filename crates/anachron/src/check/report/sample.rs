@@ -39,8 +39,8 @@ impl FileSample {
             explanation: report.findings.explanation.clone(),
         };
         let mut sampler = Sampler::new(&sample.input(options));
-        // A failure without a return time looks like an unknown outcome here. The overview distinguishes them only in
-        // its totals, so it does not matter which operations are counted as which.
+        // A failure without a return time looks like an unknown outcome here. The overview distinguishes the two
+        // only in its totals, so count such operations as unknown until the file's total is reached, and then as failed.
         let mut unknown_left = file.size.unknown;
         let index = LineIndex::scan(File::open(&file.path)?, checker.interrupt, |operation| {
             let outcome = match (operation.returned, operation.effect) {
@@ -73,7 +73,8 @@ impl FileSample {
         Ok((sample, overview))
     }
 
-    /// Appends the operations that the history does not have yet, so that the counterexample keeps its IDs.
+    /// Adds the operations of `other` that are not already in the excerpt. They go at the end, so that the
+    /// counterexample's operation IDs stay valid.
     fn append(&mut self, other: History) {
         let history = &mut self.history;
         let identity = |record: &Record| (record.client, record.key, record.call, record.end);

@@ -170,7 +170,7 @@ impl Report {
         })
     }
 
-    /// Describes the initial values that the checker assumed, if any initial value was allowed.
+    /// Describes the initial values that the checker assumed, if it was free to choose them (`any_initial`).
     fn assumed_initial_values(&self, verdict: &HistoryVerdict, style: Style) -> Option<String> {
         if !self.task.options.any_initial || self.model() == Model::Transactions {
             return None;
@@ -238,7 +238,7 @@ impl Report {
     }
 }
 
-/// Names the algorithms that decided the objects.
+/// Lists the algorithms that checked the objects, and the number of configurations that they searched.
 fn algorithms(verdict: &HistoryVerdict) -> String {
     let mut names: Vec<&str> = verdict.parts.iter().map(|subhistory| subhistory.road.name()).collect();
     names.sort_unstable();
@@ -250,7 +250,8 @@ fn algorithms(verdict: &HistoryVerdict) -> String {
     format!("algorithm: {}{configurations}", names.join(" and "))
 }
 
-/// Replaces the middle of a long text with a count of the omitted lines. The end is kept because it has the conclusion.
+/// Truncates very long lines, and replaces the middle of a long text with a count of the omitted lines. The end is kept
+/// because it has the conclusion.
 fn abridge(text: &str, style: Style) -> String {
     const HEAD: usize = 40;
     const TAIL: usize = 10;
