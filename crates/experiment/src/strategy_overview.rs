@@ -77,7 +77,8 @@ impl CostComparison {
     }
 
     /// Formats the message count as `2(n-1) = 4, 8`, or as `6, 10 (paper: 2(n-1))` if the measurement differs
-    /// from the formula. A count that varies between operations is shown as a range, such as `6–8`.
+    /// from the formula. A constant formula that matches the measurement is shown on its own. A count that
+    /// varies between operations is shown as a range, such as `6–8`.
     pub fn messages(&self) -> String {
         let measured =
             self.measured.map(|range| format_range(range, |cost| cost.messages.to_string())).join(", ");

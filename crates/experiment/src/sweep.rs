@@ -39,7 +39,7 @@ pub struct Outcome {
     pub core: usize,
     /// Whether the replicas converged after healing, if that was checked.
     pub converged: Option<bool>,
-    /// Whether an operation completed after healing, if that was checked.
+    /// Whether a probe operation succeeded after healing, if that was checked.
     pub progressed: Option<bool>,
     /// Whether the run ended early because it reached the step limit.
     pub cut_off: bool,
@@ -70,7 +70,7 @@ pub struct Summary {
     pub undecided: u64,
     /// The number of runs whose replicas did not converge after healing.
     pub diverged: u64,
-    /// The number of runs in which no operation completed after healing.
+    /// The number of runs in which no probe operation succeeded after healing.
     pub stuck: u64,
     /// The number of runs that reached the step limit.
     pub cut_off: u64,
@@ -82,13 +82,13 @@ pub struct Summary {
     /// The number of runs that failed for a reason other than their verdict. For a run that is not
     /// linearizable, only a panic counts.
     pub unsound: u64,
-    /// The smallest seed with a violation.
+    /// The smallest seed whose history is not linearizable.
     pub first_violation: Option<u64>,
     /// The smallest undecided seed.
     pub first_undecided: Option<u64>,
     /// The smallest seed whose replicas did not converge after healing.
     pub first_diverged: Option<u64>,
-    /// The smallest seed in which no operation completed after healing.
+    /// The smallest seed for which no probe operation succeeded after healing.
     pub first_stuck: Option<u64>,
     /// The number of operations in the smallest counterexample.
     pub smallest_core: Option<usize>,
@@ -96,7 +96,7 @@ pub struct Summary {
     pub kinds: BTreeMap<AnomalyKind, (u64, u64)>,
     /// Whether all runs were identical. If so, the seed had no effect and rates are meaningless.
     pub same_run: SameRun,
-    /// Whether the sweep was interrupted, so that seeds are missing at the end of the range.
+    /// Whether the sweep was interrupted before it reached the end of the seed range.
     pub interrupted: bool,
 }
 
@@ -243,7 +243,8 @@ pub fn sweep(
 /// A callback that receives one seed's outcome in each experiment and decides whether to continue.
 pub type SeedCallback<'t, M> = dyn FnMut(&[(Outcome, M)]) -> ControlFlow<()> + Send + 't;
 
-/// Runs and checks every seed in a range in several experiments, so that they can be compared seed by seed.
+/// Runs and checks several experiments with every seed in a range, so that the experiments can be compared
+/// seed by seed.
 ///
 /// `measure` extracts additional data from each run, for example with
 /// [`Metrics::from_run`](crate::metrics::Metrics::from_run). `on_seed` is called in seed order, with the

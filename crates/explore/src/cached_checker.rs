@@ -28,8 +28,8 @@ impl<'a> CachedChecker<'a> {
         self.reached.len()
     }
 
-    /// Returns the state after `call` is made or, if `response` (an ID and its value) is given, after it
-    /// returns.
+    /// Returns the state after `call` is made or, if `response` (an ID and its value) is given, after the
+    /// call returns. Returns [`VIOLATED`] if the response is invalid.
     pub(crate) fn transition(&mut self, state: u32, call: u16, response: Option<(u16, &Answer)>) -> u32 {
         let key = (u32::from(call) + 1) << 16 | response.map_or(0, |(id, _)| u32::from(id) + 1);
         if let Some(next) = self.cache.get(state, key) {

@@ -8,8 +8,8 @@
 //! timers, its disk, the outputs that await a sync, and its clock. A replica without a [`DebugFn`] is
 //! identified by its sequence of inputs.
 //!
-//! Randomness is fixed. Every step restarts a random number stream that belongs to the node's current
-//! incarnation. Each client request uses a separate part of that stream, so that IDs generated for different
+//! Randomness is fixed. Each incarnation of a node has its own random number stream, which is rewound before
+//! every step. Each client request uses a separate part of that stream, so that IDs generated for different
 //! requests differ.
 
 use std::fmt::{self, Write as _};
@@ -38,7 +38,8 @@ pub struct Setup {
     pub slow_disks: bool,
 }
 
-/// The maximum number of expired timers and syncs handled within one step. Only a livelocked node reaches it.
+/// The maximum number of sync completions and expired timers handled within one step. Only a livelocked node
+/// reaches it.
 const MAX_IMMEDIATE_EVENTS: usize = 1_000;
 
 /// An implementation of [`Nodes`] that runs real replicas.
@@ -110,7 +111,8 @@ impl Cluster {
         instance
     }
 
-    /// Applies `input` to a node and returns its outputs.
+    /// Applies `input` to a node, then handles any syncs and timers that are due immediately. Returns the
+    /// outputs of all these events.
     fn apply_input(&mut self, instance: &mut NodeInstance, input: Input) -> Vec<Output<u32>> {
         self.steps += 1;
         let machine = &mut instance.machine;

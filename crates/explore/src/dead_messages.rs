@@ -26,14 +26,16 @@ pub(crate) struct DeadMessages {
     /// The pairs in `classes` that are [`LIVE`]. Most are, and testing a bit is faster than a hash lookup.
     live: BitMatrix,
     candidates: Vec<Candidate>,
-    /// Whether a message was dropped (1) or kept (0), by candidate index and sender state plus one.
+    /// Maps a candidate index and a sender state plus one to 1 if the message was dropped, or 0 if it was
+    /// kept.
     dropped: PairMap,
     /// The transition graph, indexed by node state.
     graph: Vec<Vertex>,
     needs_restart: bool,
 }
 
-/// A message that leaves its receiver unchanged, in a given state and in all known later states.
+/// A message that may be dead: it leaves its receiver unchanged in a given state and in all known later
+/// states.
 #[derive(Default)]
 struct Candidate {
     /// The replies that the receiver may send to the sender.
@@ -82,11 +84,11 @@ impl DeadMessages {
             || self.is_live_between(steps, states[from], states[to], message)
     }
 
-    /// Fills `dead` with the indices of the dead messages after a step, excluding the one that was
+    /// Fills `dead` with the indices of the messages that are dead after a step, excluding the index
     /// `delivered`.
     ///
-    /// Only messages to or from the `changed` node can have become dead. If it is `None`, all nodes have
-    /// changed.
+    /// Only messages to or from the `changed` node can have become dead. If `changed` is `None`, any node may
+    /// have changed.
     #[allow(clippy::needless_bitwise_bool)] // short-circuit operators would branch
     pub(crate) fn find_dead(
         &mut self,
@@ -245,8 +247,8 @@ impl DeadMessages {
     }
 }
 
-/// Returns the replies to `message` if replying to the sender is its only effect in `state`, and `None`
-/// otherwise.
+/// Returns the replies to `message`, possibly none, if its receiver in `state` does nothing except reply to
+/// the sender. Returns `None` if the message has any other effect.
 fn replies_if_unchanged(steps: &mut StepCache<'_>, state: u32, message: u32) -> Option<Vec<u32>> {
     if !steps.flags(state).is_up {
         return Some(Vec::new());

@@ -6,8 +6,8 @@
 //! ABD without write-back       → a stale read after 9 steps, the shortest path to one
 //! ```
 //!
-//! The caller is `anachron-experiment`, which builds a [`Plan`] from a scenario, checks responses, and
-//! converts a path back into a scenario.
+//! This crate is used by `anachron-experiment`, which builds a [`Plan`] from a scenario, checks responses,
+//! and converts a path back into a scenario.
 //!
 //! 1. [`Cluster`] computes the transitions of individual nodes. Only `erased.rs` knows the replica type.
 //! 2. `state_space.rs` generates the successors of a global state, which is a short list of integers.

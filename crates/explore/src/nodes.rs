@@ -84,9 +84,10 @@ pub struct NodeSummary {
     pub now: VirtualTime,
     /// The term in which the node is the leader, or `None` if it is not a leader.
     pub leads: Option<u64>,
-    /// The number and digest of the updates applied, if the strategy applies the same sequence on all nodes.
+    /// The number of updates applied and their digest, if the strategy applies the same sequence on all
+    /// nodes.
     pub applied: Option<(u64, u64)>,
-    /// A digest of each prefix of the committed log.
+    /// A digest of each prefix of the committed log. Empty if the replica exposes no log or has compacted it.
     pub committed: Vec<u64>,
 }
 

@@ -35,7 +35,7 @@ pub struct Progress {
 pub struct Report {
     /// The final progress.
     pub progress: Progress,
-    /// The numbers of states reached, ignoring in-flight messages.
+    /// The numbers of node, checker and terminal states reached.
     pub reached: Reached,
     /// The number of transitions between global states, including those skipped by sleep sets.
     pub steps: u64,
@@ -53,11 +53,12 @@ pub struct Report {
 /// The numbers of states that a search reached. Dropping dead messages does not change them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Reached {
-    /// The number of node states.
+    /// The number of distinct node states.
     pub nodes: usize,
     /// The number of states of the [`ResponseChecker`](crate::ResponseChecker).
     pub judged: usize,
-    /// The number of terminal states of the nodes, checker and clients combined.
+    /// The number of terminal global states, in which no step is enabled. States that differ only in their
+    /// in-flight messages count once.
     pub ends: usize,
 }
 

@@ -11,7 +11,7 @@ use crate::table::Visited;
 /// An exhaustive search of a bounded model.
 pub struct Search<'a> {
     space: StateSpace<'a>,
-    /// The greatest progress of any pass.
+    /// The progress to report: the highest state count and depth of any pass so far.
     best: Progress,
 }
 
@@ -63,15 +63,15 @@ impl Discovered {
     }
 }
 
-/// The number of states whose successors are looked up in the visited set together.
+/// The number of states to expand before their successors are looked up in the visited set as one batch.
 const BATCH: u32 = 32;
 
 /// The number of states expanded between progress callbacks. It is a multiple of `BATCH`, so that no
 /// successors are pending at a callback.
 const PROGRESS_INTERVAL: u32 = 512 * BATCH;
 
-/// After dropping a live message, a pass continues until the number of expanded states has grown by this
-/// factor.
+/// A pass that has dropped a live message continues until the number of expanded states has grown by this
+/// factor, and only then restarts.
 const OVERRUN_FACTOR: u32 = 4;
 
 impl<'a> Search<'a> {

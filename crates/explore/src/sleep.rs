@@ -11,7 +11,8 @@
 //! Suppose that state `s` was first reached from `p` by step `a`, and that delivery `b` is asleep in `s`.
 //!
 //! - *The steps commute.* `b` occurs at a different node from `a` and sends no response to a client, so both
-//!   orders lead to the same state. If `b` makes the message of `a` dead, `b` alone leads to that state.
+//!   orders lead to the same state. If `b` makes the message that `a` delivers dead, `b` alone leads to that
+//!   state.
 //! - *`b` was explored first.* It was enabled in `p` and is tried there before `a`, so the state after `b`
 //!   was discovered before `s`.
 //!
@@ -22,7 +23,8 @@
 /// The deliveries that need not be explored from a state.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct SleepSet {
-    /// The number of leading messages whose delivery was tried before the step that led to this state.
+    /// The number of messages, at the start of the in-flight list, whose delivery was tried before the step
+    /// that led to this state.
     prefix_len: u16,
     /// The node that took that step.
     node: u16,
@@ -37,7 +39,7 @@ impl SleepSet {
     }
 
     /// Returns whether the message at `index` is asleep. The caller must still deliver it if that produces a
-    /// response to a client.
+    /// response to a client or violates an invariant.
     #[inline]
     pub(crate) fn contains(self, index: usize, receiver: usize) -> bool {
         index < usize::from(self.prefix_len) && receiver != usize::from(self.node)

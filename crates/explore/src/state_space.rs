@@ -39,7 +39,7 @@ pub(crate) struct StateSpace<'a> {
     pub(crate) use_sleep_sets: bool,
     /// The index of the state being expanded.
     current_index: u32,
-    /// The hash of that state. Unused with FIFO links.
+    /// The hash of the state being expanded. Unused with FIFO links.
     current_hash: u64,
     /// The words of the pending successors, stored contiguously.
     successor_words: Vec<u32>,
@@ -80,7 +80,7 @@ struct Event {
     counter_increment: u32,
     /// The call that this event makes, if any.
     call: Option<u16>,
-    /// Whether time has also advanced on the other nodes.
+    /// Whether this event also advances the clocks of the other nodes.
     advances_time: bool,
 }
 
@@ -266,8 +266,8 @@ impl<'a> StateSpace<'a> {
             if self.steps.flags(state[node]).is_up {
                 event.step = self.steps.step_id(state[node], input);
                 let step = self.steps.get(event.step);
-                // Without FIFO links, a message with no effect blocks nothing and can stay in flight, and
-                // identical messages need only one delivery.
+                // Without FIFO links, a message with no effect blocks nothing and can stay in flight. Of
+                // several identical messages, only the first needs to be tried.
                 if !self.plan.links_keep_order && (step.is_noop() || messages[..index].contains(&message)) {
                     continue;
                 }

@@ -39,8 +39,8 @@ impl Visited {
         self.slots.len() * size_of::<u64>()
     }
 
-    /// Loads the slots of many hashes so that their cache misses overlap. Inserting them one by one would
-    /// stall on each.
+    /// Loads the slots of many hashes so that their cache misses overlap. Otherwise every insertion would
+    /// stall on its own cache miss.
     pub(crate) fn prefetch(&self, hashes: impl Iterator<Item = u64>) {
         let mask = self.slots.len() - 1;
         std::hint::black_box(hashes.fold(0, |acc, hash| acc ^ self.slots[slot(hash, mask)]));
@@ -95,8 +95,8 @@ impl PairMap {
         u64::from(first) << 32 | u64::from(second)
     }
 
-    /// Hashes a key. Keeps keys with the same first integer close together, because they are looked up
-    /// together.
+    /// Hashes a key. Keys with the same first integer map to nearby slots, because they are usually looked up
+    /// in succession.
     #[inline]
     fn hash(key: u64) -> u64 {
         (key >> 32).wrapping_mul(0x9E37_79B9_7F4A_7C15).wrapping_add(key << 16)

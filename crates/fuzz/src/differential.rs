@@ -11,7 +11,8 @@ use anachron_report::certificate::Certificate;
 use crate::brute_force::is_linearizable;
 use crate::small_history::SmallHistory;
 
-/// The largest history that brute force can check thousands of times per second.
+/// The maximum number of operations in a history. At this size, brute force can still check thousands of
+/// histories per second.
 const MAX_OPERATIONS: usize = 7;
 
 /// Asserts that the verdict matches brute force, that its certificate verifies before and after
@@ -40,7 +41,7 @@ pub(crate) fn checker(bytes: &[u8]) {
     let mut serialized = Vec::new();
     let certificate = Certificate::new(&history, &options, &verdict);
     certificate.write(&mut serialized).expect("writing to a Vec cannot fail");
-    let parsed = Certificate::read(&serialized).expect("it was just written");
+    let parsed = Certificate::read(&serialized).expect("a freshly written certificate parses");
     assert_eq!(parsed.verify_partial(&history).expect("the certificate matches the history").open, None);
 }
 
@@ -76,7 +77,8 @@ pub(crate) fn levels(bytes: &[u8]) {
         (DeltaAtomicity, &[Linearizable]),
     ];
     // Linearizability implies sequential consistency only if real-time order includes each client's program
-    // order. It does not if one of a client's operations is called at the instant that another returns.
+    // order. That is not the case if one of a client's operations is called at the instant that another
+    // returns.
     let overlap_in_client = |a: &Record, b: &Record| a.client == b.client && !a.precedes(b) && !b.precedes(a);
     let records = &history.records;
     let has_overlap =

@@ -1,8 +1,8 @@
 //! A mutation-based input generator that needs no coverage instrumentation.
 //!
-//! The coverage-guided fuzzer requires a nightly compiler, so the regular tests use this module to derive a
-//! fixed number of inputs from a seed. It starts from the corpus so that inputs get past the first character,
-//! and inserts tokens that parsers tend to mishandle.
+//! The coverage-guided fuzzer requires a nightly compiler, so the regular tests use this module to generate a
+//! fixed number of inputs deterministically. It mutates inputs from the corpus, because a parser would reject
+//! random bytes immediately, and it inserts tokens that parsers tend to mishandle.
 
 pub use crate::renamed::mutate::*;
 use anachron_checker::testing::TestRng;

@@ -49,6 +49,7 @@ fn stream_operation(id: usize, record: &Record) -> StreamOperation {
     }
 }
 
+/// Feeds the history to the checker as separate calls and returns. Returns whether it finds a violation.
 fn check_events(online: &mut OnlineChecker, history: &History) -> bool {
     // Calls sort before returns at equal times, which makes the operations concurrent, as in the history.
     let mut events = Vec::new();
@@ -73,6 +74,7 @@ fn check_events(online: &mut OnlineChecker, history: &History) -> bool {
     has_violation(&online.finish(&mut Budget::default()))
 }
 
+/// Feeds the history to the checker as complete operations. Returns whether it finds a violation.
 fn check_operations(online: &mut OnlineChecker, history: &History) -> bool {
     let mut order: Vec<usize> = (0..history.records.len()).collect();
     order.sort_by_key(|&index| (history.records[index].end, index));

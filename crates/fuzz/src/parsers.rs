@@ -75,7 +75,8 @@ fn named_operations(
     })
 }
 
-/// Asserts that an error points into the input and fits on a screen.
+/// Asserts that an error points into the input, fits on a screen and has no control characters in its
+/// excerpt.
 fn assert_printable(error: &ParseError, bytes: &[u8]) {
     let lines = bytes.split(|&byte| byte == b'\n').count();
     assert!((1..=lines).contains(&error.line), "{error}: {lines} lines");

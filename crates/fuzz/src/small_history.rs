@@ -21,16 +21,16 @@ pub(crate) struct SmallHistory {
     pub(crate) history: History,
 }
 
-/// The number of clients. Each has at most one pending operation.
+/// The number of clients. Each client has at most one pending operation.
 const CLIENTS: usize = 4;
 
 /// Boundary values for integers.
 const BOUNDARY_VALUES: [i64; 4] = [i64::MAX, i64::MAX - 1, i64::MIN, 0];
 
 /// Decodes an operation with small arguments. Occasionally, a numeric argument is a boundary value.
-fn operation(model: Model, bytes: &mut Cursor<'_>) -> Operation {
+fn decode_operation(model: Model, bytes: &mut Cursor<'_>) -> Operation {
     let mut rng = TestRng::new(bytes.byte().into());
-    let operation = arbitrary_operation(model, &mut rng, &mut |rng| value(model, rng));
+    let operation = arbitrary_operation(model, &mut rng, &mut |rng| random_value(model, rng));
     if bytes.below(8) != 0 {
         return operation;
     }
@@ -44,9 +44,9 @@ fn operation(model: Model, bytes: &mut Cursor<'_>) -> Operation {
     }
 }
 
-/// Returns a value from a small domain. Lock owners and transactions use only two values, so that collisions
-/// are frequent.
-fn value(model: Model, rng: &mut TestRng) -> Value {
+/// Returns a value from a small domain. Models with lock owners or transactions use only two values, so that
+/// collisions are frequent.
+fn random_value(model: Model, rng: &mut TestRng) -> Value {
     match model {
         Model::KeyValue => random_text(rng),
         Model::OwnedLock | Model::ReentrantLock | Model::Transactions => Value::Integer(rng.below_i64(2)),
@@ -55,9 +55,9 @@ fn value(model: Model, rng: &mut TestRng) -> Value {
 }
 
 /// Decodes an arbitrary, possibly incorrect reply. A numeric reply may be a boundary value.
-fn reply(model: Model, operation: &Operation, bytes: &mut Cursor<'_>) -> Reply {
+fn decode_reply(model: Model, operation: &Operation, bytes: &mut Cursor<'_>) -> Reply {
     let mut rng = TestRng::new(bytes.byte().into());
-    let reply = arbitrary_reply(model, operation, &mut rng, &mut |rng| value(model, rng));
+    let reply = arbitrary_reply(model, operation, &mut rng, &mut |rng| random_value(model, rng));
     let is_numeric = matches!(model, Model::Counter | Model::FencingLock);
     match reply {
         Reply::Value(Value::Integer(_)) if is_numeric && bytes.below(4) == 0 => {
@@ -83,7 +83,7 @@ impl SmallHistory {
         let mut records = Vec::new();
         while records.len() < max_operations && !bytes.is_empty() {
             let client = bytes.below(CLIENTS);
-            let operation = operation(model, &mut bytes);
+            let operation = decode_operation(model, &mut bytes);
             // A client's transactions are ordered even if one is called at the instant that the previous one
             // returns. The brute-force search does not model this, so leave a gap.
             let gap = i64::from(model == Model::Transactions);
@@ -94,7 +94,7 @@ impl SmallHistory {
                 (0, _) => Outcome::Unknown,
                 (1, _) => Outcome::Failed,
                 (2..=9, Some((_, reply))) => Outcome::Ok(reply.clone()),
-                _ => Outcome::Ok(reply(model, &operation, &mut bytes)),
+                _ => Outcome::Ok(decode_reply(model, &operation, &mut bytes)),
             };
             if outcome != Outcome::Failed
                 && let Some((next_state, _)) = sequential

@@ -68,14 +68,15 @@ pub struct CompactReader {
     keys: Names,
     clients: Names,
     texts: Names,
-    /// The call, end and return times of each client's latest operation. The return time equals the end time,
-    /// but is `i64::MIN` if the outcome is unknown.
+    /// For each client's latest operation: its `call` field, its `return` field, and the earliest time at
+    /// which the client may call again. That time is the return time, or `i64::MIN` if the outcome is
+    /// unknown.
     latest: Vec<(i64, Option<i64>, i64)>,
     operations: u64,
     unknown: u64,
     has_success: bool,
     batch: Vec<CompactOperation>,
-    /// The failed operations in `batch`, by index, with the value that each tried to write.
+    /// The failed writes and enqueues in `batch`, as pairs of an index and the attempted value.
     failed: Vec<(usize, u64)>,
 }
 
@@ -121,10 +122,10 @@ impl CompactReader {
         }
     }
 
-    /// Reads complete lines and appends to `found` those that mention one of `values` on `key`, including
-    /// failed writes.
+    /// Reads complete lines and appends to `found` each line whose operation on `key` involves one of
+    /// `values`. This includes failed writes and enqueues.
     ///
-    /// Returns `None` if a line is unsupported.
+    /// Returns `None` if a line is unsupported or may be invalid.
     pub fn find(&mut self, lines: &[u8], key: u32, values: &[u64], found: &mut Vec<u8>) -> Option<()> {
         self.read(lines)?;
         let lines = lines.split(|&byte| byte == b'\n').filter(|line| !line.trim_ascii().is_empty());

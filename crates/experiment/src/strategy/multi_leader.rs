@@ -100,6 +100,7 @@ const MODES: &[Mode] = &[
     },
 ];
 
+/// The defaults for the modes above.
 const MULTI_LEADER_MODE: Mode = Mode {
     source: "Kleppmann 2017, chapter 5, Multi-Leader Replication",
     promise: Consistency::weaker(Level::Eventual, 1, AnomalyKind::StaleRead),

@@ -67,8 +67,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     configure,
 };
 
-/// The properties that both modes share. A command costs one round for phase 2 and a broadcast of the
-/// decision.
+/// The defaults for both modes. A command costs one round for phase 2 and a broadcast of the decision.
 const MODE: Mode = Mode {
     source: "van Renesse and Altinbuken 2015, section 3: phase 2, then the decision; Lamport 2001, section 3",
     keeps_commits: true,

@@ -39,7 +39,8 @@ impl OptionError {
     }
 }
 
-/// Returns a hint line that suggests the candidate closest to `name`, or an empty string if none is close.
+/// Returns a hint line that suggests the candidate closest to `name` or, failing that, one that starts with
+/// `name`. Returns an empty string if there is nothing to suggest.
 pub(crate) fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = &'a str> + Clone) -> String {
     nearest(name, candidates.clone())
         .or_else(|| candidates.find(|candidate| name.len() >= 3 && candidate.starts_with(name)))
@@ -50,7 +51,7 @@ pub(crate) fn did_you_mean<'a>(name: &str, mut candidates: impl Iterator<Item = 
 fn name_hints(entry: &StrategyEntry, name: &str, valid: &[&str]) -> String {
     let suggestion = did_you_mean(name, valid.iter().copied());
     if valid.is_empty() {
-        "\nhint: this strategy has none".to_owned()
+        "\nhint: remove it; this strategy has none".to_owned()
     } else if super::find(entry.name).is_some() {
         format!("{suggestion}\nhint: run `anachron list --strategies {}` to see them all", entry.name)
     } else {
@@ -70,7 +71,7 @@ impl<'s> Options<'s> {
     /// Validates the names of the options and injected bugs in `spec`.
     ///
     /// # Errors
-    /// Fails if the strategy does not have one of them.
+    /// Fails if `spec` names an option or bug that the strategy does not have.
     pub(super) fn new(
         entry: &'s StrategyEntry,
         scenario: &'s Scenario,
@@ -124,7 +125,7 @@ impl<'s> Options<'s> {
         self.scenario.cluster.nodes.len()
     }
 
-    /// Returns the names of the injected bugs, all of which the strategy supports.
+    /// Returns the names of the bugs to inject. They have already been validated against the strategy.
     pub fn injected_bugs(&self) -> impl Iterator<Item = &'s str> {
         self.spec.weakenings.iter().map(String::as_str)
     }

@@ -141,6 +141,7 @@ const MODES: &[Mode] = &[
     },
 ];
 
+/// The defaults for the modes above.
 const MODE: Mode = Mode {
     source: "Ongaro and Ousterhout 2014, section 5.3; Ongaro 2014, section 6.4",
     keeps_commits: true,

@@ -134,6 +134,7 @@ const MODES: &[Mode] = &[
     },
 ];
 
+/// The defaults for the modes above.
 const MODE: Mode =
     Mode { source: "Kleppmann 2017, chapter 5, Leaders and Followers", read: PaperCost::LOCAL, ..Mode::BASE };
 

@@ -160,7 +160,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
     if !has_failover && matches!(protocol, Protocol::Raft | Protocol::MultiPaxos) {
         return Err(options.error(
             "failover",
-            "failover cannot be configured for a consensus protocol, which \
+            "failover cannot be disabled for a consensus protocol, which \
             always elects a new leader\nhint: remove the `failover` option",
         ));
     }

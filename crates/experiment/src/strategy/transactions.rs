@@ -62,8 +62,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     configure,
 };
 
-/// The properties that both modes share. Campaigns use a register workload, so each transaction has one
-/// operation.
+/// The defaults for both modes. Campaigns use a register workload, so each transaction has one operation.
 const MODE: Mode = Mode {
     source: "Kung and Robinson 1981; Ongaro and Ousterhout 2014, section 5.3",
     keeps_commits: true,
@@ -83,7 +82,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         election_timeout_max,
         heartbeat_interval: options.duration("heartbeat_interval", defaults.heartbeat_interval)?,
         initial_leader: options.node("initial_leader")?,
-        // The state is in the transaction layer, so Raft cannot take a snapshot of it.
+        // The transaction layer holds the application state, so Raft cannot take a snapshot of that state.
         snapshot_after: None,
         ..defaults
     };

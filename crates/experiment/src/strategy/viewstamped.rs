@@ -57,6 +57,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     configure,
 };
 
+/// The defaults for the modes above.
 const MODE: Mode = Mode {
     source: "Liskov and Cowling 2012, section 4.1",
     keeps_commits: true,

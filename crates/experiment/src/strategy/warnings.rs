@@ -6,13 +6,13 @@ use serde_json::Value as Json;
 
 use super::find;
 
-/// The names that strategies use for the timeout after which a follower suspects the leader.
+/// The names that consensus strategies use for the timeout after which a follower suspects the leader.
 const LEADER_TIMEOUT_OPTIONS: [&str; 2] = ["election_timeout", "view_change_timeout"];
 
 /// Returns a warning if a strategy's options probably do not have the intended effect.
 ///
-/// This detects a heartbeat interval that is not shorter than the election timeout, and background read
-/// repair with a read quorum of one.
+/// This detects a heartbeat interval that is not shorter than the minimum election or view change timeout,
+/// and background read repair with a read quorum of one.
 pub fn option_warning(spec: &anachron_scenario::Strategy) -> Option<String> {
     let entry = find(&spec.name)?;
     let explicit_value = |name: &str| {

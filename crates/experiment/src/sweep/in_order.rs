@@ -13,8 +13,8 @@
 //! ```
 //!
 //! - **No gaps.** The results always cover a prefix of the range, even if the work stops early.
-//! - **Bounded memory.** A thread that is more than [`MAX_LOOKAHEAD`] numbers ahead waits for the slowest
-//!   one.
+//! - **Bounded memory.** A thread that is more than [`MAX_LOOKAHEAD`] numbers ahead of the first missing
+//!   result waits.
 
 use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};

@@ -114,7 +114,7 @@ impl StateSpace<'_> {
     }
 
     /// Delivers a step's responses to the clients. Returns the invariant violation that the step reported, if
-    /// any.
+    /// any. If invariant checking is disabled, only a panic is returned.
     fn apply_outputs(&mut self, state: &mut [u32], step: usize) -> Option<Violation> {
         for index in 0..self.steps.details(step).answers.len() {
             let (call, response) = self.steps.details(step).answers[index];
@@ -126,7 +126,8 @@ impl StateSpace<'_> {
         violation.map(|(name, text)| Violation::Invariant { name, text: text.clone() })
     }
 
-    /// Passes a response to the checker, unless the client is no longer waiting for that call.
+    /// Passes a response to the checker and advances the client to its next call. Does nothing if the client
+    /// is not waiting for that call, or if the checker has already found a violation.
     fn deliver_response(&mut self, state: &mut [u32], call: u16, response: u16) {
         let (client, checker_index) = (self.plan.calls[usize::from(call)].client, self.checker_index());
         let client_index = self.client_index(client);
@@ -141,7 +142,7 @@ impl StateSpace<'_> {
     }
 
     /// Checks the cross-node invariants after node `changed` has taken a step. Returns the name of a violated
-    /// one.
+    /// invariant, if any.
     fn check_invariants(&self, nodes: &[u32], changed: usize) -> Option<&'static str> {
         let summary = self.steps.summary(nodes[changed]);
         let others = nodes.iter().enumerate().filter(|&(node, _)| node != changed);

@@ -1,4 +1,5 @@
-//! The names that other tools use for the fields and outcomes of an operation.
+//! Recognizes the names that other tools use for the fields of an operation, and interprets the values of
+//! their outcome fields.
 //!
 //! ```text
 //! clientId, process, worker  → client        status, ok, error → outcome
@@ -85,7 +86,7 @@ const TIMES_WITH_SUFFIX: [(Field, &str); 4] = [
     (Field::Return, "returned"),
 ];
 
-/// Suffixes that are stripped from the name of a time, so that `start_time_ns` matches `start`.
+/// Suffixes that are stripped from the name of a time field, so that `start_time_ns` matches `start`.
 const TIME_SUFFIXES: [&str; 14] = [
     "timestamp",
     "time",
@@ -219,7 +220,8 @@ pub(super) fn parse_outcome_word(word: &str) -> Option<ReportedOutcome> {
         return Some(ReportedOutcome::Mismatch);
     }
     let listed = OUTCOMES.into_iter().find(|(_, words)| words.split(' ').any(|alias| alias == word));
-    // An unrecognized error, such as `ErrTimeout` or `socketTimeoutException`, may still have taken effect.
+    // An operation that ended with an unrecognized error, such as `ErrTimeout` or `socketTimeoutException`,
+    // may still have taken effect.
     let is_error = || {
         word.starts_with("err")
             || ["error", "exception", "timeout", "timedout"].iter().any(|end| word.ends_with(end))
@@ -249,7 +251,7 @@ pub(super) enum OutcomeHint {
     Outcome(ReportedOutcome),
     /// The field states only that the outcome is known, as in `"unknown":false`.
     Known,
-    /// Whether the key or element existed, as in `"found":false`.
+    /// The field states whether the key or element existed, as in `"found":false`.
     Found(bool),
     /// The field has no information, as in `"error":null`.
     Empty,
@@ -295,7 +297,8 @@ impl FlagMeaning {
     }
 }
 
-/// Interprets the value of the outcome field `name`. `parse_word` maps the file's words to outcomes.
+/// Interprets the value of the outcome field `name`. `parse_word` maps a string value, such as `"aborted"`,
+/// to an outcome.
 pub(super) fn parse_outcome_hint(
     name: &str,
     mut json: Json<'_>,

@@ -7,10 +7,10 @@
 //! ```
 //!
 //! A read's completion contains the value that was read. The completion of a write, append or compare-and-set
-//! repeats the invocation's value or is `nil`. A different value is an error, because it would be unclear
-//! which of the two took effect. A compare-and-set may also return `true` or `false`. A transaction's
-//! completion repeats its steps, with the result of each read. Other operations return the same results as in
-//! [`json_lines`](super::json_lines), such as a dequeued element or a boolean.
+//! repeats the invocation's value or is a bare acknowledgement such as `nil`. A different value is an error,
+//! because it would be unclear which of the two took effect. A compare-and-set may also return `true` or
+//! `false`. A transaction's completion repeats its steps, with the result of each read. Other operations
+//! return the same results as in [`json_lines`](super::json_lines), such as a dequeued element or a boolean.
 
 use std::sync::Arc;
 
@@ -36,8 +36,8 @@ pub(super) struct EventOffsets {
     pub(super) value: usize,
 }
 
-/// Properties of a test run that are inferred from all of its events and determine how values are
-/// interpreted.
+/// Properties of a test run that determine how its values are interpreted. They are inferred from all of its
+/// events.
 #[derive(Default, Debug)]
 #[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct Workload {
@@ -52,6 +52,7 @@ pub(super) struct Workload {
     pub(super) has_versions: bool,
     /// Whether increments return the new count instead of repeating the amount.
     returns_counts: bool,
+    /// The interned names of the registers that transactions access.
     registers: Registers,
 }
 
@@ -80,9 +81,9 @@ impl Workload {
         workload
     }
 
-    /// Returns the result of a step. In a list-append workload, a read of an empty list becomes `null`, like
-    /// a read of a missing key.
-    fn result(&self, step: &RawStep<'_>) -> Value {
+    /// Returns the value that a read step returned, or `null` for any other step. In a list-append workload,
+    /// a read of an empty list becomes `null`, like a read of a missing key.
+    fn step_result(&self, step: &RawStep<'_>) -> Value {
         let is_absent =
             self.has_appends && matches!(step.value, Value::List(elements) if elements.is_empty());
         if step.kind == StepKind::Read && !is_absent { step.value.clone() } else { Value::Null }
@@ -161,7 +162,7 @@ impl<'a> RawStep<'a> {
         Some(Self { kind, register, value })
     }
 
-    /// Parses the steps of the transaction whose value is at `at`.
+    /// Parses `value` as a list of transaction steps. `at` is its byte offset, for error messages.
     fn parse_all(value: &'a Value, at: usize) -> ParseResult<impl Iterator<Item = Self> + Clone> {
         match value {
             Value::List(steps) if steps.is_empty() || is_transaction(steps) => {
@@ -283,7 +284,8 @@ fn parse_amount(value: Option<&Value>, at: usize) -> ParseResult<i64> {
     }
 }
 
-/// Parses the result, at offset `at`, of a put of `new` that requires the version `expected`.
+/// Parses the result of a conditional put that writes `new` if the version is `expected`. `at` is the offset
+/// of the result.
 fn parse_versioned_put_result(
     value: &Value,
     expected: &Value,
@@ -326,8 +328,8 @@ pub(super) fn parse_result(
             parse_versioned_put_result(&value, expected, new, at.value)
         }
         Operation::Append(_) if verb != Verb::Append => ok(Reply::Value(value)),
-        Operation::Read if workload.has_elements && verb == Verb::Read => ok(Reply::Value(elements(value))),
-        Operation::Drain => ok(Reply::Value(drained(value))),
+        Operation::Read if workload.has_elements && verb == Verb::Read => ok(Reply::Value(set_to_list(value))),
+        Operation::Drain => ok(Reply::Value(drained_elements(value))),
         Operation::Read
         | Operation::Dequeue
         | Operation::Pop
@@ -338,9 +340,9 @@ pub(super) fn parse_result(
         Operation::Transaction(called_steps) => {
             let steps = RawStep::parse_all(&value, at.value)?;
             let mut invoked = called_steps.iter();
-            let is_next = |step: RawStep<'_>| invoked.next() == Some(&step.to_step(&mut workload.registers));
-            ensure_same(steps.clone().all(is_next) && invoked.next().is_none())?;
-            ok(Reply::Value(steps.map(|step| workload.result(&step)).collect()))
+            let matches_invocation = |step: RawStep<'_>| invoked.next() == Some(&step.to_step(&mut workload.registers));
+            ensure_same(steps.clone().all(matches_invocation) && invoked.next().is_none())?;
+            ok(Reply::Value(steps.map(|step| workload.step_result(&step)).collect()))
         }
         Operation::Write(written)
         | Operation::Append(written)
@@ -441,15 +443,15 @@ fn is_ack(result: &Value) -> bool {
 }
 
 /// Returns the elements that a drain removed. `nil` becomes an empty list.
-fn drained(value: Value) -> Value {
-    match elements(value) {
+fn drained_elements(value: Value) -> Value {
+    match set_to_list(value) {
         Value::Null => Value::List(Arc::default()),
         value => value,
     }
 }
 
 /// Converts a set literal to the list of its elements. Other values are returned unchanged.
-fn elements(value: Value) -> Value {
+fn set_to_list(value: Value) -> Value {
     match &value {
         Value::Literal(text) => set_elements(text).unwrap_or(value),
         _ => value,

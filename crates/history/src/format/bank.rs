@@ -6,8 +6,8 @@
 //! :read     {0 10, 1 -5}                      returns "account 1 at -5", unless negative balances are allowed
 //! ```
 //!
-//! The total is a register that is never written, so any two reads that disagree are a violation. An inferred
-//! initial total only determines which of them is reported.
+//! The total is a register that is never written, so any two reads that disagree are a violation. The
+//! inferred initial total only determines which of the two reads is reported as wrong.
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
@@ -17,7 +17,7 @@ use super::keys::key_name;
 use super::pairing::{EventType, Span};
 use crate::History;
 
-/// The name of the register.
+/// The name of the register that holds the total.
 const TOTAL: &str = "total";
 
 /// The number of early reads from which the total is inferred.
@@ -42,10 +42,12 @@ impl Transfers {
         self.0.is_empty()
     }
 
+    /// Returns the number of transfer events before byte offset `at`.
     fn count_before(&self, at: usize) -> usize {
         self.0.partition_point(|&(event, _)| event < at)
     }
 
+    /// Returns whether any transfer was in progress during `read`.
     fn overlaps(&self, read: Span) -> bool {
         let before = self.count_before(read.call);
         before != self.count_before(read.end)
@@ -53,7 +55,8 @@ impl Transfers {
     }
 }
 
-/// Replaces each read of all balances with a read of their total, and returns the initial total.
+/// Replaces each read of all balances with a read of their total, and returns the inferred initial total, or
+/// `None` if no read yields a total.
 ///
 /// # Errors
 /// If a read returns anything but balances.

@@ -1,8 +1,8 @@
 //! Canonical text of nested literals, shared by the JSON and EDN readers.
 //!
 //! The checker compares literals by their text, so equal values must have the same text. The entries of maps
-//! and sets are therefore sorted. Text is written directly into one string and sorted there without building
-//! a tree, so a large literal is copied at most twice per nesting level.
+//! and sets are therefore sorted. The entries are written directly into one string and reordered there,
+//! without building a tree, so a large literal is copied at most twice per nesting level.
 
 use std::ops::Range;
 

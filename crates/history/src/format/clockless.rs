@@ -68,7 +68,7 @@ impl TransactionBuilder {
     }
 }
 
-/// Wraps a history whose records come from a [`TransactionBuilder`], and notes that it has no clock.
+/// Wraps a history whose records come from a [`TransactionBuilder`], and adds a note that it has no clock.
 pub(super) fn from_sessions(
     mut history: History,
     notes: Vec<Note>,
@@ -98,7 +98,8 @@ pub(super) fn erase_times(history: &mut History) {
 }
 
 /// Rewrites reads, writes and appends as single-step transactions. `offsets` holds the position of each
-/// record in the file, and `missing` describes the missing timestamps for error messages.
+/// record in the file, and `missing` describes the missing timestamps for error messages. Returns a note
+/// about the rewrite, or `None` if all operations were already transactions.
 ///
 /// # Errors
 /// If an operation cannot be checked without real time.
@@ -142,8 +143,8 @@ pub(super) fn make_transactional(
     }
 }
 
-/// Finds a record that writes null or a duplicate value, or that reads a key as neither a register nor a
-/// list. Returns its index and the reason.
+/// Finds a record that writes null or a duplicate value, or whose read result does not match how the key is
+/// written (as a register or as a list). Returns its index and the reason.
 fn first_unsupported(records: &[Record]) -> Option<(usize, &'static str)> {
     let mut written: BTreeSet<(&str, &Value)> = BTreeSet::new();
     let mut lists: BTreeSet<&str> = BTreeSet::new();

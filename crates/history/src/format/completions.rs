@@ -10,7 +10,7 @@ use super::order::Order;
 use super::pairing::{ClientEvent, EventType};
 use super::verb::{ArgumentShape, Verb};
 
-/// Sorts the completions and inserts an invocation before each.
+/// Sorts the completions by `order` and inserts an invocation immediately before each one.
 pub(super) fn with_invocations(completions: Vec<ClientEvent>, order: Order) -> Vec<ClientEvent> {
     let mut sorted: Vec<(i64, ClientEvent)> = match order {
         Order::File => (0..).zip(completions).collect(),

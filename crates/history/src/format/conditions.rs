@@ -18,7 +18,7 @@ pub(super) enum Condition {
     Version,
     /// The write requires a value, or reports the value that it replaced.
     Value,
-    /// The write requires that the key exists or does not, or has some other precondition.
+    /// The write has some other precondition, for example that the key is present or absent.
     Other,
     /// The written value expires.
     Expiry,

@@ -1,5 +1,5 @@
-//! Reads dbcop's JSON: an array of sessions, each an array of transactions, alone or in the `data` field of
-//! an object.
+//! Reads dbcop's JSON: an array of sessions, each of which is an array of transactions. The outer array is
+//! either the entire file or the `data` field of an object.
 //!
 //! ```json
 //! [[{"events":[{"Write":{"variable":0,"version":1}}],"committed":true}]]
@@ -187,7 +187,8 @@ fn read_bool(json: &mut Json<'_>) -> ParseResult<bool> {
     }
 }
 
-/// Makes all reads of the initial state return the same value, and returns that value unless it is `null`.
+/// Makes all reads of the initial state return the same value. Returns `Some(0)` if that value is 0, or
+/// `None` if it is `null`.
 fn unify_initial_reads(history: &mut History) -> Option<Value> {
     let mut set_to_zero: BTreeSet<Arc<str>> = BTreeSet::new();
     let mut reads_null = false;

@@ -72,6 +72,7 @@ struct NameInfo {
     scope: Scope,
     /// How well the name matches each standard field, or `None` if it matches none.
     ranks: Option<Ranks>,
+    /// The scope of the field's members, if the name denotes a nested request or response object.
     nested_scope: Option<Scope>,
     /// The kind of version that the field holds, if any.
     version: Option<Version>,
@@ -82,7 +83,7 @@ struct NameInfo {
     was_ignored: bool,
 }
 
-/// The role of a field that holds a key's version. It is also the index into `Fields::versions`.
+/// The role of a field that holds a key's version. The discriminant is an index into `Fields::versions`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Version {
     /// The version that a put expects to replace.
@@ -117,12 +118,12 @@ pub(super) struct ExtraField {
 /// Whether operations have call and return times.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) enum Timing {
-    /// Every operation must have them, because an earlier one did or because the input is a stream.
+    /// Every operation must have times, because an earlier one did or because the input is a stream.
     #[default]
     Required,
-    /// The first operation decides.
+    /// No operation has been read yet. The first one determines whether times are required.
     Undetermined,
-    /// No operation has them.
+    /// No operation has times.
     Clockless,
 }
 
@@ -172,7 +173,8 @@ impl Dialect {
         !self.naming.is_empty()
     }
 
-    /// Records a field with a non-standard name. Returns it if it needs to be resolved.
+    /// Records a field with a non-standard name. Returns the field if it needs to be resolved, or `None` if
+    /// it can be ignored.
     #[inline]
     pub(super) fn record_field(&mut self, name: &str, name_at: usize, at: usize) -> Option<ExtraField> {
         if name == NODE {
@@ -227,7 +229,7 @@ impl Dialect {
         self.name_info.len()
     }
 
-    /// Excludes the names from index `count` on from the note about ignored fields. Used for names that first
+    /// Omits every name after the first `count` from the note about ignored fields. Used for names that first
     /// appeared in a line that describes a fault.
     #[cold]
     pub(super) fn suppress_notes_from(&mut self, count: usize) {
@@ -263,7 +265,8 @@ impl Dialect {
         notes
     }
 
-    /// Parses the operation name at the position of `json`.
+    /// Parses the operation name at the position of `json`. Returns `None` if the name is not a known
+    /// operation.
     pub(super) fn read_verb(&self, mut json: Json<'_>) -> ParseResult<Option<Verb>> {
         let start = json.at;
         let name = match json.peek() {

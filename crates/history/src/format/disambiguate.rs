@@ -79,8 +79,8 @@ fn is_number(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Ok(Reply::Value(Value::Integer(_))))
 }
 
-/// Interprets lock results that repeat the argument as successes. If other results are numbers, a number that
-/// equals the argument does so by coincidence, and is kept.
+/// Treats a lock operation whose result repeats its argument as successful. If other results are numbers, a
+/// numeric result that equals the argument is taken to be a coincidence and is left unchanged.
 fn resolve_echoes(records: &mut [Record], is_selected: fn(&Operation) -> bool) {
     let (mut has_numbers, mut has_true) = (false, false);
     for Record { operation, outcome, .. } in records.iter().filter(|record| is_selected(&record.operation)) {
@@ -158,7 +158,8 @@ impl LockConvention {
     }
 }
 
-/// Marks rejected lock operations as failed, and returns their number.
+/// Normalizes the results of lock operations: rejected ones become failures, and granted ones become plain
+/// successes unless they return a token. Returns the number of rejected operations.
 fn resolve_lock_results(
     records: &mut [Record],
     is_selected: fn(&Operation) -> bool,
@@ -180,8 +181,9 @@ fn resolve_lock_results(
     rejected
 }
 
-/// Interprets the results 1 and 0 of `add` and `remove` as booleans, unless the object is a counter. A
-/// counter either returns other numbers too or is read as a number.
+/// Interprets the results 1 and 0 of `add` and `remove` as booleans, unless the object is a counter. The
+/// object is taken to be a counter if a read returns a number, or if an `add` or `remove` returns any other
+/// number.
 fn resolve_set_results(records: &mut [Record]) {
     let reads_number = |record: &Record| {
         record.operation == Operation::Read

@@ -170,6 +170,7 @@ impl<'a> Edn<'a> {
         Ok(Value::Literal(out.into()))
     }
 
+    /// Reads the elements of a list, vector or set into a [`Value::List`].
     fn list(&mut self, pool: &mut Pool<'a>, bracket: Bracket, depth: usize) -> ParseResult<Value> {
         let (open, first) = (self.at, pool.stack.len());
         self.at += bracket.opening().len();
@@ -344,8 +345,8 @@ impl<'a> Edn<'a> {
         self.form(out, depth)
     }
 
-    /// Skips a form that Clojure prints but EDN does not define. The caller uses its source text as its
-    /// value.
+    /// Skips a form that Clojure prints but EDN does not define. The caller uses the form's source text as
+    /// the value.
     fn skip_clojure_form(&mut self) -> ParseResult<()> {
         let start = self.at;
         let bytes = self.text.as_bytes();
@@ -381,6 +382,7 @@ impl<'a> Edn<'a> {
         Ok(())
     }
 
+    /// Reads a collection, and appends its canonical text to `out` if one is given.
     fn collection(
         &mut self,
         mut out: Option<&mut String>,
@@ -453,7 +455,7 @@ impl<'a> Edn<'a> {
     }
 }
 
-/// Parses the entries of a map from its canonical EDN or JSON text.
+/// Parses the entries of a map from its canonical EDN or JSON text. Returns `None` if the value is not a map.
 pub(super) fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
     let Value::Literal(text) = map else { return None };
     text.starts_with('{').then_some(())?;
@@ -476,7 +478,7 @@ pub(super) fn map_entries(map: &Value) -> Option<Vec<(Value, Value)>> {
     Some(entries)
 }
 
-/// Parses the elements of a set from its canonical text.
+/// Parses the canonical text of a set into a list of its elements. Returns `None` if the text is not a set.
 pub(super) fn set_elements(text: &str) -> Option<Value> {
     text.starts_with("#{")
         .then(|| Edn::new(text, 0).list(&mut Pool::default(), Bracket::Set, 1).ok())

@@ -59,7 +59,7 @@ fn canonical_number(token: &str, at: usize) -> ParseResult<String> {
     }
 }
 
-/// Returns `text` if it is an unsigned integer without leading zeros, which EDN forbids.
+/// Returns `text` if it is an unsigned integer. Leading zeros are rejected because EDN forbids them.
 fn integer(text: &str) -> Option<&str> {
     let all_digits = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     (all_digits && (text == "0" || !text.starts_with('0'))).then_some(text)

@@ -96,7 +96,8 @@ fn is_truncated(text: &str, start: usize, error: &RawError) -> bool {
     let last_word = start + rest.rfind(char::is_whitespace).unwrap_or_default();
     let at_end =
         error.at() >= start + rest.len() || error.at() >= last_word && !rest.ends_with(['}', ']', ')']);
-    // An unclosed bracket or quote earlier in the file also reaches the end, but it swallows later events.
+    // An unclosed bracket or quote earlier in the file also causes an error at the end. In that case, `rest`
+    // contains more than one event.
     at_end
         && !["\n{", "\n[", "\n("].iter().any(|event| rest.contains(event))
         && rest.matches(":type").nth(1).is_none()
@@ -189,8 +190,8 @@ impl<'a> Reader<'a> {
             || repeats_argument;
         let value = match value {
             Some(value) if needs_value => Some(value?),
-            // Without invocations, only the completion has the argument of a failed or indeterminate
-            // operation.
+            // In a history without invocations, the argument of a failed or indeterminate operation appears
+            // only in its completion.
             Some(value) if !self.events.has_invocations() => value.ok(),
             _ => None,
         };

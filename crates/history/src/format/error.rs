@@ -223,8 +223,8 @@ pub(super) fn describe(text: &str, at: usize) -> String {
             })
         }
         Some(c) if c.is_control() => format!("the control character U+{:04X}", u32::from(c)),
-        Some(c) if is_word(c) => {
-            quote_token(rest, |_, c| if is_word(c) { TokenPos::Inside } else { TokenPos::Outside })
+        Some(c) if is_word_char(c) => {
+            quote_token(rest, |_, c| if is_word_char(c) { TokenPos::Inside } else { TokenPos::Outside })
         }
         Some(c) => format!("`{c}`"),
     }
@@ -238,7 +238,7 @@ enum TokenPos {
     Outside,
 }
 
-fn is_word(c: char) -> bool {
+fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || "_-+.:/?!*<>=$%&#\\".contains(c)
 }
 
@@ -264,7 +264,7 @@ fn quote_token(rest: &str, mut classify: impl FnMut(usize, char) -> TokenPos) ->
     token
 }
 
-/// Puts a name or token in backticks for an error message, truncating it to [`TOKEN_WIDTH`].
+/// Puts a name or token in backticks for an error message, truncating it to [`TOKEN_WIDTH`] characters.
 pub(super) fn quoted(text: &str) -> String {
     quote_token(text, |_, _| TokenPos::Inside)
 }

@@ -128,8 +128,8 @@ impl<'a> Line<'a, '_> {
         Ok(())
     }
 
-    /// If the call or return time is missing, records any field that has a matching name but does not contain
-    /// a valid time.
+    /// If the call or return time is missing, records the first field that has a matching name but does not
+    /// contain a valid time.
     fn find_invalid_times(&mut self) {
         for (index, field) in [Field::Call, Field::Return].into_iter().enumerate() {
             if self.fields.at(field).is_none() && !self.is_explicit(field) {
@@ -174,7 +174,8 @@ impl<'a> Line<'a, '_> {
                 && self.has_valid_type(field, extra)
                 && predicate(self, extra)
         });
-        // For the result, prefer a field in the response object. Then prefer non-null values.
+        // For the result, prefer a field in the response object. Then prefer a non-null key, argument or
+        // result, and finally the best-ranked name.
         let is_value = matches!(field, Field::Key | Field::Arg | Field::Ret);
         let is_null = |extra: &ExtraField| is_value && self.json(extra.at).token("null");
         let is_outside_output =
@@ -268,8 +269,8 @@ impl<'a> Line<'a, '_> {
         }
     }
 
-    /// Returns whether an outcome field may instead be the value that a read returned, as `"result":"pending"`
-    /// may.
+    /// Returns whether an outcome field could instead hold the value that a read returned, as in
+    /// `"result":"pending"`.
     fn may_be_stored_value(&self, extra: &ExtraField, verb: Option<Verb>) -> bool {
         verb.is_some_and(|verb| verb.result_shape() == ResultShape::Value)
             && self.fields.at(Field::Ret).is_none()
@@ -282,7 +283,7 @@ impl<'a> Line<'a, '_> {
             return Ok(());
         }
         let mut previous_at: Option<usize> = None;
-        let mut is_definite = false;
+        let mut is_outcome_known = false;
         for index in 0..self.extras.len() {
             let extra = &self.extras[index];
             if extra.is_used || self.rank(extra, Field::Outcome).is_none() {
@@ -299,7 +300,7 @@ impl<'a> Line<'a, '_> {
                     continue;
                 }
                 OutcomeHint::Known => {
-                    is_definite |= self.fields.has_nested_input || self.dialect.names.name(name) == "Unknown";
+                    is_outcome_known |= self.fields.has_nested_input || self.dialect.names.name(name) == "Unknown";
                     continue;
                 }
                 OutcomeHint::Empty | OutcomeHint::Unrecognized => continue,
@@ -318,8 +319,9 @@ impl<'a> Line<'a, '_> {
             previous_at = Some(name_at);
         }
         // Go serializes `"Ok":false` for every operation, although only a compare-and-set sets the field. If
-        // such a record also has `"Unknown":false`, ignore `Ok` for operations that cannot be denied.
-        if is_definite
+        // such a record also has `"Unknown":false`, ignore `Ok` unless the operation returns a boolean or is
+        // a lock operation.
+        if is_outcome_known
             && self.fields.implied_outcome == Some(ReportedOutcome::NotOk)
             && verb.is_some_and(|verb| !matches!(verb.result_shape(), ResultShape::Bool | ResultShape::Lock))
         {

@@ -22,7 +22,8 @@ pub(in crate::format) struct Pool<'a> {
 #[derive(Clone, Default)]
 struct Slot<'a> {
     source: &'a [u8],
-    /// The nesting level at which the value was read. At a deeper level it might exceed the limit.
+    /// The nesting level at which the value was read. The entry is not reused at a deeper level, where the
+    /// value might exceed the nesting limit.
     depth: usize,
     value: Value,
 }
@@ -67,7 +68,7 @@ impl<'a> Pool<'a> {
             return Ok(slot.value.clone());
         }
         let value = parse(edn, self)?;
-        // The bracket may have been inside a string or a comment.
+        // Cache the value only if it ends at the `]` found above, which may be inside a string or a comment.
         if edn.at - start == source.len() {
             self.slots[index] = Slot { source, depth, value: value.clone() };
         }
