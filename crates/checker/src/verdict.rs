@@ -85,7 +85,7 @@ pub enum Algorithm {
     /// The zone test for a register whose writes are distinguishable by value or by time (Gibbons and Korach
     /// 1997).
     Zones,
-    /// The zone test extended to compare-and-sets, which link clusters into chains.
+    /// The zone test extended to compare-and-sets, which link the clusters (a write and its reads) into chains.
     Chains,
     /// A greedy pass over a lock, whose acquires and releases must alternate.
     Turns,

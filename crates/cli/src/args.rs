@@ -74,7 +74,8 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
     Ok(cli)
 }
 
-/// The commit that Anachron was built from: detected in a release build inside a checkout, or set by `ANACHRON_COMMIT`.
+/// The commit that Anachron was built from. A release build detects it in a checkout or a packaged crate, unless
+/// `ANACHRON_COMMIT` is set.
 pub(crate) const COMMIT: Option<&str> = option_env!("ANACHRON_COMMIT");
 
 /// Returns the text of `--version`: the version, the engine version and the commit.
@@ -373,7 +374,7 @@ mod tests {
     }
 
     #[test]
-    fn shared_options_have_the_same_syntax_in_every_command() {
+    fn equivalent_option_spellings_parse_identically() {
         for (command, left, right) in [
             ("matrix", "--seeds 0..50", "--seeds 50"),
             ("mutants", "--seeds 0..50", "--seeds 50"),

@@ -34,7 +34,7 @@ pub(crate) struct Annotation {
 }
 
 /// Prints annotations as workflow commands (see "Workflow commands for GitHub Actions"). If there are more
-/// than GitHub shows, the last one reports how many were omitted.
+/// than GitHub shows, the last annotation printed reports how many were omitted.
 pub(crate) fn annotate(annotations: &[Annotation]) {
     let shown = if annotations.len() > MAX_ANNOTATIONS { MAX_ANNOTATIONS - 1 } else { annotations.len() };
     let mut commands: Vec<String> = annotations[..shown].iter().map(Annotation::command).collect();
@@ -43,7 +43,7 @@ pub(crate) fn annotate(annotations: &[Annotation]) {
     }
     let mut stderr = io::stderr().lock();
     for command in commands {
-        // Annotations are not results, so a closed stderr must not stop the command.
+        // Annotations only repeat what is in the log, so a failure to write them is ignored.
         let _ = writeln!(stderr, "{}", text::sanitize(&command, Style::default()));
     }
 }

@@ -57,9 +57,10 @@ fn render<'a>(
     style: Style,
 ) -> String {
     let Location { file, line, column, excerpt, .. } = *location;
-    // The renderer would derive the column from the excerpt, which may start in the middle of the line.
+    // Format the location here, because the renderer would derive the column from the excerpt, which may start in the
+    // middle of the line.
     let origin = format!("{}--> {file}:{line}:{column}", " ".repeat(line.to_string().len()));
-    // A message may quote a name that contains a line break.
+    // Escape the message, because it may quote a name that contains a line break.
     let mut lines = vec![text::sanitize(message, style), origin];
     if !excerpt.trim().is_empty() {
         let [before, token, after] = split(location).map(|part| text::sanitize(&part, style));
@@ -73,7 +74,8 @@ fn render<'a>(
     lines.join("\n")
 }
 
-/// Splits the excerpt into the text before the offending token, the token, and the text after it.
+/// Splits the excerpt into the text before the offending token, the token, and the text after it. Long
+/// text on either side is truncated with an ellipsis.
 fn split(location: &Location<'_>) -> [String; 3] {
     let line: Vec<char> = location.excerpt.chars().map(|c| if c == '\t' { ' ' } else { c }).collect();
     let (before, rest) = line.split_at(location.offset.min(line.len()));

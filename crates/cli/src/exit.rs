@@ -20,7 +20,7 @@ pub(crate) enum Exit {
     Usage = 2,
     /// The budget ran out before there was a verdict.
     Undecided = 3,
-    /// A replay differs from the original run, or requires another engine version.
+    /// A replay or a reproduced artefact differs from the original, or a replay requires another engine version.
     Diverged = 4,
     /// Nothing was selected, or no operation succeeded.
     Empty = 5,
@@ -91,11 +91,11 @@ impl CliError {
         Self::usage(format!("cannot read `{name}`: {}", describe_io_error(error)))
     }
 
-    /// Prints the error to stderr and returns the exit code.
+    /// Prints the message, if there is one, to stderr and returns the exit code.
     pub(crate) fn report(self) -> Exit {
         match self {
             Self::Message(exit, message) => {
-                // An interrupt is not an error.
+                // An interrupt is not an error, so its message has no `error:` prefix.
                 note(&if exit == Exit::Interrupted { message } else { format!("error: {message}") });
                 exit
             }

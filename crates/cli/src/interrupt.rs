@@ -1,10 +1,10 @@
 //! Handles Ctrl-C, SIGTERM and SIGHUP. The first signal stops the work and prints a summary; the second exits immediately.
 //!
-//! Signals that arrive together count as one, because `timeout` signals both the process and its group, and a closing terminal
-//! sends several. If SIGHUP was ignored at startup, as under `nohup`, it stays ignored.
+//! Signals that arrive together count as one, because the `timeout` command signals both the process and its group, and a
+//! closing terminal sends several signals. If SIGHUP was ignored at startup, as under `nohup`, it stays ignored.
 //!
-//! After the summary, the process re-raises SIGINT. Bash aborts a loop only if its command was killed by that signal, and
-//! continues if the command merely exited with code 130.
+//! If the process received SIGINT, it re-raises that signal after the summary. Bash aborts a loop only if its command was
+//! killed by SIGINT, and continues if the command merely exited with code 130.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use crate::exit::Exit;
 use crate::output::note;
 
-/// Set by the first signal.
+/// Set by the first signal, or by [`request_stop`].
 pub(crate) static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 
 /// Whether a SIGINT has been received.
@@ -24,7 +24,7 @@ static EXIT_IMMEDIATELY: AtomicBool = AtomicBool::new(false);
 /// Signals within this interval count as one. It is shorter than the time between two key presses.
 const DEBOUNCE: Duration = Duration::from_millis(100);
 
-/// Installs the signal handler. Must be called before any thread is spawned, so that all inherit the signal mask.
+/// Installs the signal handler. Must be called before any thread is spawned, so that all threads inherit the signal mask.
 pub(crate) fn install_handler() {
     let mut last: Option<Instant> = None;
     on_signal(move |is_sigint| {
@@ -80,8 +80,8 @@ fn on_signal(mut handler: impl FnMut(bool) + Send + 'static) {
     drop(result);
 }
 
-/// Returns whether SIGHUP was ignored at startup. This reads `/proc`, which suffices because only Linux
-/// delivers ignored signals to `sigwait`.
+/// Returns whether SIGHUP was ignored at startup, according to Linux's `/proc`. Other systems do not need this
+/// check, because only Linux delivers ignored signals to `sigwait`.
 #[cfg(unix)]
 fn is_hangup_ignored() -> bool {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -90,12 +90,12 @@ fn is_hangup_ignored() -> bool {
     ignored.is_some_and(|mask| u64::from_str_radix(mask.trim(), 16).is_ok_and(|mask| mask & 1 == 1))
 }
 
-/// Returns whether a signal has been received.
+/// Returns whether a signal has been received or [`request_stop`] has been called.
 pub(crate) fn interrupted() -> bool {
     INTERRUPTED.load(Ordering::Relaxed)
 }
 
-/// Runs a blocking call, such as a read from a pipe, during which a signal exits immediately.
+/// Runs a blocking call, such as a read from a pipe, during which a signal terminates the process immediately.
 pub(crate) fn exit_on_signal<T>(blocking_call: impl FnOnce() -> T) -> T {
     EXIT_IMMEDIATELY.store(true, Ordering::Relaxed);
     let result = blocking_call();

@@ -51,7 +51,7 @@ fn strategies() -> &'static [StrategyEntry] {
     STRATEGIES.get_or_init(|| strategy_table(&[]).expect("built-in names are unique"))
 }
 
-/// Returns the name of this program in help texts and hints.
+/// Returns the name to use for this program in help texts and hints.
 fn program_name() -> &'static str {
     CUSTOM_NAME.get().map_or(DEFAULT_NAME, String::as_str)
 }
@@ -79,13 +79,13 @@ pub fn main() -> ExitCode {
 pub fn main_with(custom: &[StrategyEntry]) -> ExitCode {
     #[cfg(unix)]
     limit_malloc_arenas();
-    match register(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
+    match register_strategies(custom).and_then(|()| parse_and_run()).unwrap_or_else(CliError::report) {
         Exit::Interrupted => interrupt::terminate(),
         exit => exit.into(),
     }
 }
 
-fn register(custom: &[StrategyEntry]) -> Result<(), CliError> {
+fn register_strategies(custom: &[StrategyEntry]) -> Result<(), CliError> {
     let table = strategy_table(custom)?;
     STRATEGIES.get_or_init(|| table);
     let invoked_as = std::env::args_os().next().filter(|_| !custom.is_empty());

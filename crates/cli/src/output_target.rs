@@ -40,7 +40,7 @@ impl Outputs {
     }
 
     pub(crate) fn open(&mut self, path: &Path) -> Result<OutputTarget, CliError> {
-        // Opening a named pipe blocks until it has a reader.
+        // Opening a named pipe blocks until it has a reader, so let a signal exit immediately.
         Ok(OutputTarget(exit_on_signal(|| self.0.open(path))?))
     }
 }

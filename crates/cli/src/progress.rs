@@ -67,11 +67,11 @@ impl Progress {
 
     /// Sets the status message.
     pub(crate) fn set_message(&self, message: &str) {
-        self.follow(message.to_owned());
+        self.set_live_message(message.to_owned());
     }
 
-    /// Sets a status message that is formatted again for every update of the display.
-    pub(crate) fn follow(&self, status: impl Display + Send + 'static) {
+    /// Sets a status message that can change over time: `status` is formatted again for every update of the display.
+    pub(crate) fn set_live_message(&self, status: impl Display + Send + 'static) {
         *self.state.message.lock().unwrap_or_else(PoisonError::into_inner) = Box::new(status);
     }
 

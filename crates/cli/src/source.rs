@@ -16,7 +16,7 @@ use crate::output::note;
 
 /// Loads a scenario that may use any strategy of this executable.
 pub(crate) fn open(name: &OsStr, style: Style) -> Result<Source, Error> {
-    // Reading from a pipe may block indefinitely.
+    // The file may be a pipe, and reading one can block, so let a signal exit immediately.
     let mut source = exit_on_signal(|| Source::load_with(name, crate::strategies()))?;
     source.executable = executable(style);
     if source.name == quote_path(Path::new(name), Style::default()) {
@@ -28,7 +28,8 @@ pub(crate) fn open(name: &OsStr, style: Style) -> Result<Source, Error> {
     Ok(source)
 }
 
-/// Returns the executable name for suggested commands. Only this executable can run its custom strategies.
+/// Returns the shell-quoted executable name for suggested commands. This is the running executable's name if it has
+/// custom strategies, which `anachron` itself cannot run.
 pub(crate) fn executable(style: Style) -> String {
     quote(crate::program_name().as_ref(), style)
 }

@@ -32,13 +32,13 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 /// The time limit for the client to print its first line.
 pub const START_LIMIT: VirtualDuration = VirtualDuration::secs(120);
 
-/// The monotonic clock of a host that boots at the start of a run, in nanoseconds.
+/// The initial reading of the monotonic clock of a host that boots at the start of a run, in nanoseconds.
 pub const UPTIME: u64 = 1_000_000_000_000;
 
-/// The wall clock at the start of a run, 1 January 2026, in nanoseconds.
+/// The wall-clock time at the start of a run (1 January 2026), in nanoseconds since the Unix epoch.
 pub const EPOCH: u64 = 1_767_225_600_000_000_000;
 
-/// The programs of one host.
+/// The configuration of one host: its name, commands, environment and initial files.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct HostSpec {
@@ -48,7 +48,7 @@ pub struct HostSpec {
     pub setup: Option<String>,
     /// The shell command that runs at every boot.
     pub run: String,
-    /// Whether the command is started again if it exits.
+    /// Whether the `run` command is started again if it exits.
     pub restarts: bool,
     /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME` and `TMPDIR` are added.
     pub environment: Vec<(OsString, OsString)>,
@@ -82,7 +82,7 @@ pub enum Command {
     Setup,
     /// The first start of [`HostSpec::run`].
     FirstStart,
-    /// A later start.
+    /// A later start of [`HostSpec::run`].
     Restart,
 }
 
@@ -116,7 +116,7 @@ pub struct Outcome {
 /// line. Returns `None` if `interrupted` is set.
 ///
 /// `environment` has one node per host and no clients, and its faults have fixed times and targets. Each host's disk is a
-/// subdirectory of the empty `directory`, and remains there.
+/// subdirectory of `directory`, which must be empty. The disks are kept after the run.
 ///
 /// # Errors
 /// Fails if this machine cannot supervise programs, or if the directories cannot be written.

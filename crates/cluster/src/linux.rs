@@ -21,16 +21,17 @@ use crate::{HostSpec, Outcome, START_LIMIT, Termination};
 use faults::HostFaults;
 use machine::Machine;
 
-/// The address of the first host. The others follow it.
+/// The address of the first host. The other hosts have consecutive addresses after it.
 const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 
-/// The directory, beside the disks, that the hosts use internally. No host name starts with a dot.
+/// The directory, beside the disks, that the hosts use internally. It cannot collide with a disk's directory, because no
+/// host name starts with a dot.
 const SCRATCH: &str = ".scratch";
 
 /// The number of events after which further log lines are dropped.
 const MAX_EVENTS: usize = 500_000;
 
-/// The state of a run that outlives the machines.
+/// The state that all hosts share during a run. It outlives each [`Machine`].
 struct Cluster {
     specs: Vec<HostSpec>,
     hosts: Vec<Host>,
@@ -84,7 +85,7 @@ pub(crate) fn simulate(
     let simulated = faults::for_simulator(environment);
     let run =
         simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage);
-    // A host that is still down has not had its power loss applied.
+    // Apply any pending power loss to the disks of hosts that were still down when the run ended.
     for (index, host) in cluster.hosts.iter().enumerate() {
         cluster.faults.borrow_mut().apply_power_loss(index, host, environment.seed)?;
     }

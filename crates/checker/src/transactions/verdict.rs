@@ -24,8 +24,8 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
     }
 }
 
-/// Returns a counterexample for the weakest level that a survey finds violated on an object. Without
-/// `initial`, keys may start with any value.
+/// Returns a counterexample for the weakest level that [`IsolationChecker::survey`] finds violated on an
+/// object, if any. Without `initial`, keys may start with any value.
 pub(crate) fn weakest_counterexample(
     history: &History,
     key: Key,
@@ -86,6 +86,9 @@ impl IsolationChecker<'_> {
 }
 
 /// Runs the general linearizability search, which treats equal timestamps as concurrent even within a session.
+///
+/// The result is undecided if the linearization violates session order, or if the search finds none and the
+/// initial values are unknown.
 fn search(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
     let result = subhistory.check_by_model(budget);
     match &result.verdict {
@@ -122,7 +125,7 @@ fn options(initial: Option<&Value>) -> CheckOptions {
     }
 }
 
-/// Returns the operations of an object, including the failed ones.
+/// Returns the IDs of an object's operations, including the failed ones.
 fn ids(history: &History, key: Key) -> Vec<OperationId> {
     history.iter().filter(|(_, record)| record.key == key).map(|(id, _)| id).collect()
 }

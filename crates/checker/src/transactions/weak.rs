@@ -80,7 +80,8 @@ struct Constraints<'a, 'h> {
 }
 
 impl<'a, 'h> Constraints<'a, 'h> {
-    /// Adds the version order of lists, write-read dependencies and the level's external order.
+    /// Creates the initial constraints: the version order of lists, write-read dependencies (above read
+    /// uncommitted), and any session or real-time order that the level requires.
     fn new(observed: &'a Observed<'h>, level: Definition) -> Self {
         let mut graph = Graph::new(observed.len());
         let writer = |version| observed.version(version).transaction;
@@ -113,8 +114,8 @@ impl<'a, 'h> Constraints<'a, 'h> {
         }
     }
 
-    /// Makes each transaction observe all writes of the transactions that it reads from. With `only_later`, the
-    /// obligation applies from that read on.
+    /// Makes each transaction observe all writes of the transactions that it reads from. With `only_later`, this
+    /// applies only to the reads that follow its first read from each writer.
     fn add_atomicity(&mut self, only_later: bool, effort: &mut Effort<'_, '_>) -> Result<(), Limit> {
         let observed = self.observed;
         // `next_reads` holds one read per key for the current transaction. `last_readers` holds, for each
@@ -170,7 +171,7 @@ impl<'a, 'h> Constraints<'a, 'h> {
         Ok(())
     }
 
-    /// Makes each read observe the last earlier write to its key in the same session.
+    /// Makes each read observe the latest acknowledged write to its key by an earlier transaction of its session.
     fn add_read_your_writes(&mut self) {
         let observed = self.observed;
         let session = |transaction: u32| observed.transactions[transaction as usize].session;
@@ -195,7 +196,7 @@ impl<'a, 'h> Constraints<'a, 'h> {
     fn add_causality(&mut self, visibility: &Graph, effort: &mut Effort<'_, '_>) -> Result<(), Limit> {
         let observed = self.observed;
         let predecessors = visibility.predecessors();
-        // A cycle in visibility is also one in the constraints, where it is reported.
+        // A cycle in `visibility` implies a cycle in the constraints, which the caller reports.
         let Sorted::Order(order) = visibility.sort(&predecessors, std::iter::empty(), effort)? else {
             return Ok(());
         };

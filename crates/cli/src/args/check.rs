@@ -157,7 +157,8 @@ pub(super) fn verify_long_help() -> String {
 }
 
 impl CheckArgs {
-    /// Returns whether standard input can be checked as it arrives, because no option needs the entire history.
+    /// Returns whether standard input can be checked as it arrives: the input format allows JSON Lines, and no
+    /// option needs the entire history.
     pub(crate) fn can_stream(&self) -> bool {
         let expects_level = self.expect.is_some_and(|expected| expected.level.is_some());
         let needs_all = self.levels

@@ -20,7 +20,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
 /// Commands that are listed without a description.
 const OTHERS: [&str; 3] = ["completions", "man", "help"];
 
-/// Returns the parser with the grouped help, which clap has no built-in support for.
+/// Returns the parser, with a help template that groups the commands. clap has no built-in support for such groups.
 pub(crate) fn command() -> Command {
     let cli = Cli::command();
     let cli =

@@ -1,4 +1,4 @@
-//! Parsers for argument values: verdicts, seed ranges, JSON values, durations and sizes.
+//! Parsers for argument values, such as verdicts, seed ranges, scenario overrides, plot options, durations and sizes.
 //!
 //! clap names the option and the rejected value, so an error here only needs to state what was expected.
 
@@ -18,7 +18,7 @@ pub(crate) struct Expected {
     pub verdict: VerdictKind,
     /// The expected anomaly, or `None` to accept any.
     pub kind: Option<AnomalyKind>,
-    /// For transactions, the isolation level that must hold. It replaces the verdict.
+    /// For transactions, the isolation level that must hold. If set, it is checked instead of `verdict`.
     pub level: Option<IsolationLevel>,
 }
 
@@ -322,7 +322,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parses_seed_ranges() {
+    fn parses_seed_ranges_and_integers() {
         assert_eq!(parse_seeds("0..1_000"), Ok(Seeds { first: 0, end: 1000 }));
         assert_eq!(parse_seeds("5..=9"), Ok(Seeds { first: 5, end: 10 }));
         assert_eq!(parse_seeds("42"), Ok(Seeds { first: 42, end: 43 }));
@@ -338,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn parses_sizes_and_durations() {
+    fn parses_sizes_durations_and_thread_counts() {
         assert_eq!(parse_size("4GB"), Ok(4 << 30));
         assert_eq!(parse_size("512MiB"), Ok(512 << 20));
         assert_eq!(parse_size("1000"), Ok(1000));

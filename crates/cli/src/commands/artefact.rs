@@ -182,7 +182,7 @@ mod tests {
             for argument in command.get_arguments() {
                 let (command, name) = (command.get_name(), canonical_name(argument));
                 let role = role(command, &name);
-                // The results of a time budget are not reproducible.
+                // `--time` is not allowed because the results of a time-limited search are not reproducible.
                 assert_eq!(
                     role.is_none(),
                     ["--bin", "ARGS", "--help", "--time"].contains(&&*name),

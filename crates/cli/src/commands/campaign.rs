@@ -14,7 +14,7 @@ use crate::study;
 /// The directory for shrunk failures if `--time` is given without `--cases`.
 const DEFAULT_CASES: &str = "failures";
 
-/// Runs the selected campaigns and prints their results.
+/// Runs the selected campaigns, prints their results, and writes any shrunk failures and the report.
 pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit, CliError> {
     let mut modes = study::evaluator().modes_named(&args.mode)?;
     if modes.is_empty() {

@@ -24,7 +24,7 @@ use crate::progress::Progress;
 use crate::source::quote_path;
 pub(super) use input::read_history;
 
-/// Spells the checker's settings as command-line flags.
+/// Formats the checker's settings as command-line flags, for use in messages.
 pub(crate) const FLAGS: Syntax = Syntax::new(|setting, value| {
     let flag = match setting {
         Setting::Model => "--model",
@@ -45,8 +45,8 @@ pub(crate) const FLAGS: Syntax = Syntax::new(|setting, value| {
     }
 });
 
-/// The maximum number of transactions for which the HTML report counts the anomalous ones. In a larger history, counting
-/// takes much longer than the check. The limit does not apply to other data types.
+/// The size of the largest history, in transactions, whose anomalous transactions are counted for the HTML report. In a
+/// larger history, counting takes much longer than the check. The limit does not apply to other data types.
 const MAX_COUNTED_TRANSACTIONS: usize = 500;
 
 /// Returns the options for rendering a verdict on the command line.
@@ -58,6 +58,7 @@ pub(crate) fn wording(style: Style) -> Wording {
 #[derive(Default)]
 struct Tally {
     verdicts: VerdictCounts,
+    /// The number of files that failed with a usage error, such as a parse error or an unsupported operation.
     unreadable: u64,
     check_time: Duration,
 }
@@ -206,7 +207,7 @@ fn level_expectation_result(verdict: Verdict) -> ExpectationResult {
     }
 }
 
-/// Prints the result of a stream that was checked incrementally.
+/// Prints the result of a stream that was checked incrementally, and returns the exit code.
 fn print_stream(
     path: &Path,
     summary: Result<Summary, anachron::stream::Error>,
@@ -217,7 +218,7 @@ fn print_stream(
     let mut tally = Tally::default();
     match (summary.report, summary.verdict) {
         _ if summary.interrupted => return Ok(Exit::Interrupted),
-        (Some(report), _) => print_excerpt(path, report, args, &mut tally, output)?,
+        (Some(report), _) => tally_and_print(path, report, args, &mut tally, output)?,
         (None, Verdict::Empty) => tally.verdicts.vacuous += 1,
         (None, verdict) => tally.verdicts.record(stream::verdict_kind(verdict), None, args.expect),
     }
@@ -225,7 +226,7 @@ fn print_stream(
 }
 
 /// Adds the report on a stream or a large file to the tally, prints it, and writes the HTML report if requested.
-fn print_excerpt(
+fn tally_and_print(
     path: &Path,
     report: Report,
     args: &CheckArgs,
@@ -292,7 +293,7 @@ fn checker_with_progress(path: &Path, args: &CheckArgs, output: &Output) -> (Che
     (checker, progress)
 }
 
-/// Runs a check with a progress display, and converts its error.
+/// Runs a check with a progress display, and converts any error to a [`CliError`].
 fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input) -> Result<Report, CliError> {
     let name = quote_path(path, output.style);
     let (checker, progress) = checker_with_progress(path, args, output);
@@ -360,7 +361,7 @@ fn print_note(path: &Path, message: &str, output: &mut Output) -> Result<(), Cli
     Ok(output.json_line(|| jsonl::line("note", json!({ "file": file, "said": message })))?)
 }
 
-/// Writes the certificate and the HTML report. A failure of one does not prevent the other.
+/// Writes the certificate and the HTML report, if requested. If one cannot be written, the other is still attempted.
 fn save(
     path: &Path,
     report: &Report,
@@ -372,7 +373,7 @@ fn save(
     let (style, name) = (output.style, quote_path(path, output.style));
     let certificate_result = certificate.map(|target| {
         let certificate = exit_on_signal(|| report.certificate()).ok_or_else(|| {
-            CliError::usage(format!("cannot write a certificate for {name}: the empty literal is reserved for custom specifications"))
+            CliError::usage(format!("cannot write a certificate for {name}: its first operation uses an encoding that is reserved for custom specifications"))
         })?;
         target.write(|file| certificate.write(file))
     });

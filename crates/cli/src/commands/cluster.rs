@@ -25,7 +25,7 @@ use crate::source;
 /// The directory for the hosts' disks, if `--until` is given without `--data`.
 const DEFAULT_DATA: &str = "cluster-data";
 
-/// Runs one seed, or many until one fails.
+/// Runs one seed and reports on it. With `--seeds`, runs a sweep and then reports on its first failing seed, if any.
 pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, CliError> {
     let mut cluster = exit_on_signal(|| Cluster::load(&args.file)).map_err(|error| match error {
         Error::File(errors) => CliError::usage(scenario_errors(&display_path(&args.file), &errors)),
@@ -70,7 +70,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let elapsed = start.elapsed();
     let has_failed = run.status() != Status::Pass || first_fingerprint.is_some();
 
-    // Every failure is run twice. A sweep has already run it once.
+    // Run a failing seed again to check that it is deterministic, unless this run already matches the sweep's run.
     let is_confirmed = first_fingerprint == Some(run.fingerprint().to_string());
     let data = options.data.take();
     let second = (has_failed && !is_confirmed).then(|| run_seed(" again", &options)).transpose()?;
@@ -108,7 +108,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     if let Some((path, target)) = args.shrink.as_deref().zip(shrunk) {
         shrink(&run, path, target, output)?;
     }
-    // A run that stops early loads fewer binaries.
+    // Skip the comparison with `--until`, because a run that stops early may load fewer binaries.
     if args.until.is_none() && args.binaries.is_some() && args.binaries != binaries {
         let message =
             "the binaries differ from those of the original run, so this may be a different run".to_owned();
@@ -116,14 +116,15 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
             .with_hint("install the original versions, or omit `--binaries`"));
     }
     Ok(match swept {
-        // A failure that does not repeat has still happened.
+        // The seed failed in the sweep but passed when rerun, which must not be reported as a success.
         _ if has_failed && run.status() == Status::Pass => Exit::Diverged,
         Some((exit, _)) => exit,
         None => run.status().into(),
     })
 }
 
-/// Runs many seeds. Returns the exit code, and the seed and fingerprint of the first failure.
+/// Runs many seeds. Returns the exit code and, if the sweep completed and found a failure, the seed and fingerprint of
+/// the first one.
 fn sweep(
     cluster: &Cluster,
     seeds: Seeds,

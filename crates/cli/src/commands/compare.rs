@@ -24,7 +24,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
         }
     }
     let (comparison, mut sweep) = planned?;
-    // The path may be a named pipe, and opening one blocks until it has a reader.
+    // The path may be a named pipe, and opening one can block, so let a signal exit immediately.
     let plot = exit_on_signal(|| {
         args.plot.as_deref().map(|path| ImageFile::open(path, sweep.outputs())).transpose()
     })?;
@@ -35,7 +35,7 @@ pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, C
     if !results.is_complete() {
         return Ok(Exit::Interrupted);
     }
-    // A panic truncates its run, which distorts the metrics.
+    // Report a panic as an error, because it ends its run early and so distorts the metrics.
     if let Some((row, (seed, message))) = results.rows().find_map(|row| Some((row, row.first_panic()?))) {
         return Err(CliError::Message(
             Exit::RunFailure,

@@ -49,8 +49,8 @@ pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, C
     Ok(result.status().into())
 }
 
-/// Returns the lines that follow the result: the assumptions under which the search passed, and hints for
-/// extending it.
+/// Returns the lines that follow the result: a hint for extending the search and, if the search passed,
+/// the assumptions that it made. Returns no lines after a violation.
 fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> Vec<String> {
     let (timeouts, crashes) = (result.timeouts + 1, args.crashes + 1);
     match result.status() {

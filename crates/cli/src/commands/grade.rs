@@ -15,10 +15,11 @@ use crate::output_target::Outputs;
 use crate::progress::Progress;
 use crate::{source, study};
 
-/// Prints each case as it finishes, then the failures and the score, and writes the requested files.
+/// Runs the suite, printing each case as it finishes. Then writes the requested files, and prints the failures and the
+/// score.
 pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
-    // Reading from a pipe may block indefinitely.
+    // The suite file may be a pipe, and reading one can block, so let a signal exit immediately.
     let suite = exit_on_signal(|| Suite::load(&args.suite))?;
     let inputs: Vec<&Path> =
         suite.files().chain([&*args.bin]).chain(args.arguments.iter().map(Path::new)).collect();
@@ -37,9 +38,10 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
     }
 
     let start = Instant::now();
-    // Defer printing errors, so that the result files are written even if standard output is closed.
+    // Return any error from printing only at the end, so that the result files are written even if standard output is
+    // closed.
     let mut printed = output.text(&suite.header(style)).and_then(|()| output.flush());
-    let mut grading = grader.start(Program::new(&args.bin).map(|p| p.args(&args.arguments)), &INTERRUPTED);
+    let mut grading = grader.start(Program::new(&args.bin).map(|program| program.args(&args.arguments)), &INTERRUPTED);
     while let Some(name) = grading.next_name() {
         let progress = Progress::start(&format!("running {name}"), style);
         let grade = grading.run_next()?;

@@ -104,7 +104,7 @@ struct VerdictCounts {
     vacuous: u64,
     /// Verdicts that contradict `--expect`.
     unexpected: u64,
-    /// Undecided verdicts that neither confirm nor contradict `--expect`.
+    /// Results that neither confirm nor contradict `--expect`: undecided checks, and violations whose anomaly is unknown.
     unconfirmed: u64,
 }
 
@@ -128,8 +128,9 @@ impl VerdictCounts {
         self.unconfirmed += u64::from(result == ExpectationResult::Undecided);
     }
 
-    /// Returns the exit code. An unmet expectation, or a violation if there is no `--expect`, takes
-    /// precedence. An undecided verdict is a pass only with `--expect undecided`.
+    /// Returns the exit code. A failure (an unmet expectation, or a violation if there is no `--expect`)
+    /// takes precedence over an undecided result, which takes precedence over a history with no successful
+    /// operations. An undecided verdict is a pass only with `--expect undecided`.
     fn exit_code(self, expected: Option<Expected>) -> Exit {
         let (failed, undecided) = match expected {
             Some(_) => (self.unexpected, self.unconfirmed),

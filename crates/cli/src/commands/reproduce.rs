@@ -21,7 +21,7 @@ const ARTEFACT_HINT: &str = "to reproduce an artefact, pass the directory that c
 
 pub(crate) fn reproduce(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, CliError> {
     let Some((first, filters)) = args.filter.split_first() else { return rerun_published(args, output) };
-    // A bare word remains a filter even if a directory happens to have that name.
+    // A bare word that does not name an artefact is a filter, even if some other directory has that name.
     let is_path = first.starts_with('.') || first.contains(std::path::is_separator);
     match Artefact::open(first) {
         Err(error @ Error::NotAnArtefact(_)) if is_path && Path::new(first).exists() => {

@@ -128,7 +128,7 @@ fn print_extra_checks(report: &Report<'_>, args: &RunArgs, output: &mut Output) 
     if args.levels {
         let mut progress = None;
         let (table, records) = report.levels(wording(style), |level| {
-            // End the previous bar first, so that there are never two.
+            // Drop the previous progress indicator first, so that two are never shown together.
             drop(progress.take());
             progress = Some(Progress::start(&format!("checking {id}: {}", level.title()), style));
         });
@@ -147,7 +147,7 @@ fn print_extra_checks(report: &Report<'_>, args: &RunArgs, output: &mut Output) 
     Ok(())
 }
 
-/// Writes every file, even if one of them fails.
+/// Tries to write every requested file, and returns the first error, if any.
 fn write_files(
     report: &Report<'_>,
     [history, trace, html]: [Option<OutputTarget>; 3],

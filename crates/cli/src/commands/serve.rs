@@ -12,7 +12,7 @@ use crate::interrupt::{exit_on_signal, interrupted};
 use crate::output::{Output, note};
 use crate::output_target::display_path;
 
-/// Serves the store until a signal arrives.
+/// Serves the `--store` directory until a signal arrives.
 pub(crate) fn serve(args: &ServeArgs, output: &mut Output) -> Result<Exit, CliError> {
     let ServeArgs { store, host, port } = args;
     let name = display_path(store);

@@ -51,7 +51,7 @@ pub(super) struct ShrinkJob<'a> {
     pub(super) seed: u64,
     /// The part of the replay command between the executable and the file.
     pub(super) command: &'a str,
-    /// The options that follow the file, with a leading space.
+    /// The options that follow the file in the replay command. Starts with a space unless it is empty.
     pub(super) options: &'a str,
 }
 

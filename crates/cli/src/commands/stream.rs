@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::exit::CliError;
 use crate::output::{Output, note};
 
-/// Checks standard input incrementally, printing each event as it occurs.
+/// Checks standard input incrementally, printing violations, retractions and notes as they occur.
 pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Result<Stream, CliError> {
     let mut stream = checker.check_stdin().lag(lag);
     for event in &mut stream {
@@ -45,7 +45,8 @@ pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Resu
     Ok(stream)
 }
 
-/// Prints everything about a finished stream except its report.
+/// Prints the summary of a finished stream, or converts its error to a [`CliError`]. The caller prints the summary's
+/// report, if it has one.
 pub(super) fn print_summary(
     summary: Result<Summary, Error>,
     output: &mut Output,

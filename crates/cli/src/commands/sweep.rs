@@ -53,7 +53,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     Ok(if !results.is_complete() {
         Exit::Interrupted
     } else if results.is_shard() {
-        // A batch job must not retry a shard because it found a violation.
+        // Succeed even after a violation, so that a batch scheduler does not retry the shard.
         Exit::Success
     } else {
         results.status().into()

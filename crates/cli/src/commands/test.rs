@@ -21,12 +21,12 @@ use crate::output_target::{OutputTarget, Outputs, check_directory, display_path}
 use crate::progress::Progress;
 use crate::source;
 
-/// The options that a replay command omits: the seed options, because it adds its own; the output files, so that
-/// it does not overwrite them; and the password, which must not end up in a report.
+/// The options that a replay command omits: the seed options, which are replaced by a single `--seed`; the output
+/// files, so that a replay does not overwrite them; and the password, which must not end up in a report.
 const NOT_REPLAYED: [&str; 8] =
     ["--seeds", "--test-count", "--seed", "--report", "--history", "--logs", "--shrink", "--password"];
 
-/// Runs one seed, or many until one fails.
+/// Runs one seed, or many until one fails. Prints and saves the result, and writes the requested files.
 pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
     let program = Program::new(&args.bin)?.args(&args.arguments);
@@ -44,11 +44,11 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let start = Instant::now();
     let result = if let Some(Seeds { first, end }) = args.seeds {
         let progress = Progress::for_seeds("testing", end.saturating_sub(first), style);
-        progress.follow(test.progress());
+        progress.set_live_message(test.progress());
         test.run_until_failure(first..end, &INTERRUPTED, &|| progress.advance())
     } else {
         let progress = Progress::start("testing", style);
-        progress.follow(test.progress());
+        progress.set_live_message(test.progress());
         let run = match args.seed {
             Some(seed) => test.replay(seed, &INTERRUPTED),
             None => test.run(test.default_seed(), &INTERRUPTED),
@@ -61,7 +61,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     };
     let show_progress = |task: &str| {
         let progress = Progress::start(task, style);
-        progress.follow(test.progress());
+        progress.set_live_message(test.progress());
         progress
     };
     if run.status() != Status::Pass {
@@ -154,7 +154,8 @@ fn node_names(args: &TestArgs) -> Result<Vec<String>, CliError> {
         return Err(CliError::usage(format!("`--node` takes a name, but `{count}` is a number"))
             .with_hint(format_args!("to set the number of nodes, use `--nodes {count}`")));
     }
-    let read = |path| exit_on_signal(|| fs::read_to_string(path)).map_err(|e| CliError::unreadable(path, &e));
+    let read =
+        |path| exit_on_signal(|| fs::read_to_string(path)).map_err(|error| CliError::unreadable(path, &error));
     let file = args.nodes_file.as_deref().map(read).transpose()?.unwrap_or_default();
     let from_file = file.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned);
     Ok(from_file.chain(args.nodes.iter().chain(&args.node).cloned()).collect())
@@ -205,8 +206,8 @@ fn print_result(
     Ok(output.flush()?)
 }
 
-/// Saves the run in the store and returns its directory. An error is only a warning, so that the exit code
-/// still reports the verdict.
+/// Saves the run under the `--store` directory and returns the run's own directory. If that fails, prints a
+/// warning (unless interrupted) and returns `None`, so that the exit code still reports the verdict.
 fn save(run: &TestRun<'_>, store: &Path, command: String, style: Style) -> Option<PathBuf> {
     let saved = {
         let _progress = Progress::start("saving the results", style);
@@ -223,7 +224,7 @@ fn save(run: &TestRun<'_>, store: &Path, command: String, style: Style) -> Optio
     saved.ok()
 }
 
-/// Returns a shell comment for a replay command that may not reproduce the run.
+/// Returns a shell comment to append to the replay command if it may not reproduce the run, or else an empty string.
 fn replay_comment(run: &TestRun<'_>, args: &TestArgs) -> &'static str {
     if args.live {
         "  # runs in real time, so results vary"
@@ -242,7 +243,7 @@ fn shrink(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let (mut command, mut options) = ("run".to_owned(), program.command_line(output.style).concat());
-    // `anachron run` cannot use a workload's dedicated checker.
+    // Replay with `anachron test` if the workload has a dedicated checker, which `anachron run` cannot use.
     if args.workload.has_dedicated_checker() {
         command = format!("test -w {} --scenario", args.workload);
         let selected = Topology::ALL.iter().find(|(_, topology)| *topology == args.topology);

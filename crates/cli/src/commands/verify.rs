@@ -100,7 +100,7 @@ fn load(path: &Path, name: &str, output: &mut Output) -> Result<Certificate, Cli
     Err(cli_error)
 }
 
-/// Formats a `certified` record, followed by the assumptions under which it holds.
+/// Formats a `certified` record, adding fields for the assumptions under which the verdict holds.
 fn json_line(
     record: &jsonl::VerificationRecord<'_>,
     certificate: &Certificate,

@@ -22,7 +22,8 @@ fn killed_node(fault: &Fault) -> Option<NodeId> {
     }
 }
 
-/// Returns the node that must react to the start and end of a fault, because the simulator does not implement it.
+/// Returns the target of a fault that the host implements instead of the simulator: a disk fault or a kill. Returns
+/// `None` for any other fault.
 fn affected_node(fault: &Fault) -> Option<NodeId> {
     match *fault {
         Fault::DiskFull { node }
@@ -33,7 +34,8 @@ fn affected_node(fault: &Fault) -> Option<NodeId> {
     }
 }
 
-/// Removes the faults that a host implements, and instead wakes the host when they start and end.
+/// Returns a copy of `environment` for the simulator. Each fault that a host implements is replaced by operator commands
+/// that wake the host when the fault starts and ends.
 pub(super) fn for_simulator(environment: &Environment) -> Environment {
     let mut simulated = environment.clone();
     for scheduled in &mut simulated.faults {
@@ -44,7 +46,7 @@ pub(super) fn for_simulator(environment: &Environment) -> Environment {
         }
         if scheduled.fault.parts().iter().any(|part| affected_node(part).is_some()) {
             let others = scheduled.fault.parts().iter().filter(|part| affected_node(part).is_none());
-            // A fault without parts would count as instantaneous.
+            // Add a cut that affects no link, because a fault without parts would count as instantaneous.
             let placeholder = Fault::Cut { from: Vec::new(), to: Vec::new() };
             scheduled.fault = Fault::together(others.cloned().chain([placeholder]));
         }
@@ -59,7 +61,7 @@ struct PowerLoss {
     wipes: bool,
 }
 
-/// The schedule of a run, and which of its faults are active.
+/// The fault schedule of a run, which of its faults are active, and their pending effects on each host.
 pub(super) struct HostFaults {
     schedule: Vec<Fault>,
     is_active: Vec<bool>,
@@ -152,7 +154,7 @@ impl HostFaults {
         faults
     }
 
-    /// Applies a host's last power loss to its disk, unless that has been done. Returns whether the disk was erased.
+    /// Applies a host's pending power loss, if any, to its disk. Returns whether the disk was erased.
     pub(super) fn apply_power_loss(&mut self, index: usize, host: &Host, seed: u64) -> io::Result<bool> {
         match self.power_losses[index].take() {
             None => Ok(false),

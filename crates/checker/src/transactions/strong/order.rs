@@ -93,8 +93,8 @@ impl<'g> Order<'g> {
 
     /// Adds a removable edge, or returns the cycle that it would close.
     ///
-    /// Between the two ends, either the descendants of `to` move to the back or the ancestors of `from` move
-    /// to the front, whichever are fewer.
+    /// If `to` precedes `from`, the nodes between them are reordered: either the descendants of `to` move to
+    /// the back of that range or the ancestors of `from` move to its front, whichever are fewer.
     pub(super) fn add(
         &mut self,
         from: u32,
@@ -135,7 +135,7 @@ impl<'g> Order<'g> {
 
     /// Marks and returns the nodes between `origin` and `goal` that `origin` reaches, stopping at `goal`.
     ///
-    /// Follows a removable edge only when no fixed edge is left, so that paths contain few of them.
+    /// Follows a removable edge only when no fixed edge is left, so that paths contain few removable edges.
     fn search(
         &mut self,
         direction: usize,

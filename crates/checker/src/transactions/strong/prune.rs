@@ -17,11 +17,11 @@ use crate::transactions::level::Axioms;
 const MAX_CLOCK_ENTRIES: usize = 1 << 26;
 
 impl Events<'_, '_> {
-    /// Adds derived edges until none is new or they form a cycle.
+    /// Adds derived edges until no more can be derived or the graph has a cycle.
     ///
     /// Returns the number of events that precede each commit, as an estimate of the commit order. Returns
-    /// `None` for parallel snapshot isolation, if there is a cycle, or if the graph is too wide for vector
-    /// clocks.
+    /// `None` if the level is parallel snapshot isolation, if there is a cycle, or if the vector clocks would
+    /// need too much memory.
     pub(super) fn prune(&mut self, effort: &mut Effort<'_, '_>) -> Result<Option<Vec<i64>>, Limit> {
         // Parallel snapshot isolation does not order reads against the writes that they miss.
         if self.axioms == Axioms::ParallelSnapshot {

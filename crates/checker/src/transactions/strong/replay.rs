@@ -1,7 +1,8 @@
 //! Executes events in the solver's current order, and reports each violated constraint to the solver.
 //!
-//! When the solver changes the order, the replay undoes the events from the first changed position on. If it
-//! reaches the end, every read has been validated against the final order, whatever the solver did.
+//! When the solver changes the order, the replay undoes the events from the first changed position on. If the
+//! replay reaches the end, every read has been validated against the final order, so a valid result does not
+//! depend on the solver being correct.
 
 use super::Events;
 use super::order::Order;
@@ -108,7 +109,7 @@ impl<'a> Replay<'a> {
         committed.map_or(0..0, |transaction| self.events.observed.versions_of(transaction))
     }
 
-    /// Returns a constraint that executing `node` next would violate.
+    /// Returns a constraint that executing `node` next would violate, if there is one.
     fn violation(&mut self, node: u32, effort: &mut Effort<'_, '_>) -> Result<Option<Alternatives>, Limit> {
         let (events, observed) = (self.events, self.events.observed);
         let Some(transaction) = events.transaction(node) else { return Ok(None) };
@@ -143,7 +144,8 @@ impl<'a> Replay<'a> {
     }
 
     /// Under parallel snapshot isolation, a read may miss a later version unless a path of write-read and
-    /// write-write dependencies makes that version visible. Returns the ways to break such a path.
+    /// write-write dependencies makes that version visible. Returns the ways to break such a path, or `None`
+    /// if there is no such path.
     fn visible_overwrite(
         &mut self,
         read: &Read,

@@ -37,7 +37,7 @@ pub(super) struct Solver<'g> {
     /// The current order. It has one removable edge for each propagated literal of the trail, at the same
     /// index.
     pub(super) order: Order<'g>,
-    /// The two nodes of each variable, lower first.
+    /// The two nodes of each variable, with the lower-numbered node first.
     variables: Interner<(u32, u32)>,
     assignments: Vec<Assignment>,
     clauses: Vec<Clause>,
@@ -49,6 +49,7 @@ pub(super) struct Solver<'g> {
     /// The length of the trail at each decision.
     decisions: Vec<usize>,
     is_seen: Vec<bool>,
+    /// An estimate of the memory that the clauses use.
     bytes: usize,
 }
 
@@ -87,7 +88,7 @@ impl<'g> Solver<'g> {
         literals.sort_unstable();
         literals.dedup();
         let input = self.input_clauses.intern(literals.clone()) as usize;
-        // Unassigned literals come first, and of these the one that moves nodes the least.
+        // Unassigned literals come first, starting with the one whose nodes are closest in the current order.
         literals.sort_by_key(|&literal| {
             let (from, to) = self.edge(literal);
             let level = if self.is_false(literal) { self.assignment(literal).level } else { NONE };

@@ -6,7 +6,7 @@ use anachron::check::Report;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
-use super::{Tally, checker_with_progress, print_excerpt};
+use super::{Tally, checker_with_progress, tally_and_print};
 use crate::args::CheckArgs;
 use crate::exit::CliError;
 use crate::output::Output;
@@ -20,12 +20,12 @@ pub(super) fn check_if_large(
     output: &mut Output,
 ) -> Result<bool, CliError> {
     let (checker, progress) = checker_with_progress(path, args, output);
-    // The HTML report of a large file needs no linearization.
+    // The HTML report of a large file does not show a linearization, so only `--certificate` needs one.
     let checker = checker.certify(args.certificate.is_some());
     let Some(file) = checker.check_large_file(path) else { return Ok(false) };
     drop(progress);
     let Some(report) = file.violation else {
-        return print_excerpt(path, Report::from_large_file(&checker, file), args, tally, output)
+        return tally_and_print(path, Report::from_large_file(&checker, file), args, tally, output)
             .map(|()| true);
     };
     tally.check_time += file.elapsed;
@@ -36,5 +36,5 @@ pub(super) fn check_if_large(
         count(report.history().records.len() as u64, "operation")
     );
     output.text(&paragraph("", &message, output.style))?;
-    print_excerpt(path, report, args, tally, output).map(|()| true)
+    tally_and_print(path, report, args, tally, output).map(|()| true)
 }

@@ -31,7 +31,7 @@ pub(super) fn starter_program(language: Language, name: &Path) -> StarterProgram
     StarterProgram { files: vec![(name.with_extension(extension), text.to_owned())], commands }
 }
 
-/// Returns a Cargo package, because the Rust program depends on `serde_json`.
+/// Returns the Rust starter program. It is a Cargo package, not a single file, because it depends on `serde_json`.
 fn rust_package(name: &Path) -> StarterProgram {
     let package = name.file_name().unwrap_or_default().to_string_lossy();
     let manifest = format!(

@@ -31,7 +31,7 @@ pub(super) fn header(
         format!("seed {seed}"),
     ];
     parts.extend(args.bugs.iter().map(|bug| format!("injected bug {bug}")));
-    // Lines break only between parts, so that a search finds `seed 1`.
+    // Break lines only between parts, so that a part such as `seed 1` can be found by searching the output.
     let mut lines: Vec<String> = Vec::new();
     for part in parts.iter().map(|part| text::sanitize(part, style)) {
         match lines.last_mut() {
@@ -101,8 +101,11 @@ fn other_variants<'a>(report: &'a Report<'_>) -> impl Iterator<Item = &'a Varian
     report.source().scenario.variants.iter().filter(|variant| variant.name != report.variant().name)
 }
 
-/// Suggests variants to try next. After a violation, these are the fixes. After a pass, they are the fixes if there are
-/// any and this variant is not one of them, and otherwise a variant that shows the anomaly.
+/// Suggests variants to try next.
+///
+/// After a violation, suggests the other variants that the scenario claims as fixes, or the passing variants if there are
+/// none. After a pass, suggests the claimed fixes if there are any and this variant is not one of them, and otherwise a
+/// variant that shows the anomaly.
 fn suggestion(report: &Report<'_>, style: Style) -> String {
     let flag = |variant: &Variant| format!("`--variant {}`", variant.name);
     let line = |action: &str| format!("Try {action}, or `-v` for details.");
@@ -139,12 +142,13 @@ fn suggestion(report: &Report<'_>, style: Style) -> String {
     paragraph("", best.map_or("Try `-v` for details.", String::as_str), style)
 }
 
-/// Returns the other variants that are expected to pass and to stay available.
+/// Returns the other variants that are expected to pass and to stay available. If any of them is tested on a range of
+/// seeds, returns only those that are.
 fn passing_variants<'a>(report: &'a Report<'_>) -> Vec<&'a Variant> {
     let passes =
         |variant: &&Variant| variant.expect.is_passing() && !variant.expect.is_safe_but_unavailable();
     let mut variants: Vec<&Variant> = other_variants(report).filter(passes).collect();
-    // Prefer those that are tested on a range of seeds, because one seed may pass by luck.
+    // A variant that is tested on a single seed may pass by luck.
     if variants.iter().any(|variant| variant.expect.seeds.is_some()) {
         variants.retain(|variant| variant.expect.seeds.is_some());
     }

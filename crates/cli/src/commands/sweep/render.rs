@@ -90,7 +90,7 @@ fn decided_runs(summary: &Summary) -> u64 {
     summary.seeds - summary.undecided
 }
 
-/// Returns notes on the results that have no column in the table.
+/// Returns notes on one row, covering what the summary table has no column for.
 fn remarks(results: &Results, row: Row<'_>) -> Vec<String> {
     let (summary, name) = (row.summary(), row.label());
     let mut remarks = Vec::new();
@@ -129,7 +129,7 @@ fn remarks(results: &Results, row: Row<'_>) -> Vec<String> {
 }
 
 /// Returns a table with one line for each statistic of each sweep row, including its difference from the
-/// baseline.
+/// baseline, followed by any notes from [`hidden_difference_note`]. Returns an empty string if there are no metrics.
 fn metrics_table(results: &Results, style: Style) -> String {
     let names = results.statistic_names();
     if names.is_empty() {
