@@ -130,7 +130,8 @@ pub fn check_history(
     Ok(combine(verdicts))
 }
 
-/// Checks transactions and classifies their isolation. Returns `None` if their dependencies do not settle the verdict.
+/// Checks transactions and classifies their isolation. Returns `None` if their dependencies do not settle the
+/// verdict, or if there is too little free memory.
 #[doc(hidden)]
 #[deprecated = "use `anachron::check::Checker`"]
 pub fn judge_transactions(

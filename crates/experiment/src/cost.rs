@@ -49,9 +49,9 @@ pub struct CostRange {
 /// The costs of a mode's operations for one cluster size.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Costs {
-    /// A write, append or lock acquisition.
+    /// The cost of a write, append or lock acquisition.
     pub write: CostRange,
-    /// A read or lock release.
+    /// The cost of a read or lock release.
     pub read: CostRange,
 }
 

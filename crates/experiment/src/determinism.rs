@@ -55,7 +55,7 @@ pub fn is_sampled(index: u64) -> bool {
 
 /// Runs `seed` again and compares the result with `fingerprint`, which is from an earlier run.
 ///
-/// Returns `None` if the runs are equal or `interrupted` is set.
+/// Returns `None` if the fingerprints are equal or `interrupted` is set.
 pub fn check(
     experiment: &Experiment,
     seed: u64,

@@ -21,7 +21,8 @@ const CHUNK_BYTES: usize = 1 << 20;
 const MAX_LINE_BYTES: usize = 1 << 16;
 /// The size in bytes above which the excerpt of a violation is compacted.
 const EXCERPT_BYTES: usize = 1 << 20;
-/// The number of operations with the same effect that compaction keeps from the start of the excerpt.
+/// For each distinct effect (such as a read of one value), the number of leading operations that compaction
+/// keeps.
 const EXCERPT_OPERATIONS: usize = 200;
 
 /// The size of a large history.
@@ -91,7 +92,8 @@ pub struct LineIndex {
 }
 
 impl LineIndex {
-    /// Passes each operation of a history to `visit`. Returns `None` if a line is unsupported, or after an interrupt.
+    /// Builds the index of a history, passing each operation to `visit`. Returns `None` if a line is
+    /// unsupported, or after an interrupt.
     ///
     /// # Errors
     /// Fails if the input cannot be read.
@@ -169,7 +171,8 @@ fn read_all(
     })
 }
 
-/// Returns the lines of the operations on `object` that involve one of `values`.
+/// Returns the lines of the operations on `object` that involve one of `values`, compacted if there are many.
+/// Returns `None` if a line is unsupported, or after an interrupt.
 fn extract_lines(
     input: impl Read,
     options: &CheckOptions,
@@ -197,7 +200,8 @@ fn extract_lines(
 
 /// Drops redundant lines from an excerpt, so that its size does not depend on how often a value was read.
 ///
-/// The violation depends only on each value's write, earliest return and latest call. Those lines are kept.
+/// The violation depends only on each value's write, earliest return and latest call. Those lines are kept, as
+/// are the first [`EXCERPT_OPERATIONS`] operations with each effect.
 fn compact_excerpt(excerpt: &[u8]) -> Option<Vec<u8>> {
     let mut reader = CompactReader::default();
     let operations = reader.read(excerpt)?;

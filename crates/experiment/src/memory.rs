@@ -4,7 +4,7 @@
 //! tables must therefore stay below every external limit: the machine's free memory, the cgroup limits (v1
 //! and v2, at every level up to the root) and the process limits (`ulimit -v` and `ulimit -d`).
 //!
-//! [`free_memory`] returns the smallest amount that any of them currently leaves. Reclaimable page cache
+//! [`free_memory`] returns the memory that is left under the tightest of these limits. Reclaimable page cache
 //! counts as free. On systems other than Linux it returns 4 GiB.
 
 #[cfg(feature = "simulation")]
@@ -127,7 +127,7 @@ fn cgroup_remaining(read_file: ReadFile<'_>) -> Option<usize> {
             // Without a limit, v2 reports `max`, which fails to parse, and v1 reports a huge number.
             let Some(limit) = bytes(limit_file) else { continue };
             let stat = read_file(&format!("{dir}/memory.stat")).unwrap_or_default();
-            // In v1, the usage covers child cgroups, and so does only the first of these counters.
+            // In v1, the usage includes child cgroups. Prefer `total_inactive_file`, which includes them too.
             let reclaimable = ["total_inactive_file ", "inactive_file "]
                 .into_iter()
                 .filter_map(|name| stat.lines().find_map(|line| line.strip_prefix(name)))

@@ -4,9 +4,9 @@
 //! entry per value in `scenarios/published/figures.json`.
 //!
 //! A measurement agrees if it is within the figure's [tolerance](Figure::tolerance), which is fixed in
-//! advance. The confidence interval never establishes agreement, because with few seeds it is wide enough to
-//! contain any value. It only indicates whether a difference may be noise, in which case more seeds are
-//! needed.
+//! advance, or if it satisfies the published bound. The confidence interval never establishes agreement,
+//! because with few seeds it is wide enough to contain any value. It only indicates whether a difference may
+//! be noise, in which case more seeds are needed.
 
 use std::fmt;
 use std::num::NonZeroUsize;
@@ -74,7 +74,7 @@ pub enum Bound {
 pub struct Reproduced {
     /// The measured value, in the figure's unit.
     pub ours: Estimate,
-    /// How it compares with the published value.
+    /// How the measured value compares with the published one.
     pub agreement: Agreement,
 }
 
@@ -145,7 +145,7 @@ impl Figure {
         Ok(self.evaluate(&self.run(scenario, seeds, threads, limits, interrupted, on_run)?))
     }
 
-    /// Runs the scenario with the figure's changes and aggregates the metrics.
+    /// Applies the figure's changes to the scenario, runs its first variant and aggregates the metrics.
     ///
     /// # Errors
     /// Fails if the changes make the scenario invalid, or if it cannot be run.

@@ -57,13 +57,13 @@ pub enum ExperimentError {
     /// The expected kind of anomaly does not exist.
     #[error("{}", unknown_kind_message(.0))]
     Kind(String),
-    /// The environment is invalid.
+    /// Any other problem, described by a message: for example, an invalid environment or an unavailable metric.
     #[error("{0}")]
     World(String),
 }
 
 impl ExperimentError {
-    /// Returns the path to the invalid field, relative to the variant.
+    /// Returns the path to the invalid field, relative to the variant. It is empty for [`World`](Self::World).
     pub fn fields(&self) -> Vec<&str> {
         match self {
             Self::Strategy(error) => std::iter::once("strategy").chain(error.fields()).collect(),
@@ -209,7 +209,7 @@ impl Experiment {
         name.map_or("", |name| name)
     }
 
-    /// Returns the environment for a seed, including its random faults.
+    /// Returns the environment for a seed, including the random faults generated from that seed.
     pub fn environment(&self, seed: u64) -> Environment {
         let mut environment = self.world.clone();
         environment.seed = seed;
@@ -285,8 +285,9 @@ impl Experiment {
 
     /// Like [`run`](Self::run), but also returns a trace that is bounded by `trace_limits`.
     ///
-    /// If the run exceeds the limits, it is repeated to record the relevant interval: the operations of the
-    /// explanation or, if there is no violation and there are few operations, all of them.
+    /// If the trace reaches its limits before the relevant operations end, the run is repeated to record the
+    /// interval around them. The relevant operations are those in the explanation of the violation or, for a
+    /// short history without a violation, all operations.
     pub fn run_with_trace(
         &self,
         seed: u64,
@@ -319,8 +320,8 @@ impl Experiment {
 
     /// Repeats a run and records the events around the interval from `first` to `last`.
     ///
-    /// The first recording reached its limits at `recorded_until`, which estimates how much time a trace can
-    /// cover. Recording therefore starts at most that long before `last`.
+    /// The first recording started at time zero and reached its limits at `recorded_until`, which gives an
+    /// estimate of how much time a trace can cover. Recording therefore starts at most that long before `last`.
     fn record_interval(
         &self,
         seed: u64,

@@ -37,8 +37,8 @@ pub enum RunFailure {
     Diverged,
     /// Some replica no longer stores these values after healing, although no write superseded them.
     Vanished(Vec<Value>),
-    /// Clients that the scenario depends on received no response. This is checked only for the variant's
-    /// default seed.
+    /// Some clients that should have received a response received none. This is checked only for the
+    /// variant's default seed.
     Unanswered(Unanswered),
 }
 
@@ -90,19 +90,20 @@ impl fmt::Display for RunFailure {
     }
 }
 
-/// The clients that a scenario depends on and that received no response, so that their part of the history is
-/// trivially correct.
+/// The clients that should have received a response in a run but did not, which makes their part of the
+/// history trivially correct.
 ///
-/// A variant can list these clients in `expect.available`, in which case at least one operation in each
-/// interval must complete. Otherwise, every client that receives a response in a variant with the anomaly
-/// must also receive one here. The variants have the same operations and faults, so a missing response is
+/// If the variant has `expect.available` intervals, these are the clients of each interval in which no
+/// operation completed. Otherwise, they are the clients that receive a response in some variant with the
+/// anomaly, but not in this run. The variants have the same operations and faults, so a missing response is
 /// caused by the fix. A failed operation does not count as a response, but the denial of a lock that is
 /// already held does.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unanswered {
     /// The names of the clients.
     pub clients: Vec<String>,
-    /// Whether the scenario declares that each of them receives no response.
+    /// Whether the variant's expectations declare that these clients receive no response. Also `true` if there
+    /// are no such clients.
     pub is_told: bool,
 }
 
@@ -280,7 +281,8 @@ pub(crate) fn silent_since(run: &Run, duration: VirtualDuration) -> Option<Virtu
     is_unavailable.then_some(to_virtual_time(since))
 }
 
-/// Returns whether every non-empty replica stores `value`, possibly as one of several siblings.
+/// Returns whether every non-empty replica stores `value`, possibly as one of several siblings. Returns
+/// `false` if all replicas are empty.
 fn is_retained(final_state: &FinalState, value: &Value) -> bool {
     let contains_value = |stored: &Value| match stored {
         Value::List(siblings) => siblings.contains(value),

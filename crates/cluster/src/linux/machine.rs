@@ -22,7 +22,8 @@ use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, 
 use super::{Cluster, FIRST_ADDRESS, address};
 use crate::{Command, EPOCH, Termination, UPTIME};
 
-/// The longest time between a boot and the start of the program. Servers that start together would split their votes.
+/// The longest time between a boot and the start of the program. The delay is random, because servers that
+/// start together would split the vote.
 const MAX_START_DELAY: VirtualDuration = VirtualDuration::millis(50);
 
 /// The delay before a server is restarted after a permitted exit.
@@ -44,7 +45,7 @@ pub(super) struct Machine {
     cluster: Rc<Cluster>,
     host: Host,
     program: Option<(Supervisor, Command)>,
-    /// The number of kills that have been applied.
+    /// The number of injected process kills that this machine has already applied.
     kills: u32,
     /// The deadline of [`Timer::Network`].
     network_deadline: Option<u64>,
@@ -88,7 +89,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Kills or schedules the program, and sets the disk faults, according to the active faults.
+    /// Applies the active disk faults and any new kill, then schedules a start if the program is not running.
     fn apply_faults(&mut self, cx: Cx<'_, '_>) {
         let (node, faults) = (cx.me(), self.cluster.faults.borrow());
         self.host.set_disk_faults(faults.disk_faults(node, cx.random()));
@@ -102,7 +103,8 @@ impl Machine {
         }
     }
 
-    /// Starts the setup command or, if that is complete, the `run` command.
+    /// Starts the setup command or, if there is none or it is complete, the `run` command. Does nothing if a
+    /// program is already running or a fault keeps the node down.
     fn start(&mut self, is_set_up: bool, cx: Cx<'_, '_>) -> io::Result<()> {
         let index = cx.me().index();
         if self.program.is_some() || self.cluster.faults.borrow().is_down(cx.me()) {
@@ -111,7 +113,7 @@ impl Machine {
         let (spec, starts) = (&self.cluster.specs[index], self.cluster.progress.borrow().starts[index]);
         let (script, kind) = match &spec.setup {
             Some(setup) if starts == 0 && !is_set_up => {
-                // A fault may have interrupted an earlier attempt.
+                // Start from an empty disk, because a fault may have interrupted an earlier setup.
                 self.host.erase_disk()?;
                 (setup, Command::Setup)
             }
@@ -135,9 +137,10 @@ impl Machine {
         Ok(())
     }
 
-    /// Runs the program until it is idle, and handles its output.
+    /// Runs the program until it is idle or exits, and handles its output and its exit.
     fn run(&mut self, cx: Cx<'_, '_>) {
-        // At the end of a pause, older timers and packets arrive before the command that reports a kill.
+        // When a paused node resumes, its queued timers and packets arrive before the operator command that
+        // reports a kill, so the kill may not have been applied yet.
         if self.kills != self.cluster.faults.borrow().kills(cx.me()) {
             self.apply_faults(cx);
         }
@@ -216,7 +219,7 @@ impl Machine {
         }
     }
 
-    /// Runs the program if its sockets have changed, and sends the host's packets.
+    /// Runs the program if its sockets have changed, sends the host's packets and updates the network timer.
     fn finish_step(&mut self, cx: Cx<'_, '_>) {
         if self.host.has_events() {
             self.run(cx);

@@ -182,7 +182,7 @@ pub(super) fn check_certificate_and_levels(
     collector.unmet
 }
 
-/// Returns the expected and actual value of a metric as text, if it is out of bounds.
+/// Returns the expected and actual value of a metric as text, if it is out of bounds or has no samples.
 fn out_of_bounds(bounds: &Bounds, sums: &Sums) -> Option<(String, String)> {
     let format_quantity = |quantity: Quantity| match quantity {
         Quantity::Time(duration) => duration.to_string(),
@@ -221,7 +221,7 @@ fn out_of_bounds(bounds: &Bounds, sums: &Sums) -> Option<(String, String)> {
     (!is_within).then_some((expected, actual))
 }
 
-#[allow(clippy::cast_precision_loss)] // below 2^50
+#[allow(clippy::cast_precision_loss)] // The values are below 2^50, so the conversion is exact.
 fn from_millionths(millionths: u64) -> f64 {
     millionths as f64 / 1e6
 }

@@ -5,8 +5,8 @@
 //! changed.
 //!
 //! - With a variant's default seed, every expectation is tested: the verdict and its certificate, the
-//!   anomaly, the levels that hold, availability, convergence and progress. With its range of seeds, the
-//!   certificate and the levels are skipped.
+//!   anomaly, the levels that hold, availability, convergence and progress. For the seeds in the
+//!   variant's range (`expect.seeds`), the certificate and the levels are skipped.
 //! - A run whose clients unexpectedly stop receiving responses produces a [`Warning`].
 //! - A [`Mismatch`] records the expected result, the actual result and the run.
 //! - An undecided result is never a pass.
@@ -47,8 +47,8 @@ pub struct Plan {
     pub threads: NonZeroUsize,
     /// The limits for checking one history. The memory limit is shared among all threads.
     pub limits: Limits,
-    /// The maximum number of seeds to run from each range, or `None` for all. It does not limit the search
-    /// for a single matching seed.
+    /// The maximum number of seeds to run from each range, or `None` for all. It does not apply to a range in
+    /// which only one seed must produce the expected result.
     pub most_seeds: Option<u64>,
 }
 
@@ -77,7 +77,8 @@ pub struct Verification {
     /// The clients that received no response with the variant's default seed. Set by
     /// [`check_responses`](Self::check_responses).
     pub unanswered: Unanswered,
-    /// The first matching seed, if the scenario expects at least one in its range.
+    /// The first seed that produced the expected result, if the variant requires only one such seed in its
+    /// range.
     pub found_at: Option<u64>,
     /// Whether verification was interrupted.
     pub interrupted: bool,
@@ -91,9 +92,10 @@ impl Verification {
         self.missed.is_empty() && !self.interrupted
     }
 
-    /// Runs a linearizable variant again and records the clients that receive no response, because the
-    /// variant avoids the anomaly only by being unavailable to them. Adds a warning unless the scenario
-    /// mentions this.
+    /// Runs the variant again and records the clients that receive no response, since a variant may avoid the
+    /// anomaly only by being unavailable to them. Adds a warning unless the scenario mentions this.
+    ///
+    /// Does nothing unless the variant is expected to be linearizable and has met its expectations.
     pub fn check_responses(&mut self, scenario: &Scenario, case: &Case<'_>) {
         if !self.is_met() || case.variant.expect.verdict != ExpectedVerdict::Linearizable {
             return;

@@ -26,7 +26,7 @@ pub struct Outcome {
     pub k: Option<u64>,
     /// Whether the replicas converged after healing, or `None` if the scenario does not heal.
     pub converged: Option<bool>,
-    /// Whether an operation completed after healing, or `None` if the scenario does not heal.
+    /// Whether an operation succeeded after healing, or `None` if the scenario does not heal.
     pub progressed: Option<bool>,
 }
 

@@ -131,8 +131,8 @@ fn work_units(cases: &[Case<'_>], case: usize, plan: Plan) -> Vec<WorkUnit> {
     units
 }
 
-/// Returns the end of a range of seeds under this plan. The search for a single matching seed may need the
-/// entire range.
+/// Returns the exclusive end of `range`, capped by [`Plan::most_seeds`]. An [`Occurs::Within`] range is not
+/// capped, because any of its seeds may be the only one that produces the expected result.
 pub(super) fn range_end(range: SeedRange, plan: Plan) -> u64 {
     match plan.most_seeds {
         Some(max) if range.occurs != Occurs::Within => range.to.min(range.from.saturating_add(max)),

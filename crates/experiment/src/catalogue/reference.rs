@@ -68,7 +68,7 @@ const SAME_OPERATIONS: [&str; 57] = [
     "bridge-node-deadlock",
 ];
 
-/// Returns whether each client of a scenario has the same operations as in the reference catalogue.
+/// Returns whether a scenario's ID is listed as having the same operations as its reference entry.
 pub fn has_reference_operations(scenario: &Scenario) -> bool {
     SAME_OPERATIONS.contains(&scenario.id.as_str())
 }

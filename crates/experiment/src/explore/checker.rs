@@ -23,8 +23,8 @@ pub(super) struct IncrementalChecker {
     calls: Vec<(Key, Operation)>,
     /// The interned object states.
     values: Vec<ObjectState>,
-    /// For calls that return at most a boolean: one representative of all values that give the same result,
-    /// by call and result.
+    /// Maps a call and a bit mask of its possible results to one representative of all values that give those
+    /// results. Used only for calls that return nothing or a boolean.
     representatives: BTreeMap<(u16, u8), u32>,
     states: Vec<State>,
     state_ids: BTreeMap<State, u32>,

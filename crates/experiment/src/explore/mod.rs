@@ -67,7 +67,7 @@ pub enum ExploreError {
     /// The variant cannot be run.
     #[error(transparent)]
     Experiment(ExperimentError),
-    /// The named client generates random operations.
+    /// The named client has a random workload instead of a fixed list of operations.
     #[error("model checking requires a fixed list of operations, but client {0} has a random workload")]
     Drawn(String),
     /// The named client runs transactions.
@@ -106,11 +106,11 @@ pub struct Exploration {
     pub clocks: Clocks,
     /// The outcome and statistics.
     pub report: Report,
-    /// A description of each step of the counterexample.
+    /// A description of each step of the counterexample. Empty if there is no counterexample.
     pub steps: Vec<String>,
     /// The counterexample as a scenario with one variant, if the simulator can replay these exact steps.
     pub story: Option<Scenario>,
-    /// How that scenario fails.
+    /// How the scenario in [`story`](Self::story) fails, if there is one.
     pub failure: Option<Failure>,
 }
 
@@ -242,7 +242,7 @@ fn clocks_for(strategies: &[StrategyEntry], strategy: &anachron_scenario::Strate
         mode.clocks != mode::Clocks::Anything
             || matches!(mode.promise, Consistency::Less { level: Level::OnTime, .. })
     };
-    // An option needs shared clocks if only modes that rely on clocks select its value.
+    // A string option needs shared clocks if some mode uses the same value, and all such modes rely on clocks.
     let needs_shared_clocks = |(name, value): (&String, &serde_json::Value)| {
         let selects = |mode: &&Mode| options(mode, 3)[name] == *value;
         value.is_string()

@@ -8,7 +8,8 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 /// A wrapper around [`Nodes`] that turns a panic into a step that leaves the state unchanged and violates
 /// [`PANIC_INVARIANT`].
 ///
-/// The search can continue after a panic because a step consumes the replica that it runs on, and later steps rebuild it.
+/// The search can continue after a panic: a step consumes the replica that it runs on, so later steps use a
+/// rebuilt replica rather than the one that panicked.
 pub(super) struct CatchPanics {
     nodes: Box<dyn Nodes>,
     /// The states of nodes that have never run.

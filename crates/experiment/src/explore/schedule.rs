@@ -85,7 +85,8 @@ impl Path<'_> {
         index.checked_sub(1).map_or(self.initial_sends, |previous| &self.steps[previous].sends)
     }
 
-    /// Returns when the first timer fires at or after `from`, or `None` unless that timer is on `node`.
+    /// Simulates the steps before `step_index` and returns the time of the first timer that fires at or after
+    /// `from`. Returns `None` if no timer fires, or if the first one is not on `node`.
     fn next_timer(
         &self,
         step_index: usize,
@@ -247,7 +248,8 @@ impl Path<'_> {
         faults
     }
 
-    /// Returns every message between nodes, with its send time and latency.
+    /// Returns every message between nodes that is sent at boot or in the first `end` steps, with its send time
+    /// and latency. A message that is never delivered has the latency [`FOREVER`].
     fn transits(&self, end: usize, times: &[VirtualTime]) -> Vec<Transit> {
         let undelivered =
             |message: &MessageId, sent_at| Transit { message: *message, sent_at, latency: FOREVER };
@@ -269,8 +271,9 @@ impl Path<'_> {
         transits
     }
 
-    /// On a FIFO link, a message that the path skips would block those behind it. Delivering it has no
-    /// effect, so it is scheduled to arrive just before the next one.
+    /// Schedules each message that the path skips to arrive just before the next delivered message on its link.
+    ///
+    /// On a FIFO link, a skipped message would otherwise block those behind it. Delivering it has no effect.
     fn deliver_skipped(&self, transits: &mut [Transit]) {
         let mut next_arrival: BTreeMap<_, VirtualTime> = BTreeMap::new();
         for transit in transits.iter_mut().rev() {
@@ -326,7 +329,8 @@ fn scheduled(at: VirtualTime, until: Option<VirtualTime>, fault: Fault) -> Sched
     ScheduledFault { at, until, fault, label: String::new() }
 }
 
-/// Returns a fault that affects only what starts at `time`.
+/// Schedules `fault` for a short interval around `time`, so that it affects only the sends or syncs that start
+/// at that instant.
 fn fault_at_instant(time: VirtualTime, fault: Fault) -> ScheduledFault {
     scheduled(VirtualTime(time.0.saturating_sub(MARGIN.0)), Some(time + MARGIN), fault)
 }

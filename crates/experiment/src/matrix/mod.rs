@@ -50,7 +50,7 @@ impl Guarantee {
         Self::Crashes,
     ];
 
-    /// Returns the text to display.
+    /// Returns the column heading.
     pub fn title(self) -> &'static str {
         match self {
             Self::Level(level) => level.title(),
@@ -61,7 +61,7 @@ impl Guarantee {
         }
     }
 
-    /// Returns the stable name in JSON output.
+    /// Returns the stable name used in JSON output.
     pub fn name(self) -> &'static str {
         match self {
             Self::Level(level) => level.name(),
@@ -76,21 +76,21 @@ impl Guarantee {
 /// Whether a guarantee holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CellStatus {
-    /// It holds in every run.
+    /// The guarantee holds in every run.
     Holds,
     /// Only some of a minority's requests succeed, or the mode tolerates one crash but not every pair of
     /// crashes.
     Partly,
-    /// A run violates it, or no request succeeds.
+    /// A run violates the guarantee, or no request succeeds.
     Broken,
-    /// No run violates it, but some runs are undecided.
+    /// No run violates the guarantee, but some runs are undecided.
     Undecided,
-    /// It is not defined for the mode's data type.
+    /// The guarantee is not defined for the mode's data type.
     NotDefined,
 }
 
 impl CellStatus {
-    /// Returns the stable name in JSON output.
+    /// Returns the stable name used in JSON output.
     pub fn name(self) -> &'static str {
         match self {
             Self::Holds => "holds",
@@ -120,7 +120,7 @@ pub struct Cell {
     pub said: String,
     /// The number of runs.
     pub runs: u64,
-    /// The run that demonstrates the result, if a single one does.
+    /// The run that demonstrates the result, if one run is enough to show it.
     pub shown: Option<Witness>,
 }
 

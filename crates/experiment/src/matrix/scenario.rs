@@ -1,4 +1,4 @@
-//! Generates the scenarios of the guarantee matrix. Each has every mode as a variant.
+//! Generates the scenarios of the guarantee matrix. Each has a variant for every mode that can run in it.
 //!
 //! To make rows comparable, all variants get the same operations and, for a given seed, the same faults. The faults are therefore
 //! those that every built-in mode tolerates, and clients give up after a timeout. A [campaign](crate::campaign) tests the rest of
@@ -165,7 +165,8 @@ impl MatrixScenario {
         modes().map(|(_, mode)| mode).filter(move |mode| mode.cluster == self.cluster)
     }
 
-    /// Returns the data type. A scenario has one model, so all built-in modes with this cluster must share it.
+    /// Returns the data type. A scenario has one model, so all built-in modes with this kind of cluster must
+    /// use the same data type.
     fn object(self) -> Object {
         let mut objects = self.built_in_modes().map(|mode| mode.object);
         let first = objects.next().expect("every kind of cluster has a mode");
@@ -207,8 +208,8 @@ impl MatrixScenario {
         })
     }
 
-    /// Returns the client session whose home node is `home`. With registers, each round reads one, writes the
-    /// other and reads both. With other data types, it updates and reads a single object.
+    /// Returns the client session whose home node is `home`. With registers, each round reads one register,
+    /// writes the other and reads both. With other data types, each round updates and reads a single object.
     fn session(self, home: &str, index: usize, session_count: usize) -> Json {
         let object = self.object();
         let [write, read] = object.operations();
@@ -349,7 +350,7 @@ fn max_drift(clocks: Clocks) -> Option<u32> {
     }
 }
 
-/// Returns the variant for a mode, whose expected verdict is the mode's guarantee.
+/// Returns the variant for a mode. It is expected to be linearizable if and only if the mode guarantees that.
 fn variant(entry: &StrategyEntry, mode: &Mode) -> Json {
     let verdict = if mode.is_linearizable() { "linearizable" } else { "not-linearizable" };
     json!({

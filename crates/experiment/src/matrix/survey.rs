@@ -63,7 +63,8 @@ impl Tally {
 /// Computes the row of a mode, or returns `None` if interrupted.
 ///
 /// # Errors
-/// Fails if the mode is not [supported](super::check_support), or if a replica panics.
+/// Fails if the mode cannot run in one of the scenarios, or if a replica panics. This function does not test
+/// the other conditions of [`check_support`](super::check_support).
 pub fn row(
     entry: &'static StrategyEntry,
     mode: &'static Mode,
@@ -94,7 +95,8 @@ impl Survey<'_> {
         MatrixScenario { trouble: faults, cluster: self.mode.cluster }
     }
 
-    /// Runs one seed to completion. A panic would truncate the history and make it look correct, so it is an error.
+    /// Runs one seed to completion. A replica's panic is returned as an error, because it truncates the history,
+    /// which could then look correct.
     fn run(
         scenario: MatrixScenario,
         experiment: &Experiment,
@@ -230,7 +232,7 @@ impl Survey<'_> {
     }
 }
 
-/// The number of successful requests, over all minorities.
+/// The counts of probe requests and their successes, summed over the scenarios of all minorities.
 #[derive(Default)]
 struct Availability {
     runs: u64,
@@ -269,8 +271,8 @@ impl Availability {
     }
 }
 
-/// Returns how many of the operations that measure availability succeeded, and their total. A partition lasts
-/// until the end of its scenario, so any response comes from the minority.
+/// Returns `(succeeded, total)` for the probe clients' operations that match `filter`. In a partition
+/// scenario, the partition lasts until the end, so any response comes from the minority.
 fn count_successes(history: &History, filter: impl Fn(&Operation) -> bool) -> (usize, usize) {
     let probes = history.records.iter().filter(|record| {
         history.client_name(record.client).starts_with(PROBE_PREFIX) && filter(&record.operation)

@@ -123,7 +123,7 @@ pub(super) fn measure(
     }
 }
 
-/// The interval from an operation's call to its response or timeout.
+/// The interval from an operation's call to its response or timeout, or to the end of the run if it has neither.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Span {
     ended: i64,
@@ -131,8 +131,9 @@ struct Span {
     is_ok: bool,
 }
 
-/// Returns the longest interval without a success. It starts at the first instant after a success at which an
-/// operation is pending, and lasts until the next success, even if clients are idle in between.
+/// Returns the longest interval without a success. An interval starts at the first instant after a success at
+/// which an operation is pending. It lasts until the next success, even if clients are idle in between, or
+/// until the last operation ends if there is no further success.
 ///
 /// The time before the first success is excluded because the cluster is still starting up, unless no
 /// operation succeeds at all.

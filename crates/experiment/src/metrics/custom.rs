@@ -20,7 +20,7 @@ use expression::{Expression, Field, Kind, Parser, Value, tokenize};
 /// A user-defined metric.
 #[derive(Clone, PartialEq, Debug)]
 pub struct CustomMetric {
-    /// The definition.
+    /// The definition, as the user wrote it.
     pub text: String,
     /// The name.
     pub name: String,
@@ -135,8 +135,8 @@ impl CustomMetric {
         }
     }
 
-    /// Returns the statistic to report by default. This is the mean for a numeric metric with one value per
-    /// run, and otherwise the entire metric.
+    /// Returns the name of the statistic to report by default. For a numeric metric with one value per run, this
+    /// is `NAME.mean`. Otherwise it is `NAME`, which selects all of the metric's statistics.
     pub fn default_statistic(&self) -> String {
         let is_single_value = self.aggregation != Aggregation::None && self.kind != Kind::Bool;
         if is_single_value { format!("{}.mean", self.name) } else { self.name.clone() }
@@ -278,6 +278,7 @@ fn event_fields<'r>(experiment: &'r Experiment, event: &'r Event) -> [Option<Val
     ]
 }
 
+/// Stores `id` in `node` and returns `event_name`, so that a match arm can do both in one expression.
 fn with_node<N>(id: N, node: &mut Option<N>, event_name: &'static str) -> &'static str {
     *node = Some(id);
     event_name

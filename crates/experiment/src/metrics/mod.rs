@@ -182,8 +182,8 @@ pub fn distribution_name(name: &str) -> Option<&str> {
     sums::DISTRIBUTION_STATISTICS.iter().find_map(|suffix| name.strip_suffix(suffix)?.strip_suffix('.'))
 }
 
-/// Returns whether `prefix` consists of the leading dot-separated components of `name`, or all of them. For
-/// example, `latency.read.ok` matches `latency`.
+/// Returns whether `name` equals `prefix` or extends it with further dot-separated components. For example,
+/// `latency.read.ok` matches `latency`.
 fn matches_prefix(name: &str, prefix: &str) -> bool {
     // `p99.9` must not match `p99`.
     name.strip_prefix(prefix).is_some_and(|rest| rest.is_empty() || rest.starts_with('.') && rest != ".9")
@@ -197,8 +197,8 @@ impl Metrics {
         });
     }
 
-    /// Like [`from_run`](Self::from_run), but adds the metrics of the clients, nodes and regions that
-    /// `wanted` names, as in `tokyo:latency`.
+    /// Like [`from_run`](Self::from_run), but adds the metrics of each group that `wanted` names, as in
+    /// `tokyo:latency`. A group is a client, a node, a region, `reads` or `writes`.
     pub fn with_groups(experiment: &Experiment, result: &RunResult, wanted: &[String]) -> Self {
         let mut metrics = Self::from_run(experiment, result);
         let groups = group_names(wanted);

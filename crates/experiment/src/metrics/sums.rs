@@ -122,7 +122,7 @@ impl Sums {
         }
     }
 
-    /// Adds the sums of other runs.
+    /// Merges in the metrics that `other` has aggregated from other runs.
     pub fn merge(&mut self, other: &Self) {
         for (name, other) in &other.0 {
             match self.0.get_mut(name) {
@@ -177,7 +177,7 @@ impl Pairs {
         }
     }
 
-    /// Adds the sums of other seeds.
+    /// Merges in the comparisons that `other` has aggregated from other seeds.
     pub fn merge(&mut self, other: &Self) {
         for (name, other) in &other.0 {
             self.0.entry(name.clone()).or_default().merge(other);
@@ -186,7 +186,8 @@ impl Pairs {
 
     /// Estimates a statistic of `left` minus the same statistic of `right`.
     ///
-    /// The interval of a percentile's difference ignores the pairing, so it is usually wider than necessary.
+    /// For a percentile, the confidence interval ignores that the runs are paired by seed, so it is usually
+    /// wider than necessary.
     pub fn difference(&self, statistic: &str, left: &Sums, right: &Sums) -> Option<Estimate> {
         if let Some(name) = distribution_name(statistic).filter(|_| statistic.strip_suffix(".mean").is_none())
         {

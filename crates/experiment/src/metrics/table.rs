@@ -26,7 +26,7 @@ pub struct MetricDoc {
     pub says: &'static str,
     /// Whether the metric is a distribution, with a mean and percentiles.
     pub has_values: bool,
-    /// Whether the metric is also available per client, node and region.
+    /// Whether the metric is also available per group of operations, such as those of one client or region.
     pub of_clients: bool,
     /// Whether the metric requires counting and sizing every message, which slows the run down.
     pub(crate) needs_message_sizes: bool,
@@ -132,7 +132,7 @@ pub const METRICS: [MetricDoc; 19] = [
     })),
     distribution(client_metric(
         "outage",
-        "longest interval per run in which clients sent requests and none received a response",
+        "longest interval per run in which clients sent requests and none succeeded",
         longest_outage,
     )),
     client_metric("stale-by-2", "fraction of reads that are provably stale by at least 2 writes", |set| {

@@ -4,8 +4,9 @@
 //! 1,012 operations, 6 faults, 5 nodes: a broadcast is lost   →   2 operations, 1 fault, 2 nodes
 //! ```
 //!
-//! This only removes faults, operator actions, clients, operations and nodes. Times and settings do not
-//! change, because the checker may allow the nodes some time to converge.
+//! [`shrink_by`] only removes faults, operator actions, clients, operations and nodes. It does not change
+//! times or settings, because the checker may allow the nodes some time to converge. [`shrink_faults`]
+//! shrinks only the faults and the duration.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -33,7 +34,7 @@ pub type CustomChecker<'a> = &'a (dyn Fn(&Scenario, u64) -> Vec<RuleViolation> +
 /// it violates the first rule that `checker` reports for the original run.
 ///
 /// # Errors
-/// Fails if the variant cannot be run or `checker` reports no violation.
+/// Fails if the variant cannot be run, if `checker` reports no violation, or if the first run is interrupted.
 pub fn shrink_by(
     checker: CustomChecker<'_>,
     target: ShrinkTarget,
@@ -82,7 +83,8 @@ impl Shrinker<'_> {
     /// reports.
     ///
     /// # Errors
-    /// Fails if the variant cannot be run or `checker` reports no violation.
+    /// Fails if the variant cannot be run, if `checker` reports no violation, or if the first run is
+    /// interrupted.
     pub fn shrink_by(self, checker: CustomChecker<'_>, scenario: &Scenario) -> Result<Shrunk, ShrinkError> {
         let Self { prepare, is_slow, settings, interrupted, observe } = self;
         let variant = &scenario.variants[0];

@@ -1,4 +1,5 @@
-//! Generates the names, descriptions and expectations of a shrunk scenario.
+//! Makes a shrunk scenario readable: tidies its client names, values and duration, and generates its
+//! descriptions and expectations.
 
 use std::sync::atomic::AtomicBool;
 
@@ -24,7 +25,7 @@ pub(crate) fn expecting_success(variant: &Variant) -> Variant {
     Variant { expect, ..variant.clone() }
 }
 
-/// Turns the result of a search into a readable scenario. `seed` is the failing seed of `original` that it was shrunk from.
+/// Turns the result of a search into a readable scenario. `seed` is the seed with which `original` failed.
 pub(super) fn finish_scenario(original: &Scenario, seed: u64, search: Search<'_>) -> Scenario {
     let Search { best, failure, panic_location: location, caused_by_bug, prepare, settings, .. } = search;
     let prepare = prepare.expect("a scenario is described by running it");
@@ -153,8 +154,9 @@ fn expectation(experiment: &Experiment, result: &RunResult) -> Expectation {
     }
 }
 
-/// Renames numbered clients, such as those of a campaign, to A, B, C, … in the order of their first
-/// operations. Does nothing if no client has such a name, or if a node is named with a single capital letter.
+/// Renames all clients to A, B, C, … in the order of their first operations, if any client has a numbered
+/// name such as `c1`. Does nothing if there are more than 26 clients, or if a node is named with a single
+/// capital letter.
 fn rename_clients(scenario: &mut Scenario) {
     let letters: Vec<String> = ('A'..='Z').map(String::from).collect();
     let is_numbered = |name: &str| {
@@ -178,7 +180,7 @@ fn rename_clients(scenario: &mut Scenario) {
     super::edit::relabel_faults(scenario);
 }
 
-/// Replaces the values with 1, 2, 3, … in order of first use.
+/// Replaces the operations' values with 1, 2, 3, … in order of first use. Null and the initial value are kept.
 fn renumber_values(scenario: &mut Scenario) {
     if matches!(scenario.model, anachron_scenario::Model::KeyValue | anachron_scenario::Model::Counter) {
         return; // Values are concatenated or summed.
@@ -272,7 +274,8 @@ fn describe_operation(operation: &Operation) -> String {
     }
 }
 
-/// Describes the failure and the results of the counterexample's reads.
+/// Describes the failure and the counterexample's reads. Each result is a placeholder such as `{A#2}`, which
+/// stands for the result of client A's second operation.
 fn notice(scenario: &Scenario, failure: Failure, failing_run: Option<&(Experiment, RunResult)>) -> String {
     let mut sentences = vec![failure.description()];
     if let Some((_, result)) = failing_run

@@ -1,4 +1,4 @@
-//! Edits that remove parts of a scenario or change its timing. Each returns a valid scenario or `None`.
+//! Edits that remove parts of a scenario or change its timing. An edit that cannot be applied returns `None`.
 
 use anachron_scenario::{ClientPlan, Endpoint, NodeChoice, OperatorAction, Scenario, ScheduledFault};
 use anachron_sim::Workload;
@@ -33,7 +33,7 @@ pub(super) fn with_operations(scenario: &Scenario, keep: &dyn Fn(usize, usize) -
     (operation_count(&smaller) > 0).then(|| without_idle_clients(&smaller))
 }
 
-/// Removes the clients that have no operations.
+/// Removes the clients that have no operations, and the keys that no operation uses.
 pub(super) fn without_idle_clients(scenario: &Scenario) -> Scenario {
     let is_idle = |client: &ClientPlan| matches!(&client.workload, Workload::Script(operations) if operations.is_empty());
     let mut kept = 0;
@@ -54,7 +54,8 @@ pub(super) fn without_idle_clients(scenario: &Scenario) -> Scenario {
     smaller
 }
 
-/// Maps every endpoint through `rename`, and drops the links and faults that lose a required endpoint.
+/// Maps the endpoints of links, regions and faults through `rename`, and resets the faults' labels. Drops the
+/// links and faults that lose a required endpoint.
 fn rename_endpoints(scenario: &mut Scenario, rename: &dyn Fn(Endpoint) -> Option<Endpoint>) {
     let links = std::mem::take(&mut scenario.cluster.network.exceptions);
     let links = links.into_iter().filter_map(|((from, to), link)| Some(((rename(from)?, rename(to)?), link)));
@@ -256,8 +257,8 @@ pub(super) fn times(scenario: &Scenario) -> Vec<VirtualTime> {
     times
 }
 
-/// Maps every time through `map`, which must be monotonic. Returns `None` if a fault would have zero length
-/// or an event would fall after the end.
+/// Maps the time of every scripted event through `map`, which must be monotonic. Returns `None` if a client
+/// has a random workload, a fault would have zero length, or an event would fall outside the scenario.
 pub(super) fn map_times(scenario: &Scenario, map: &dyn Fn(VirtualTime) -> VirtualTime) -> Option<Scenario> {
     let mut moved = scenario.clone();
     for client in &mut moved.clients {
@@ -296,7 +297,8 @@ pub(super) fn trim_start(scenario: &Scenario, from: VirtualTime, to: VirtualTime
     map_times(&trimmed, &|time| VirtualTime(time.0 - shift))
 }
 
-/// Ends a scenario at `end`, dropping later faults and limiting the end times of the others to `end`.
+/// Ends a scenario at `end`. Faults that start at or after `end` are dropped, and faults that would end later
+/// end at `end`. Unlike [`trim_end`], this keeps all operations and operator actions.
 pub(super) fn heal_at(scenario: &Scenario, end: VirtualTime) -> Scenario {
     let mut shorter = Scenario { duration: end.since(VirtualTime::ZERO), ..scenario.clone() };
     shorter.faults.retain(|fault| fault.at < end);
@@ -307,7 +309,7 @@ pub(super) fn heal_at(scenario: &Scenario, end: VirtualTime) -> Scenario {
 }
 
 /// Ends the scenario at `end_time`. Later events are removed, and faults that are still active last until the
-/// end.
+/// end. Returns `None` if this would not shorten the scenario, or would leave no operations.
 pub(super) fn trim_end(scenario: &Scenario, end_time: VirtualTime) -> Option<Scenario> {
     if end_time.0 >= scenario.duration.0 || end_time == VirtualTime::ZERO {
         return None;

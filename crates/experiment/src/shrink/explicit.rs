@@ -1,8 +1,8 @@
 //! Converts a run's random operations and faults into scripted ones.
 //!
 //! Operations keep their call times and faults keep their targets, so the run does not change. The remaining
-//! randomness, such as latencies and election timeouts, comes from separate streams that this does not
-//! affect.
+//! randomness, such as latencies and election timeouts, comes from separate random streams that the
+//! conversion does not affect.
 
 use std::sync::atomic::AtomicBool;
 
@@ -68,7 +68,8 @@ fn to_request(operation: &Operation) -> Operation {
     }
 }
 
-/// Returns the faults that took effect, in time order, with multi-node faults split into one per node.
+/// Returns the faults that took effect, in time order. A fault that consists of several single-node parts is
+/// split into one fault per node, and overlapping crashes are merged.
 fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario) -> Vec<ScheduledFault> {
     let end = VirtualTime(scenario.duration.0);
     let mut effective = Vec::new();
@@ -110,7 +111,8 @@ fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario) -> Vec<Sch
 }
 
 /// Merges overlapping crashes of the same node, which a scenario file does not allow. They arise when a fault
-/// that targets the leader picks a node that another fault also crashes.
+/// that targets the leader picks a node that another fault also crashes. A crash that wipes the disk is never
+/// merged into an earlier one.
 fn merge_overlapping_crashes(faults: Vec<ScheduledFault>) -> Vec<ScheduledFault> {
     let mut merged: Vec<ScheduledFault> = Vec::new();
     for later in faults {

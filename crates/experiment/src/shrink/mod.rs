@@ -137,7 +137,7 @@ impl fmt::Display for Size {
 #[derive(Clone, PartialEq, Debug)]
 pub struct Shrunk {
     /// The smallest scenario found. Its first variant fails with its default seed. If an injected bug causes
-    /// the failure, the second variant omits the bug.
+    /// the failure and the scenario passes without it, a second variant omits the bug.
     pub scenario: Scenario,
     /// The failure.
     pub failure: Failure,
@@ -177,7 +177,7 @@ fn single_variant(scenario: &Scenario, variant: &Variant, seed: u64) -> Scenario
 /// improvement.
 ///
 /// # Errors
-/// Fails if the variant cannot be run, or if the run passes or is undecided.
+/// Fails if the variant cannot be run, or if the first run passes, is undecided or is interrupted.
 pub fn shrink(
     scenario: &Scenario,
     variant: &Variant,
@@ -219,7 +219,7 @@ pub struct Shrinker<'a> {
     pub prepare: Prepare<'a>,
     /// Whether runs are so slow that only hundreds can be tried.
     pub is_slow: bool,
-    /// The limits.
+    /// The resource limits.
     pub settings: Settings,
     /// Stops the search when set.
     pub interrupted: &'a AtomicBool,
@@ -231,7 +231,7 @@ impl Shrinker<'_> {
     /// Shrinks the run of a variant with one seed.
     ///
     /// # Errors
-    /// Fails if the variant cannot be run, or if the run passes or is undecided.
+    /// Fails if the variant cannot be run, or if the first run passes, is undecided or is interrupted.
     pub fn shrink(self, scenario: &Scenario, variant: &Variant, seed: u64) -> Result<Shrunk, ShrinkError> {
         let Self { prepare, is_slow, settings, interrupted, observe } = self;
         let is_interrupted = || interrupted.load(Ordering::Relaxed);

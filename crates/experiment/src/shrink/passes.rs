@@ -24,9 +24,9 @@ const MAX_SUBSET_SIZE: usize = 5;
 
 const MILLISECOND: u64 = 1_000_000;
 
-/// The shortest interval to try. Few node programs elect a leader in less time.
+/// The shortest interval of a run to try keeping, in nanoseconds. Few node programs elect a leader in less time.
 const MIN_INTERVAL: u64 = 500 * MILLISECOND;
-/// The time to which the start of an interval is shifted. The nodes have been initialized by then.
+/// The time at which a kept interval starts in the shrunk scenario. The nodes have been initialized by then.
 const INTERVAL_START: VirtualTime = VirtualTime(100 * MILLISECOND);
 
 /// Runs all passes until none makes progress.
@@ -68,7 +68,7 @@ pub(super) fn run_all(search: &mut Search<'_>) {
 }
 
 /// Runs only the passes that remove scenario elements, until none makes progress. `counterexample` lists the
-/// operations that show the failure.
+/// operations that show the failure, each as a client index and an index into that client's script.
 pub(super) fn run_removal_passes(search: &mut Search<'_>, counterexample: &[(usize, usize)]) {
     keep_only(search, counterexample);
     while !search.should_stop() {
@@ -101,7 +101,7 @@ fn is_nearly_minimal(scenario: &Scenario) -> bool {
     edit::operation_count(scenario) <= 4 && scenario.faults.len() <= 2
 }
 
-/// Removes faults, operator actions, clients, operations and nodes.
+/// Tries removing faults, operator actions, clients, operations and nodes, and then lowering numeric options.
 fn remove_elements(search: &mut Search<'_>, other_seeds: u64) {
     let without_faults = |scenario: &Scenario, removed| Some(edit::without_faults(scenario, removed));
     remove_chunks(search, other_seeds, |scenario| scenario.faults.len(), without_faults);
@@ -116,7 +116,7 @@ fn remove_elements(search: &mut Search<'_>, other_seeds: u64) {
     reduce_options(search);
 }
 
-/// Tries short intervals of a long run, latest first, each with several seeds.
+/// Tries short intervals of a long run, latest first, each with several seeds. Returns whether one was accepted.
 ///
 /// Removing anything that precedes a timing-dependent failure usually makes it disappear. However, such a
 /// failure is as likely per second in a short run as in a long one, and a short scenario speeds up all later
@@ -142,7 +142,7 @@ fn shrink_to_interval(search: &mut Search<'_>) -> bool {
 
 /// Tries small random subsets of the scenario, with shorter gaps between events. A rare failure may depend on
 /// a few scattered events, and may be more likely when they are close together. Small scenarios run quickly,
-/// so thousands can be tried.
+/// so thousands can be tried. Returns whether a subset was accepted.
 fn try_random_subsets(search: &mut Search<'_>, candidates: usize) -> bool {
     if is_nearly_minimal(&search.best) {
         return false;
@@ -183,9 +183,9 @@ fn mix(candidate: u64, kind: u64, item: u64) -> u64 {
     mixed ^ (mixed >> 31)
 }
 
-/// Reduces the strategy's numeric options: for example, a log that is compacted sooner needs fewer
-/// operations. This applies only if an injected bug causes the failure, because a smaller quorum could
-/// otherwise introduce a different bug.
+/// Tries lowering the strategy's numeric options: for example, a log that is compacted sooner needs fewer
+/// operations. This applies only if an injected bug causes the failure. Otherwise, there is no passing run to
+/// compare with, and a lower value, such as a smaller quorum, could introduce a different bug unnoticed.
 fn reduce_options(search: &mut Search<'_>) {
     if !search.caused_by_bug {
         return;
@@ -341,6 +341,7 @@ fn reset_clients(scenario: &mut Scenario, change: fn(&mut ClientPlan, ClientPlan
     }
 }
 
+/// Tries resetting cluster and client settings to their defaults, and then simplifying each fault.
 fn restore_defaults(search: &mut Search<'_>) {
     let changed = |best: &Scenario, change: &dyn Fn(&mut Scenario)| {
         let mut simpler = best.clone();
@@ -419,7 +420,8 @@ fn simplify_times(search: &mut Search<'_>) {
     }
 }
 
-/// Shortens every gap between consecutive events to at most `max_gap` nanoseconds.
+/// Shortens every gap between consecutive events to at most `max_gap` nanoseconds. Returns `None` if nothing
+/// changes or the result is invalid.
 fn shorten_gaps(best: &Scenario, max_gap: u64) -> Option<Scenario> {
     let times = edit::times(best);
     let mut moved = Vec::with_capacity(times.len());

@@ -61,7 +61,7 @@ impl Search<'_> {
     }
 
     /// Switches the best scenario to the next seed after `seed` that has the same failure, and returns that
-    /// seed.
+    /// seed. Returns `None` if none is found within [`MAX_SEEDS_SEARCHED`] seeds.
     pub(super) fn next_failing_seed(&mut self, seed: u64) -> Option<u64> {
         let found = self.try_candidates(MAX_SEEDS_SEARCHED, 0, &|best, index| {
             let mut other = best.clone();
@@ -73,8 +73,8 @@ impl Search<'_> {
 
     /// Accepts the first of `candidates` candidates that has the same failure, and returns its index.
     ///
-    /// `make` derives each candidate from the best scenario. It is tried with the current seed and
-    /// `other_seeds` more.
+    /// `make` derives each candidate from the best scenario. Each candidate is tried with its own seed and with
+    /// `other_seeds` more, or with a sixteenth as many if runs are slow.
     pub(super) fn try_candidates(
         &mut self,
         candidates: usize,
@@ -176,7 +176,8 @@ impl Search<'_> {
                 .is_none_or(|fixed| run(fixed).is_some_and(|result| is_safe(fixed, &result)))
     }
 
-    /// Runs a candidate. Returns `None` if the run ends early, or if a panic escapes from it.
+    /// Runs a candidate. Returns `None` if the run reaches its step limit or is interrupted, or if a panic
+    /// escapes the simulator. A replica's panic that the simulator catches is reported in the result.
     pub(super) fn run_candidate(&self, experiment: &Experiment, seed: u64) -> Option<RunResult> {
         let limits = Limits { threads: std::num::NonZeroUsize::MIN, ..self.settings.limits };
         let run = || experiment.run(seed, limits, self.interrupted);

@@ -81,7 +81,7 @@ fn all_bugs() -> Vec<BugDoc> {
     bug_docs!(InjectedBug::ALL.iter())
 }
 
-/// Excludes the dirty-read bug, which cannot occur if the tail serves all reads.
+/// Returns all bugs except the dirty read, which cannot occur if the tail serves all reads.
 fn chain_bugs() -> Vec<BugDoc> {
     all_bugs().into_iter().filter(|bug| bug.name != InjectedBug::DirtyRead.name()).collect()
 }

@@ -215,7 +215,7 @@ pub struct StrategyEntry {
     pub modes: &'static [Mode],
     /// Returns the bugs that can be injected.
     pub weakenings: fn() -> Vec<BugDoc>,
-    /// Builds the strategy from a scenario's options.
+    /// Builds the strategy from a variant's options.
     pub configure: fn(&Options<'_>) -> Result<Box<dyn Strategy>, OptionError>,
 }
 

@@ -1,12 +1,12 @@
 //! Named configurations of a strategy, with their guarantees, fault models and published costs.
 //!
-//! A strategy's guarantee depends on its options. A [`Mode`] records both as data. It determines the harshest
-//! environment in which the guarantee must hold ([`crate::campaign`]), a row of the overview
-//! ([`crate::strategy_overview`]), and the test that demonstrates what is *not* guaranteed.
+//! A strategy's guarantee depends on its options. A [`Mode`] records the options and the guarantee as data.
+//! Each mode determines the harshest environment in which the guarantee must hold ([`crate::campaign`]), a row
+//! of the overview ([`crate::strategy_overview`]), and the test that demonstrates what is *not* guaranteed.
 //!
 //! All modes assume an asynchronous network: messages may be dropped, duplicated, delayed or reordered, and
 //! any set of directed links may fail. They also assume that synced data is durable. [`Crashes`] and
-//! [`Clocks`] describe the assumptions that differ.
+//! [`Clocks`] describe the assumptions that differ between modes.
 
 use std::fmt;
 
@@ -27,15 +27,15 @@ pub struct Mode {
     pub source: &'static str,
     /// The consistency guarantee.
     pub promise: Consistency,
-    /// Whether the replicas converge after healing.
+    /// Which replicas must agree after healing.
     pub at_rest: Convergence,
     /// Whether nodes report their commit index and guarantee never to retract a committed entry while they
     /// are running.
     pub keeps_commits: bool,
     /// The crashes that the mode tolerates.
     pub crashes: Crashes,
-    /// The links that the mode requires for progress, even if all others are down. `None` if they are
-    /// unknown.
+    /// The links that suffice for the mode to make progress while all other links are down, or `None` if they
+    /// are unknown.
     pub goes_on: Option<RequiredLinks>,
     /// The assumptions about clocks.
     pub clocks: Clocks,
@@ -81,8 +81,9 @@ pub enum Level {
     /// Eventual consistency that keeps concurrent writes as siblings. A write is discarded only if a later
     /// write has observed it.
     Siblings,
-    /// Linearizable under timing assumptions: no process pauses and no message is delayed between the last
-    /// clock check and the write that it permits, and no clock jump or loss of state invalidates a lock.
+    /// Linearizable under two timing assumptions. First, no process is paused and no message is delayed between
+    /// a worker's last check that its lock is valid and the write that follows. Second, no clock jump or loss of
+    /// state invalidates a lock.
     OnTime,
     /// No guarantee about which writes other nodes observe, or when.
     Nothing,
@@ -129,8 +130,8 @@ pub enum RequiredLinks {
     Hub,
     /// All links within a majority.
     Majority,
-    /// The link between an up-to-date member and the master or controller: the last node, which manages
-    /// membership.
+    /// The link between an up-to-date member and the node that manages membership (the master or controller,
+    /// which is the last node).
     Keeper,
     /// All links.
     All,
@@ -150,7 +151,8 @@ pub enum Clocks {
 pub enum Retries {
     /// Clients may retry at any node with the same request ID, and the request is deduplicated.
     SameRequest,
-    /// Clients must not retry, because a second request would be a second operation. The outcome is unknown.
+    /// Clients must not retry, because a second request would be a second operation. An operation that times out
+    /// has an unknown outcome.
     GiveUp,
 }
 
@@ -308,7 +310,8 @@ impl Consistency {
         }
     }
 
-    /// Returns whether the checker can test this guarantee against a history.
+    /// Returns whether this guarantee can be tested: by checking a history or, for [`Level::Siblings`], by
+    /// looking for lost writes.
     pub fn is_checkable(self) -> bool {
         self == Self::Linearizable || self.checker_level().is_some() || self.keeps_siblings()
     }

@@ -1,9 +1,9 @@
 //! Expressions over the fields of an operation or an event: `took > 50ms and region = tokyo`.
 //!
 //! Expressions are type-checked when they are parsed, so errors are reported before any run. A word that is
-//! not a field name is a string literal, and so is any word that a string is compared with. A comparison or
-//! sum has no value if it refers to a field that the operation or event lacks. `not`, `and` and `or` treat a
-//! missing value as false.
+//! not a field name, a number or a duration is a string literal. So is a field name on the right of `=` or
+//! `!=`, if the left side is a string. A comparison, sum or difference has no value if it refers to a field
+//! that the operation or event lacks. `not`, `and` and `or` treat a missing value as false.
 
 use anachron_scenario::{nearest, parse_duration};
 
