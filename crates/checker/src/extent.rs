@@ -5,8 +5,8 @@
 //! ```
 //!
 //! Results are considered in return order. A result is anomalous if it cannot be linearized together with the
-//! earlier ones. Its operation's outcome is then treated as unknown, so the remaining results are always
-//! linearizable.
+//! earlier results that are not anomalous. Its operation's outcome is then treated as unknown, so the
+//! remaining results are always linearizable.
 //!
 //! The streaming checker makes one pass over the operations. At each anomaly it rolls back to a checkpoint
 //! from before that operation. That checkpoint is usually recent, so few operations are replayed.
@@ -27,7 +27,7 @@ const MAX_CHECKPOINTS: usize = 16;
 /// The limit on operations fed to the checker, including replays, as `(factor, constant)`: `factor` times the
 /// object's operations, plus `constant`.
 const WORK_LIMIT: (usize, usize) = (20, 200_000);
-/// The maximum number of configurations to explore between two checkpoints.
+/// The maximum number of search configurations to explore between two checkpoints.
 const MAX_CONFIGURATIONS: u64 = 20_000;
 /// The memory limit of one checkpoint, in bytes.
 const MAX_MEMORY: usize = 1 << 24;
@@ -37,8 +37,8 @@ const MAX_MEMORY: usize = 1 << 24;
 pub struct Extent {
     /// The number of anomalous results.
     pub wrong: usize,
-    /// The number of anomalous results that are stale reads, whose value had certainly been overwritten
-    /// before their call.
+    /// The number of anomalous results that are stale reads, meaning that the value had certainly been
+    /// overwritten before the read was called.
     pub stale: usize,
     /// Whether all anomalous results are from reads.
     pub reads: bool,
@@ -109,7 +109,8 @@ pub(crate) fn find_anomalies(
     (anomalies, complete)
 }
 
-/// Counts the anomalies that are stale reads of a register.
+/// Counts the anomalies that are stale reads of a register. Returns 0 for other models, and for histories
+/// that contain appends.
 fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[OperationId]) -> usize {
     let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
     let is_append = |operation: &Operation| matches!(operation, Operation::Append(_));
@@ -126,7 +127,8 @@ fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[Ope
 }
 
 /// Removes a register's writes of unknown outcome whose value no read returned. They cannot explain any
-/// result, but the streaming checker would have to keep them until the end of the history.
+/// result, but the streaming checker would have to keep them until the end of the history. Does nothing if
+/// there are operations other than reads and writes.
 fn drop_unobserved_writes(records: &mut Vec<(OperationId, &Record)>, model: Model) {
     let is_read_or_write =
         |record: &Record| matches!(record.operation, Operation::Read | Operation::Write(_));
@@ -156,7 +158,7 @@ struct AnomalyFinder {
     operations: Vec<StreamOperation>,
     /// The ID of each operation in the history.
     ids: Vec<OperationId>,
-    /// The length of the prefix of `operations` whose results have all been checked.
+    /// The number of leading `operations` whose results have all been checked.
     checked: usize,
 }
 
@@ -238,8 +240,8 @@ impl AnomalyFinder {
         }
     }
 
-    /// Discards checkpoints that are no longer needed to roll back an unchecked result. The first one is
-    /// always retained.
+    /// Discards the checkpoints that are not needed to roll back an unchecked result, and then the oldest one
+    /// if more than [`MAX_CHECKPOINTS`] remain. The initial checkpoint is never discarded.
     fn prune_checkpoints(&mut self, checkpoints: &mut Vec<(usize, OnlineChecker)>) {
         let latest = checkpoints.last().map_or(0, |&(fed, _)| fed);
         let Some(next) = self.operations.get(latest) else { return };

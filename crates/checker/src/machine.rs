@@ -9,8 +9,8 @@
 //! same class are interchangeable except for their timestamps. A class that never changes the state is an
 //! *observer*; any other is a *mutator*.
 //!
-//! The search's reductions access the object only through [`Machine`]. Its hints are optional: without them
-//! the search is slower but still correct.
+//! The search's reductions (its pruning rules) access the object only through [`Machine`]. The methods marked
+//! as hints are optional: without them the search is slower but still correct.
 
 mod compiled;
 mod generic;

@@ -93,7 +93,8 @@ impl Memory {
         self.is_exhausted.set(false);
     }
 
-    /// Adds `bytes` to the usage and returns `true`, or returns `false` if that would exceed the limit.
+    /// Adds `bytes` to the usage and returns `true`, or sets the exhausted flag and returns `false` if that
+    /// would exceed the limit.
     pub(crate) fn charge(&self, bytes: usize) -> bool {
         let used = self.used.get().saturating_add(bytes);
         if used > self.limit {

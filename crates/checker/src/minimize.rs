@@ -5,8 +5,9 @@
 //! 100,000 operations that include   w(1), w(2), r→1   in sequence: these three are the counterexample
 //! ```
 //!
-//! A counterexample includes each operation unchanged, as a blind write (ignoring what it observed), or with
-//! an unknown outcome. [`proof`](crate::proof) states and proves the rules for omitting the others.
+//! Each operation of a counterexample has one of three forms: unchanged, weakened to a blind write (ignoring
+//! what it observed), or weakened to an unknown outcome. [`proof`](crate::proof) states and proves the rules
+//! for omitting the remaining operations.
 //!
 //! | Module | Purpose |
 //! |---|---|
@@ -50,7 +51,8 @@ const WINDOW_BUDGET: u64 = 100_000;
 const PHASE_BUDGET: u64 = 1_000_000;
 /// The largest counterexample that is reduced one operation at a time.
 const MAX_GREEDY_SIZE: usize = 400;
-/// The largest counterexample that is reduced at all. Each step examines all pairs of operations.
+/// The largest counterexample that is reduced at all. The limit is needed because each reduction step
+/// examines all pairs of operations.
 const MAX_REDUCIBLE_SIZE: usize = 10_000;
 /// Delta debugging stops once the counterexample is this small.
 const DELTA_TARGET_SIZE: usize = 24;
@@ -80,8 +82,8 @@ pub(crate) struct Minimizer<'a, 'b> {
     latest_returns: Vec<i64>,
     /// The states that some operation produces, sorted.
     produced_states: Vec<u32>,
-    /// Whether a counterexample must include every mutator called by its last return. This is the case if the
-    /// machine is opaque and no operation overwrites the entire state.
+    /// Whether a counterexample must include every mutator that was called no later than its last return.
+    /// This is the case if the machine is opaque and no operation overwrites the entire state.
     needs_all_mutators: bool,
     explored: u64,
     /// The number of configurations explored by the last search that confirmed a violation.
@@ -169,8 +171,8 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     }
 
     /// Returns a minimized counterexample for a search that got stuck at the required operation with index
-    /// `furthest` in return order. `search_cost` is the number of configurations that it explored, and
-    /// `longest` is its longest partial linearization.
+    /// `furthest` in return order. `search_cost` is the number of configurations that the search explored,
+    /// and `longest` is the longest partial linearization that it found.
     pub(crate) fn minimize_prefix(
         mut self,
         furthest: u32,
@@ -208,7 +210,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
             span *= 2;
         }
         // Fall back to the entire history. It is known to be a violation, but the search must confirm that
-        // before it is reduced.
+        // before the candidate is reduced.
         self.reset(0..self.operations.len());
         let violation = self.check_violation(search_cost.saturating_mul(4).max(CANDIDATE_BUDGET * 10));
         assert_ne!(
@@ -245,7 +247,9 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         self.included.iter().map(|&index| (index, self.forms[index])).collect()
     }
 
-    /// Reduces the candidate, first by delta debugging and then one operation at a time.
+    /// Reduces the candidate, first by delta debugging and then one operation at a time. A stage is skipped
+    /// if the candidate is too large for it, and both are skipped unless a search has confirmed the
+    /// violation.
     fn reduce(mut self, is_confirmed: bool) -> Counterexample {
         if is_confirmed && self.included.len() <= MAX_REDUCIBLE_SIZE {
             self.explored = 0;
@@ -262,8 +266,8 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     }
 
     /// Removes chunks of consecutive operations, largest first (delta debugging: Zeller and Hildebrandt 2002,
-    /// section 3). The operations of a violation may be far apart: a pending write that could explain one
-    /// read may be needed by a much later one.
+    /// section 3). The operations of a violation may be far apart, so a window can contain many irrelevant
+    /// ones. For example, a pending write that could explain one read may be needed by a much later read.
     fn delta_debug(&mut self) {
         let mut chunks = 2;
         while self.included.len() > DELTA_TARGET_SIZE && chunks <= MAX_CHUNKS {
@@ -408,8 +412,9 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         missing
     }
 
-    /// Returns the first call and last return of the required operations. The start is `i64::MIN` if one of
-    /// them can observe the state before the first call.
+    /// Returns the time range from the first call to the last return of the candidate's required operations.
+    /// The range starts at `i64::MIN` instead if one of them can observe the state from before the first
+    /// call.
     fn window(&self) -> (i64, i64) {
         let required =
             || self.included.iter().copied().filter(|&index| self.effective_return(index) < i64::MAX);
@@ -438,7 +443,9 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         })
     }
 
-    /// Appends to `missing` the omitted operations that included operation `index` may observe.
+    /// Appends to `missing` the omitted mutators that the included operation `index` may observe, stopping
+    /// once `missing` has `limit` entries. If the operation requires a non-initial state that no included
+    /// operation produces, also appends one mutator that produces it.
     fn collect_missing_dependencies(
         &self,
         index: usize,

@@ -30,7 +30,7 @@ fn count_omitted(subject: &Subject<'_>, counterexample: &[CounterexampleOperatio
 }
 
 /// Returns the fact that `operations` are a sufficient counterexample. Returns `None` if they include every
-/// operation on the object, or if the verifier rejects them.
+/// operation on the object that did not fail, or if the verifier rejects them.
 pub(super) fn sufficiency_fact(
     subject: &Subject<'_>,
     operations: &[CounterexampleOperation],
@@ -55,7 +55,8 @@ pub(crate) fn weakened_operations_step(
 }
 
 /// Explains a counterexample whose start is not `Start::Initial`. It cannot be replayed on its own from the
-/// initial state, so there is no partial linearization to show.
+/// initial state, so there is no partial linearization to show. Returns `None` if the verifier rejects the
+/// counterexample.
 pub(super) fn explain(
     subject: &Subject<'_>,
     mut operations: Vec<CounterexampleOperation>,

@@ -27,7 +27,7 @@ use super::subject::Subject;
 use crate::{Budget, CounterexampleOperation, Model};
 
 /// Projects the object's history onto one register. Operation IDs are preserved, and operations that do not
-/// access the register are marked as failed.
+/// access the register become failed reads of a placeholder key.
 fn project(subject: &Subject<'_>, register: &str) -> History {
     let original = subject.history();
     let mut history = History {
@@ -111,7 +111,8 @@ fn registers(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) 
         .collect()
 }
 
-/// Wraps a fact about one register in [`Fact::Of`]. Facts about entire operations are left unchanged.
+/// Wraps a fact about one register in [`Fact::Of`]. [`Fact::Did`] and [`Fact::FinishedBefore`] concern entire
+/// operations, so they are left unchanged.
 fn wrap_fact(register: &Arc<str>, fact: Fact) -> Fact {
     match fact {
         Fact::Did(_) | Fact::FinishedBefore { .. } => fact,
@@ -150,12 +151,12 @@ pub(crate) fn find_cycle(
 ) -> Vec<Candidate> {
     let names: Vec<Arc<str>> = registers(subject, counterexample).into_iter().collect();
     let histories: Vec<History> = names.iter().map(|name| project(subject, name)).collect();
-    let views: Vec<(Arc<str>, Subject<'_>)> = names
+    let projections: Vec<(Arc<str>, Subject<'_>)> = names
         .iter()
         .cloned()
         .zip(histories.iter().map(|history| projected_subject(history, subject)))
         .collect();
-    let Some((points, mut candidate)) = cycle::find_cycle_across(subject, &views, counterexample, &wrap_fact)
+    let Some((points, mut candidate)) = cycle::find_cycle_across(subject, &projections, counterexample, &wrap_fact)
     else {
         return Vec::new();
     };

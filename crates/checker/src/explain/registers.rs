@@ -1,4 +1,5 @@
-//! Detectors for registers: reads of values that were never written, not yet written or already overwritten.
+//! Detectors for registers: garbage, future and stale reads, flip-flops, spurious failures and conflicting
+//! updates.
 //!
 //! ```text
 //! w(1) ├──┤   w(2) ├──┤   r→1 ├──┤     stale read: 1 had been overwritten
@@ -37,7 +38,7 @@ pub(crate) enum ObserverKind {
     CompareAndSet,
 }
 
-/// Returns the counterexample's operations of this kind that observed a value, by return time.
+/// Returns the counterexample's operations of this kind that observed a value, sorted by return time.
 fn observers(
     subject: &Subject<'_>,
     counterexample: &[CounterexampleOperation],
@@ -160,7 +161,7 @@ pub(crate) fn find_garbage_read(
 }
 
 /// If only compare-and-sets write `value`, follows their expected values transitively and returns all of
-/// those values and compare-and-sets.
+/// those values and compare-and-sets. If no operation writes `value`, returns just `value` and no writers.
 ///
 /// Returns `None` if one of the values is the initial value or has another kind of writer, or if there are
 /// too many to list.
@@ -192,9 +193,9 @@ pub(crate) fn find_spurious_failure(
     counterexample: &[CounterexampleOperation],
 ) -> Vec<Candidate> {
     let renderer = Renderer::new(subject);
-    let is_rejected =
+    let excludes_a_value =
         |at: &OperationId| matches!(subject.state_before(*at), Observed::IsNot(_) | Observed::OtherLeader(_));
-    for at in counterexample.iter().map(|op| op.id).filter(is_rejected) {
+    for at in counterexample.iter().map(|op| op.id).filter(excludes_a_value) {
         let contradicts = |since: &Point| {
             required_value(subject, at, *since).is_some_and(|value| subject.state_before(at).is_not(value))
         };
@@ -275,9 +276,10 @@ pub(crate) fn find_stale_read(
             (!is_write, std::cmp::Reverse(subject.record(id).call), id)
         });
         for witness in witnesses {
-            // Try the direct argument, in which every writer of the stale value precedes the witness. A
-            // witness that is a read is otherwise traced to its writer, but a counterexample of two
-            // operations does not include that writer.
+            // The direct argument requires every writer of the stale value to precede the witness. If the
+            // witness is a read, the `else` branch argues from the write that it observed instead. That write
+            // is not needed if the stale value has no writers, and it is not part of a counterexample of two
+            // operations.
             if subject.may_change(witness) || writers.is_empty() || counterexample.len() == 2 {
                 if all_precede(subject, &writers, witness, read)
                     && subject.state_after(witness).is_not(&value)
@@ -377,7 +379,7 @@ fn stale_read_candidate(
     }
 }
 
-/// Returns what the operation implies about the state, if that is a state other than `value`.
+/// Returns what the operation implies about the state just before or after it, if that rules out `value`.
 fn other_observation(subject: &Subject<'_>, id: OperationId, value: &Value) -> Option<Observation> {
     for state in [subject.state_before(id), subject.state_after(id)] {
         if state.is_not(value) {
@@ -502,14 +504,14 @@ pub(crate) fn find_zone_conflict(
     }
     zones.retain(|value, _| subject.writers(value).len() + usize::from(subject.initial() == *value) == 1);
     let zones: Vec<(&Value, Zone)> = zones.into_iter().collect();
-    for (index, (first, a)) in zones.iter().enumerate() {
-        for (second, b) in &zones[..index] {
-            if a.earliest.0 < b.latest.0 && b.earliest.0 < a.latest.0 {
+    for (index, (first, first_zone)) in zones.iter().enumerate() {
+        for (second, second_zone) in &zones[..index] {
+            if first_zone.earliest.0 < second_zone.latest.0 && second_zone.earliest.0 < first_zone.latest.0 {
                 let (first_state, second_state) =
                     (Observation::Is((*first).clone()), Observation::Is((*second).clone()));
                 let mut sequences = [
-                    (*first, vec![(a.earliest.1, first_state.clone()), (b.latest.1, second_state.clone())]),
-                    (*second, vec![(b.earliest.1, second_state), (a.latest.1, first_state)]),
+                    (*first, vec![(first_zone.earliest.1, first_state.clone()), (second_zone.latest.1, second_state.clone())]),
+                    (*second, vec![(second_zone.earliest.1, second_state), (first_zone.latest.1, first_state)]),
                 ];
                 anachron_sorted::by_key(&mut sequences, |(_, sequence)| {
                     (subject.record(sequence[0].0).call, sequence[0].0)
@@ -517,7 +519,7 @@ pub(crate) fn find_zone_conflict(
                 let [(earlier, forward), (later, backward)] = sequences;
                 return vec![Candidate {
                     kind: AnomalyKind::FlipFlop,
-                    headline: zone_conflict_headline(&renderer, [(second, b.latest.1), (first, a.latest.1)]),
+                    headline: zone_conflict_headline(&renderer, [(second, second_zone.latest.1), (first, first_zone.latest.1)]),
                     sentences: vec![
                         vec![Fact::InTurn(forward)],
                         vec![Fact::InTurn(backward)],
@@ -540,22 +542,22 @@ fn zone_conflict_headline(renderer: &Renderer<'_>, mut last: [(&Value, Operation
     anachron_sorted::by_key(&mut last, |&(_, id)| (subject.record(id).call, id));
     let [(first_value, first_op), (second_value, second_op)] = last;
     let writers = [first_value, second_value].map(|value| subject.writers(value));
-    let reads_after_writes = |id: OperationId| {
+    let is_read_after_both_writes = |id: OperationId| {
         subject.record(id).operation.is_read()
             && writers
                 .iter()
                 .all(|writers| matches!(writers.as_slice(), [write] if subject.precedes(*write, id)))
     };
-    if reads_after_writes(first_op)
-        && reads_after_writes(second_op)
+    if is_read_after_both_writes(first_op)
+        && is_read_after_both_writes(second_op)
         && subject.record(first_op).client != subject.record(second_op).client
     {
         let [first, second] = [first_op, second_op].map(|id| renderer.client(id));
-        let is_outside = |write: OperationId| {
+        let is_before_or_after_both_reads = |write: OperationId| {
             [first_op, second_op].iter().all(|&read| subject.precedes(write, read))
                 || [first_op, second_op].iter().all(|&read| subject.precedes(read, write))
         };
-        let is_quiescent = subject.non_failed().filter(|&id| subject.may_change(id)).all(is_outside);
+        let is_quiescent = subject.non_failed().filter(|&id| subject.may_change(id)).all(is_before_or_after_both_reads);
         return if !is_quiescent {
             format!(
                 "after both writes had completed, {first} read {first_value} but {second} read {second_value}"
@@ -578,8 +580,8 @@ fn zone_conflict_headline(renderer: &Renderer<'_>, mut last: [(&Value, Operation
     )
 }
 
-/// Finds conflicting updates: more compare-and-sets replaced a value than the number of times that it can
-/// have been set.
+/// Finds conflicting updates: the number of compare-and-sets that replaced a value exceeds the number of
+/// times that the value can have been set.
 pub(crate) fn find_conflicting_updates(
     subject: &Subject<'_>,
     counterexample: &[CounterexampleOperation],

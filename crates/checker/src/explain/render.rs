@@ -22,8 +22,7 @@ use super::fact::Point;
 use super::subject::{Subject, is_acquire};
 use crate::Model;
 
-/// Formats a number as a circled digit, ① to ㊿. Numbers that have no such Unicode character get parentheses:
-/// `(51)`.
+/// Formats a number as a circled number, ① to ㊿. Numbers outside that range get parentheses: `(51)`.
 pub fn circled(number: usize) -> String {
     let code = match number {
         1..=20 => 0x2460 + number - 1,
@@ -37,7 +36,7 @@ pub fn circled(number: usize) -> String {
 /// The number of trailing elements shown for a long list.
 const LIST_TAIL: usize = 4;
 
-/// Formats the result of a read, abbreviating a long list.
+/// Formats the result of a read, showing only the last elements of a long list.
 pub(crate) fn abbreviate(value: &Value) -> String {
     match value {
         Value::List(elements) if elements.len() > LIST_TAIL + 1 => {
@@ -86,7 +85,7 @@ pub(crate) const MAX_ITEMS: usize = 12;
 /// The number of items shown from a longer sequence.
 pub(crate) const SHOWN_ITEMS: usize = 10;
 
-/// The longest string, in characters, that a sentence shows in full.
+/// The maximum length, in characters, of a value that [`format_value`] shows in full.
 const MAX_CHARS: usize = 120;
 
 /// Formats `a, b and c`. A long list ends in `and 1,490 more`.
@@ -197,7 +196,7 @@ impl<'a> Renderer<'a> {
         }
     }
 
-    /// Returns a renderer with the same labels for another view of the operations.
+    /// Returns a renderer with the same labels for another subject, such as a projection onto one register.
     pub(crate) fn with_subject<'b>(&self, subject: &'b Subject<'b>) -> Renderer<'b> {
         Renderer { subject, numbers: Rc::clone(&self.numbers) }
     }
@@ -271,7 +270,8 @@ impl<'a> Renderer<'a> {
     }
 
     /// Formats an operation on a collection, counter, leader register or multi-register, or a delete:
-    /// `c1 enqueued a in q`, or `c1's enqueue of a in q` if the outcome is unknown.
+    /// `c1 enqueued a in q`, or `c1's enqueue of a in q` if the outcome is unknown. Passes any other
+    /// operation to [`Self::other_operation`].
     fn data_structure_operation(&self, record: &Record) -> String {
         let client = format_name(self.subject.history().client_name(record.client), "client");
         let object = self.object();
@@ -371,7 +371,7 @@ impl<'a> Renderer<'a> {
         }
     }
 
-    /// Formats an operation on an owned lock or semaphore, a peek, a drain or a transaction:
+    /// Formats a peek, a drain, a transaction, or an operation on an owned lock or a semaphore:
     /// `c1 acquired 2 permits of s`, `c2 read x=1 and wrote y=2`.
     fn other_operation(&self, record: &Record) -> String {
         let client = format_name(self.subject.history().client_name(record.client), "client");
@@ -472,7 +472,8 @@ impl<'a> Renderer<'a> {
         record.returned().unwrap_or(record.call)
     }
 
-    /// Returns the operation's label: `op2`.
+    /// Returns the operation's label, such as `op2`. An operation without a label is shown by its ID:
+    /// `operation 17`.
     pub(crate) fn label(&self, id: OperationId) -> String {
         match self.numbers.get(&id) {
             Some(&number) => format!("op{number}"),

@@ -5,8 +5,9 @@
 //! ```
 //!
 //! The numbered sentences are defined here and in the submodules. Headlines are built by the detectors
-//! (`registers`, `elements` and others), their titles are in `kind`, and names are formatted in `render`.
-//! CONTRIBUTING.md describes how to change the wording. This module formats facts without checking them.
+//! (`registers`, `elements` and others), the titles of anomalies are in `kind`, and names are formatted in
+//! `render`. CONTRIBUTING.md describes how to change the wording. This module formats facts without checking
+//! them.
 
 mod counting;
 mod elements;
@@ -32,7 +33,7 @@ use crate::Model;
 use crate::object::ObjectState;
 
 impl Renderer<'_> {
-    /// Formats the facts of one step. A step with many facts shows only the first few.
+    /// Formats the facts of one step. A step with many facts shows only the first [`SHOWN_ITEMS`].
     pub(crate) fn describe_step(&self, facts: &[Fact]) -> String {
         let shown = if facts.len() > MAX_ITEMS { SHOWN_ITEMS } else { facts.len() };
         let mut sentences: Vec<String> = facts[..shown].iter().map(|fact| self.describe_fact(fact)).collect();
@@ -57,8 +58,8 @@ impl Renderer<'_> {
             ),
             Fact::FinishedBefore { earlier, later } => {
                 let (end, call) = (self.end_time(*earlier), self.subject.record(*later).call);
-                let (a, b) = (self.label(*earlier), self.label(*later));
-                format!("{a} returned ({}) before {b} started ({}).", self.time(end), self.time(call))
+                let (earlier, later) = (self.label(*earlier), self.label(*later));
+                format!("{earlier} returned ({}) before {later} started ({}).", self.time(end), self.time(call))
             }
             Fact::InTurn(observations) => self.describe_observations(observations),
             Fact::OnlyMakers { value, starts: is_initial, makers: writers, until } => {
@@ -73,8 +74,8 @@ impl Renderer<'_> {
                 self.label(*until)
             ),
             Fact::Refused { value, attempts } => {
-                // A compare-and-set that returned false observed another value. A failed operation was never
-                // executed.
+                // Distinguish an operation that returned false because it observed another value from a
+                // failed operation, which never took effect.
                 let returned_false = |id: &OperationId| {
                     matches!(self.subject.record(*id).outcome, Outcome::Ok(Reply::Answer(false)))
                 };
@@ -170,12 +171,14 @@ impl Renderer<'_> {
             }
             Fact::OnlyGrows => format!("No operation overwrites {object}, and appends only extend it."),
             Fact::NotBeginning { first, second } => {
-                let (a, b) = (self.label(*first), self.label(*second));
+                let (first_label, second_label) = (self.label(*first), self.label(*second));
                 if self.subject.precedes(*first, *second) {
-                    format!("So the result of {a} must be a prefix of the result of {b}, but it is not.")
+                    format!("So the result of {first_label} must be a prefix of the result of \
+                         {second_label}, but it is not.")
                 } else {
                     format!(
-                        "So one of the results of {a} and {b} must be a prefix of the other, but neither is."
+                        "So one of the results of {first_label} and {second_label} must be a prefix of \
+                         the other, but neither is."
                     )
                 }
             }
@@ -277,11 +280,11 @@ impl Renderer<'_> {
                     }
                 };
                 if ids.is_empty() {
-                    let lead = match required {
+                    let opening = match required {
                         1 => "The only required operation cannot".to_owned(),
                         _ => format!("None of the {required} required operations can"),
                     };
-                    return format!("{restriction}{lead} be linearized first.{state}");
+                    return format!("{restriction}{opening} be linearized first.{state}");
                 }
                 let labels: Vec<String> = ids.iter().map(|&id| self.label(id)).collect();
                 format!(
@@ -347,7 +350,7 @@ impl Renderer<'_> {
     fn describe_group(&self, ids: &[OperationId]) -> String {
         let records = || ids.iter().map(|&id| self.subject.record(id));
         let (Some(call), Some(end)) =
-            (records().map(|r| r.call).min(), ids.iter().map(|&id| self.end_time(id)).max())
+            (records().map(|record| record.call).min(), ids.iter().map(|&id| self.end_time(id)).max())
         else {
             return String::new();
         };

@@ -57,7 +57,8 @@ impl Observed<'_> {
     }
 }
 
-/// The approximate number of operations that a pairwise search may visit in total.
+/// The work limit of a search that scans the object's operations once for each pair of candidates: the
+/// approximate total number of operations that those scans may visit.
 const MAX_COMPARISONS: usize = 50_000_000;
 
 /// The state of a deleted key, or of a leader register with no leader.
@@ -126,7 +127,8 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns the number of operations that can be compared pairwise within the work limit, if each pair
-    /// requires a scan of all of the object's operations. The result is at most `max`.
+    /// requires a scan of all of the object's operations. The result is raised to 8 if it is smaller, and
+    /// then capped at `max`.
     pub(crate) fn pairwise_limit(&self, max: usize) -> usize {
         let affordable = (MAX_COMPARISONS / self.operations.len().max(1)).isqrt();
         max.min(affordable.max(8))
@@ -137,7 +139,7 @@ impl<'a> Subject<'a> {
         self.history
             .records
             .get(id.index())
-            .is_some_and(|r| r.key == self.key && r.outcome != Outcome::Failed)
+            .is_some_and(|record| record.key == self.key && record.outcome != Outcome::Failed)
     }
 
     /// Returns the state that the operation implies just before it takes effect. An operation with an unknown
@@ -229,7 +231,8 @@ impl<'a> Subject<'a> {
         self.operations.iter().copied().filter(is_failed_write).collect()
     }
 
-    /// Returns whether the operation can change the state if it takes effect.
+    /// Returns whether the operation may change the state. Only a `Read`, a compare-and-set of a value to
+    /// itself, and an operation that failed or returned false are known not to.
     pub(crate) fn may_change(&self, id: OperationId) -> bool {
         let record = self.record(id);
         let is_read_only = match &record.operation {

@@ -31,7 +31,7 @@ pub(super) fn claimed_leader<'a>(subject: &Subject<'a>, id: OperationId) -> Opti
     }
 }
 
-/// Returns whether the operation's result rules out that the state before it was `value`.
+/// Returns whether the operation's result implies that the state just before it was not `value`.
 fn rules_out(subject: &Subject<'_>, id: OperationId, value: &Value) -> bool {
     let has_other_leader =
         claimed_leader(subject, id).is_some_and(|candidate| *value != Value::Null && value != candidate);
@@ -43,12 +43,12 @@ fn state_after<'a>(subject: &'a Subject<'_>, point: Point) -> Observed<'a> {
     point.map_or(Observed::Is(subject.initial()), |id| subject.state_after(id))
 }
 
-/// Returns whether `point` precedes the operation in real time.
+/// Returns whether `point` precedes the operation in real time. The initial state precedes every operation.
 pub(super) fn precedes(subject: &Subject<'_>, point: Point, id: OperationId) -> bool {
     point.is_none_or(|point| subject.precedes(point, id))
 }
 
-/// Returns whether `state` implies that no other candidate is leader.
+/// Returns whether `state` implies that no candidate other than `candidate` is leader.
 fn has_no_other_leader(state: Observed<'_>, candidate: &Value) -> bool {
     state.is(candidate) || state.is(&Value::Null)
 }
@@ -112,10 +112,10 @@ impl SuccessionFact {
                     && transition.is_missing(subject, *first, *second)
             }
             Self::NeitherFirst { one, other } => {
-                let cannot_follow = |a: Point, b: OperationId| {
+                let cannot_follow = |from: Point, to: OperationId| {
                     earlier.iter().any(|fact| {
                         matches!(fact, Fact::Succession(Self::CannotFollow { first, second, .. })
-                            if (*first, *second) == (a, b))
+                            if (*first, *second) == (from, to))
                     })
                 };
                 cannot_follow(*one, *other)
@@ -140,7 +140,7 @@ fn missing_transition(subject: &Subject<'_>, first: Point, second: OperationId) 
     overwrite.into_iter().chain(write).find(|transition| transition.is_missing(subject, first, second))
 }
 
-/// The maximum number of operations to compare, because the number of pairs is quadratic.
+/// The maximum number of operations to compare pairwise. The limit is needed because the work is quadratic.
 const MAX_COMPARED: usize = 120;
 
 /// Finds a pair that cannot be linearized in either order, such as two successful claims with no resignation
@@ -156,11 +156,11 @@ pub(crate) fn find_unorderable_pair(
         (claimed_leader(subject, id).is_none(), subject.record(id).call, id)
     });
     ids.truncate(subject.pairwise_limit(MAX_COMPARED));
-    let pairs = ids.iter().enumerate().flat_map(|(index, &b)| ids[..index].iter().map(move |&a| (a, b)));
+    let pairs = ids.iter().enumerate().flat_map(|(index, &right)| ids[..index].iter().map(move |&left| (left, right)));
     let mut unorderable: Vec<(bool, Point, OperationId, Vec<Transition>)> = Vec::new();
-    for (a, b) in pairs {
+    for (left, right) in pairs {
         let (first, second) =
-            if (subject.record(b).call, b) < (subject.record(a).call, a) { (b, a) } else { (a, b) };
+            if (subject.record(right).call, right) < (subject.record(left).call, left) { (right, left) } else { (left, right) };
         let Some(forwards) = missing_transition(subject, Some(first), second) else { continue };
         if subject.precedes(first, second) {
             unorderable.push((false, Some(first), second, vec![forwards]));
@@ -235,11 +235,11 @@ fn build_candidate(
         }
     };
     let mut sentences: Vec<Vec<Fact>> = first.iter().map(|&first| vec![Fact::Did(first)]).collect();
-    let mut later = vec![Fact::Did(second)];
+    let mut second_step = vec![Fact::Did(second)];
     if let Some(earlier) = first.filter(|_| is_ordered) {
-        later.push(Fact::FinishedBefore { earlier, later: second });
+        second_step.push(Fact::FinishedBefore { earlier, later: second });
     }
-    sentences.push(later);
+    sentences.push(second_step);
     let orders = [Some((first, second)), first.map(|first| (Some(second), first))];
     for (transition, (first, second)) in transitions.into_iter().zip(orders.into_iter().flatten()) {
         sentences.push(vec![Fact::Succession(SuccessionFact::CannotFollow {

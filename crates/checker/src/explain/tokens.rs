@@ -1,4 +1,5 @@
-//! Detectors for fencing tokens that do not increase from one grant to the next.
+//! Detectors for fencing tokens that do not increase from one grant to the next, or that are released without
+//! having been granted.
 //!
 //! ```text
 //! A acquires L (token 7) ├──┤   B acquires L (token 6) ├──┤     token regression
@@ -39,22 +40,23 @@ pub(crate) fn find_regression(
     anachron_sorted::by_key(&mut ids, |&id| (subject.record(id).call, id));
     for &second in &ids {
         let Some(&first) = ids.iter().find(|&&first| is_regression(subject, first, second)) else { continue };
-        let mut later = vec![Fact::Did(second)];
+        let mut second_step = vec![Fact::Did(second)];
         if subject.precedes(first, second) {
-            later.push(Fact::FinishedBefore { earlier: first, later: second });
+            second_step.push(Fact::FinishedBefore { earlier: first, later: second });
         }
         let headline = format!(
             "{} and {}, but fencing tokens must be unique and increasing",
             renderer.operation(first),
             renderer.operation(second)
         );
-        let sentences = vec![vec![Fact::Did(first)], later, vec![Fact::TokensFall { first, second }]];
+        let sentences = vec![vec![Fact::Did(first)], second_step, vec![Fact::TokensFall { first, second }]];
         return vec![Candidate { kind: AnomalyKind::TokenRegression, headline, sentences }];
     }
     Vec::new()
 }
 
-/// Returns whether no acquire can have been granted the released token before the release returned.
+/// Returns whether `release` successfully released a token that no acquire can have been granted before the
+/// release returned.
 pub(crate) fn is_never_granted(subject: &Subject<'_>, release: OperationId) -> bool {
     let Operation::ReleaseToken(released) = subject.record(release).operation else { return false };
     let may_grant = |id: OperationId| {

@@ -25,9 +25,9 @@ const MAX_DESCRIBED: usize = 50;
 
 /// Explains the violation of the weakest isolation level that the transactions do not satisfy.
 ///
-/// The subject does not record whether its keys may have any initial value. If they may, assuming a fixed
-/// initial value produces spurious garbage reads. So if the search finds a garbage read that is not the
-/// violation in `operations`, it is repeated with unknown initial values.
+/// The subject does not record whether the initial values of its keys are unknown. If they are, assuming a
+/// fixed initial value produces spurious garbage reads. So if the search finds a garbage read that is not the
+/// violation in `operations`, the search is repeated with unknown initial values.
 pub(super) fn explain_operations(
     subject: &Subject<'_>,
     operations: &[CounterexampleOperation],

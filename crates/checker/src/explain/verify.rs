@@ -53,7 +53,9 @@ impl Fact {
                 subject.includes(*at)
                     && subject.observed_value(*at) == Some(value)
                     && is_impossible(subject, *at, value, earlier)
-                    && still.is_none_or(|since| unchanged_value(subject, since, *at).is_some_and(|v| v != value))
+                    && still.is_none_or(|since| {
+                        unchanged_value(subject, since, *at).is_some_and(|unchanged| unchanged != value)
+                    })
             }
             Self::BackAndForth { value, middle, once } => {
                 is_flip_flop(value, middle.as_ref(), *once, earlier)
@@ -74,13 +76,15 @@ impl Fact {
             Self::LacksPiece { append, read } => is_missing_append(subject, *append, *read),
             Self::OnlyGrows => !subject.non_failed().any(|id| subject.may_overwrite(id)),
             Self::NotBeginning { first, second } => {
-                let (Some(a), Some(b)) = (subject.observed_value(*first), subject.observed_value(*second)) else {
+                let (Some(first_value), Some(second_value)) =
+                    (subject.observed_value(*first), subject.observed_value(*second))
+                else {
                     return false;
                 };
-                let (a, b) = (value_text(a), value_text(b));
+                let (first_text, second_text) = (value_text(first_value), value_text(second_value));
                 earlier.contains(&Self::OnlyGrows)
-                    && !b.starts_with(&a)
-                    && (subject.precedes(*first, *second) || !a.starts_with(&b))
+                    && !second_text.starts_with(&first_text)
+                    && (subject.precedes(*first, *second) || !first_text.starts_with(&second_text))
             }
             Self::NoCut { read } => appends::split_read(subject, *read) == appends::Split::Impossible,
             Self::OneCut { read, pieces: segments } => {
@@ -90,8 +94,10 @@ impl Fact {
                 same_set(appends, appends::appends_of(subject, suffix, *read))
                     && appends.len() < *count
                     && earlier.iter().any(|fact| {
-                        matches!(fact, Self::OneCut { read: r, pieces: segments }
-                            if r == read && segments.iter().skip(1).filter(|segment| *segment == suffix).count() == *count)
+                        matches!(fact, Self::OneCut { read: split_read, pieces: segments }
+                            if split_read == read
+                                && segments.iter().skip(1).filter(|segment| *segment == suffix).count()
+                                    == *count)
                     })
             }
             Self::Source { read, source, excluded } => cycle::source_holds(subject, *read, *source, excluded),

@@ -1,7 +1,7 @@
 //! Checks causal memory (CM), causal convergence (CCv), weak causal consistency (CC) and PRAM.
 //!
 //! ```text
-//! c1: w(x=1)    c2: r(x)→1, w(x=2)    c3: r(x)→2, r(x)→1     violated: c3 read 1 after its overwrite
+//! c1: w(x=1)    c2: r(x)→1, w(x=2)    c3: r(x)→2, r(x)→1     violated: c3 read 1 after it was overwritten
 //! ```
 //!
 //! If the reads-from relation is known, each causal level holds if and only if the history has none of its
@@ -9,8 +9,8 @@
 //! order: the transitive closure of process order and reads-from.
 //! - CC: a thin-air read; a cycle in CO; a read of the initial value that follows a write to the object in
 //!   CO; or a read of w with another write to the object between w and the read in CO.
-//! - CCv: the patterns of CC, and a cycle in the union of CO and CF, where w' CF w if some read of w's value
-//!   follows w' in CO.
+//! - CCv: the patterns of CC, and a cycle in the union of CO and the conflict relation CF, where w' CF w if
+//!   some read of w's value follows w' in CO.
 //! - CM: the patterns of CC, and a contradiction in some session's happened-before relation, which is CO
 //!   closed under the first rule of [`closure`](super::closure) for the reads of that session.
 //!
@@ -83,7 +83,7 @@ pub(super) fn check_pram(registers: &Registers, budget: &mut Budget<'_>) -> Leve
 }
 
 /// Searches for a bad pattern of CC. Returns `None` if there is none, and otherwise the result for all three
-/// causal levels.
+/// causal levels: violated, or undecided if the budget ran out.
 fn find_bad_pattern(
     registers: &Registers,
     order: &Closure<'_>,
@@ -108,8 +108,8 @@ fn find_bad_pattern(
                         Contradiction::InitialOverwritten { write: group.operations[0], read };
                     return Some(LevelResult::Violated(order.evidence(contradiction, RuleScope::None)));
                 }
-                // Testing the chain's last write is enough: if an earlier one follows `write`, so does the
-                // last.
+                // Testing the chain's last write is enough: if an earlier write of the chain follows `write`,
+                // so does the last.
                 Source::Write(write) if write != other && order.precedes(write, other) => {
                     let mut links = order.path(write, other);
                     links.extend(order.path(other, read));

@@ -4,18 +4,19 @@
 //! c1: w(1)    c2: r→1 w(2)    c3: r→2 r→1     w(1) before w(2); c3 saw 2 first, so w(2) before w(1): a cycle
 //! ```
 //!
-//! Starting from process order and reads-from, it adds the edges that every legal order must contain. A cycle
-//! is a violation. The causal levels, PRAM and sequential consistency use these rules for a read of the value
-//! of `w` and another write `w'` to the same object:
-//! - If `w'` precedes the read, it must have been overwritten, so it precedes `w` (Bouajjani, Enea, Guerraoui
-//!   and Hamza, POPL 2017; Wei et al., TPDS 2016).
+//! Starting from process order and reads-from, the closure adds the edges that every legal order must
+//! contain. A cycle is a violation. The causal levels, PRAM and sequential consistency use these rules for a
+//! read of the value of `w` and another write `w'` to the same object:
+//! - If `w'` precedes the read, `w` must have overwritten it, so `w'` precedes `w` (Bouajjani, Enea,
+//!   Guerraoui and Hamza, POPL 2017; Wei et al., TPDS 2016).
 //! - If `w'` follows `w`, it also follows the read (saturation: Zennou et al., CAV 2019). This rule is needed
 //!   only if the reads belong to several sessions.
 //!
 //! Operations are partitioned into chains (see [`process_order`](super::process_order)). The predecessors of
-//! an operation therefore form a vector clock with one entry per chain, and an edge joins two clocks. Only
-//! the last write to the object in each chain matters to a rule. Clocks only grow, so the computation
-//! terminates: typically after about n·k steps for n operations in k chains, and at worst after n²·k.
+//! an operation therefore form a vector clock with one entry per chain, and an edge merges the clock of its
+//! source into that of its target. Only the last write to the object in each chain matters to a rule. Clocks
+//! only grow, so the computation terminates: typically after about n·k steps for n operations in k chains,
+//! and at worst after n²·k.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -26,7 +27,8 @@ use crate::budget::POLL_INTERVAL;
 use crate::table::to_u32;
 use crate::{Budget, Limit};
 
-/// An outgoing edge and the reason for it. `to` is an index, but the reason refers to reads by ID.
+/// An outgoing edge and the reason for it. `to` is an index into [`Registers::ops`], whereas `reason` refers
+/// to reads by operation ID.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Edge {
     pub(super) to: u32,
@@ -317,7 +319,7 @@ impl<'r> Closure<'r> {
         }
         for group in &registers.writes[key] {
             let Some(other) = group.last_within(self.prefix(write, group.chain)) else { continue };
-            // The two can be equal only if an edge added above has closed a cycle.
+            // `other` can be `write` itself only if an edge added above has closed a cycle.
             if other != write {
                 registers.last_reads[other as usize]
                     .iter()
@@ -395,9 +397,9 @@ impl<'r> Closure<'r> {
                 in_degree[edge.to as usize] += 1;
             }
         }
-        let ready = |(index, _): (usize, &u32)| Reverse(to_u32(index));
+        let to_queue_entry = |(index, _): (usize, &u32)| Reverse(to_u32(index));
         let mut queue: BinaryHeap<Reverse<u32>> =
-            in_degree.iter().enumerate().filter(|(_, degree)| **degree == 0).map(ready).collect();
+            in_degree.iter().enumerate().filter(|(_, degree)| **degree == 0).map(to_queue_entry).collect();
         let mut ranks = vec![u32::MAX; self.registers.len()];
         let mut rank = 0;
         while let Some(Reverse(index)) = queue.pop() {

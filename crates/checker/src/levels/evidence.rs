@@ -4,8 +4,9 @@
 //! read of a value that was never written: c3 read x 7 @40-42 ms
 //! ```
 //!
-//! If a level holds, the evidence consists of orders that can be replayed. If it is violated, the evidence
-//! lists operations and the reason why each must precede the next.
+//! If a level holds, the evidence usually consists of orders that can be replayed. If it is violated, the
+//! evidence names the operations responsible, often with the reason why each must precede the next, or states
+//! that an exhaustive search found no order.
 
 use std::fmt;
 
@@ -64,7 +65,7 @@ pub struct View {
     /// The client.
     pub client: ClientId,
     /// The client's reads and the writes that must precede them. The remaining writes can follow in any order
-    /// that extends the one that the level requires.
+    /// that satisfies the level's ordering constraints.
     pub order: Vec<OperationId>,
 }
 
@@ -146,7 +147,8 @@ pub enum Evidence {
         /// The intervening writes.
         between: Vec<OperationId>,
     },
-    /// These operations have no linearization, because the zones of two values conflict.
+    /// A contradiction: these operations have no linearization, because two values of a register would each
+    /// have to precede the other.
     Clash(Vec<OperationId>),
     /// An exhaustive search found no valid order.
     NoOrder {
@@ -182,7 +184,8 @@ impl Evidence {
         EvidenceDisplay { evidence: self, history }
     }
 
-    /// Returns the distinct operations involved in a violation, in order of first mention.
+    /// Returns the distinct operations involved in a violation, in order of first mention. The list is empty
+    /// for [`NoOrder`](Self::NoOrder) and for evidence that a level holds.
     pub fn operations(&self) -> Vec<OperationId> {
         let mut operations: Vec<OperationId> = Vec::new();
         let mut add = |id: OperationId| {

@@ -6,9 +6,10 @@
 //! ```
 //!
 //! The definition is that of Golab, Li and Shah (PODC 2011, section 3). k = 1 is linearizability, which the
-//! zone test decides. Larger values of k need a search within the budget. Two rules keep it short:
+//! zone test in `delta` decides. Larger values of k need a search, which the budget limits. Two rules keep
+//! the search short:
 //! - k must exceed the number of writes that lie, in real time, entirely between a read and the write that it
-//!   observed. The search starts at this bound, which is already the minimum if the only anomaly is
+//!   observed. The search starts at this bound, which is often already the minimum if the only anomaly is
 //!   replication lag.
 //! - A write must not evict a value from the last k while a remaining read needs it. A branch is also pruned
 //!   if the writes that must precede such a read would evict the value.
@@ -42,10 +43,10 @@ pub(super) fn min_k(registers: &Registers, budget: &mut Budget<'_>) -> Staleness
     let mut orders = Vec::new();
     for (key, operations) in by_key.iter().enumerate() {
         let object = registers.keys[key];
-        let ids = |order: Vec<u32>| order.into_iter().map(|index| registers.id(index)).collect();
+        let to_ids = |order: Vec<u32>| order.into_iter().map(|index| registers.id(index)).collect();
         let clusters = build_clusters(registers, operations);
         let Some(conflict) = find_conflict(&clusters, 0) else {
-            orders.push((object, ids(linearize(&clusters, 0))));
+            orders.push((object, to_ids(linearize(&clusters, 0))));
             continue;
         };
         let mut reason = Evidence::Clash(witnesses(registers, &clusters, conflict));
@@ -60,7 +61,7 @@ pub(super) fn min_k(registers: &Registers, budget: &mut Budget<'_>) -> Staleness
             let window = usize::try_from(k).expect("k fits in a usize");
             match Search::new(registers, operations, &clusters, window).run(budget) {
                 SearchResult::Found(order) => {
-                    orders.push((object, ids(order)));
+                    orders.push((object, to_ids(order)));
                     break;
                 }
                 SearchResult::Exhausted { configurations } => {
@@ -90,8 +91,8 @@ pub(super) fn min_k(registers: &Registers, budget: &mut Budget<'_>) -> Staleness
     }
 }
 
-/// Returns the read with the most writes entirely between its write and itself, and the number of those
-/// writes.
+/// Returns the read that is separated from the write it observed by the most intervening writes, and the
+/// number of those writes. Returns `(None, 0)` if no write lies entirely between a read and its write.
 fn stalest_read(registers: &Registers, operations: &[u32], clusters: &[Cluster]) -> (Option<u32>, u64) {
     // Sweep over time. When a write returns, add its call time to a Fenwick tree, which counts the calls up
     // to a given time.
@@ -110,7 +111,7 @@ fn stalest_read(registers: &Registers, operations: &[u32], clusters: &[Cluster])
         .collect();
     returns.sort_unstable();
     let mut tree = vec![0_u32; calls.len() + 1];
-    let mut worst = (None, 0);
+    let mut stalest = (None, 0);
     let mut reads: Vec<(i64, u32, Option<u32>)> = clusters
         .iter()
         .flat_map(|cluster| cluster.reads.iter().map(|&read| (registers.op(read).call, read, cluster.write)))
@@ -140,11 +141,11 @@ fn stalest_read(registers: &Registers, operations: &[u32], clusters: &[Cluster])
             excluded += u64::from(tree[slot]);
             slot -= slot & slot.wrapping_neg();
         }
-        if total - excluded > worst.1 {
-            worst = (Some(read), total - excluded);
+        if total - excluded > stalest.1 {
+            stalest = (Some(read), total - excluded);
         }
     }
-    worst
+    stalest
 }
 
 fn staleness_evidence(registers: &Registers, operations: &[u32], read: Option<u32>) -> Evidence {
@@ -185,7 +186,7 @@ struct Search<'a> {
     by_return: Vec<u32>,
     /// The position of each operation in `by_return`.
     return_rank: SortedMap<u32, u32>,
-    /// The earliest return in each cluster.
+    /// The earliest return time among the operations of each cluster.
     earliest_return: Vec<i64>,
     /// The position of the first unplaced operation in `by_return`.
     first_unplaced: usize,
@@ -374,7 +375,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Returns the clusters whose write can be placed next. The one with the earliest return is last.
+    /// Returns the clusters whose write can be placed next. The cluster with the earliest return is last, so
+    /// that it is tried first.
     fn choices(&self) -> Vec<u32> {
         let evicted = self.written.len().checked_sub(self.k).map(|position| self.written[position]);
         if evicted.is_some_and(|cluster| !self.remaining_reads(cluster).is_empty()) {

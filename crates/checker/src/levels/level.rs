@@ -41,8 +41,8 @@ pub enum Level {
     Regular,
     /// Like regular, except that a read that overlaps a write may return any value (Lamport 1986).
     Safe,
-    /// Each read returns one of the last k writes in some order that respects real time. The level holds if k
-    /// = 1.
+    /// Each read returns one of the last k writes in some order that respects real time. The level holds if
+    /// `k = 1`.
     KAtomicity,
     /// The history is linearizable if every read starts Δ earlier. The level holds if Δ = 0 (Golab, Li and
     /// Shah 2011).
@@ -93,7 +93,8 @@ impl Level {
         }
     }
 
-    /// Returns the level's display name, including the abbreviation used in the literature.
+    /// Returns the level's display name, which for the causal levels includes the abbreviation used in the
+    /// literature.
     pub fn title(self) -> &'static str {
         match self {
             Self::Linearizable => "linearizable",
@@ -252,8 +253,8 @@ impl StalenessBound {
         }
     }
 
-    /// Returns the state of the level. It holds if the minimum equals `ideal`, which is the minimum for a
-    /// linearizable history.
+    /// Returns the state of the level. The level holds if the minimum equals `ideal`, which is the minimum
+    /// for a linearizable history.
     fn state(&self, ideal: u64) -> State {
         match self {
             Self::Least { value, .. } if *value == ideal => State::Holds,
@@ -321,8 +322,8 @@ impl LevelResults {
         }
     }
 
-    /// Returns the evidence for `level`. If k or Δ is larger than in a linearizable history, it shows why a
-    /// smaller value is insufficient.
+    /// Returns the evidence for `level`. If k is greater than 1 or Δ is greater than 0, the evidence shows
+    /// why a smaller value is insufficient.
     pub fn evidence(&self, level: Level) -> Option<&Evidence> {
         match level {
             Level::KAtomicity => self.k_atomicity.evidence(),

@@ -32,8 +32,9 @@
 //! at which its previous one returned. Two such operations are concurrent in real time, but ordered in
 //! process order.
 //!
-//! Failed operations are ignored. A write of unknown outcome is included if its value was read (and always
-//! for a safe register). It may take effect at any time after its call, or never.
+//! Failed operations are ignored. A write of unknown outcome may take effect at any time after its call, or
+//! never. The levels below sequential consistency ignore such a write unless its value was read, except for
+//! the safe level, which always considers it.
 //!
 //! Transactions have separate [isolation levels](crate::transactions::IsolationLevel).
 //!
@@ -160,8 +161,8 @@ fn linearizability_result(verdict: HistoryVerdict) -> LevelResult {
     }
 }
 
-/// Checks all levels that require the reads-from relation. The caller fills in `linearizable` and
-/// `sequential`.
+/// Checks all levels that require the reads-from relation. The `linearizable` and `sequential` fields of the
+/// result are placeholders, which the caller replaces.
 fn check_weaker_levels(
     registers: &Registers,
     budget: &mut Budget<'_>,

@@ -5,10 +5,10 @@
 //! c2:             r→1
 //! ```
 //!
-//! Each client is a session. Its successful operations form a chain in call order. An operation that is
-//! called at the same timestamp at which the previous one returned follows it, because a client has only one
-//! operation in progress. (In real time the two are concurrent, so such a history can be linearizable and
-//! still violate process order.)
+//! Each client is a session. Its successful operations form a chain in call order. An operation follows the
+//! previous one even if it is called at the timestamp at which that operation returned, because a client has
+//! only one operation in progress. (In real time the two are concurrent, so such a history can be
+//! linearizable and still violate process order.)
 //!
 //! An operation of unknown outcome follows everything that its client had completed, but precedes nothing:
 //! the client moved on, and the request may take effect later. Each such operation forms a separate chain.
@@ -91,10 +91,11 @@ impl Sessions {
     }
 }
 
-/// Maps each client that stands for a part of a split operation to the client that called the operation.
+/// Maps the synthetic client of each part of a split operation to the client that called the operation.
 ///
-/// The parts overlap in real time, so they have clients of their own: `c, take 2` for a dequeue of a drain,
-/// and `c, answer` for the response to a put that may have succeeded.
+/// Some recorded operations are split into several parts. The parts overlap in real time, so each has a
+/// separate client: `c, take 2` for one of the dequeues that make up a drain, and `c, answer` for the
+/// response to a put that may have succeeded.
 fn callers(history: &History) -> BTreeMap<ClientId, ClientId> {
     let clients: BTreeMap<&str, ClientId> = history.clients.iter().zip((0..).map(ClientId)).collect();
     let caller = |name: &str| {

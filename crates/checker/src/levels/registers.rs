@@ -3,11 +3,11 @@
 //! The levels below sequential consistency are defined here only if it is known which write each read
 //! observed. That requires that every object is a register that is only read and written, that no value is
 //! written to it twice, and that its initial value is never written. For any other history the result is *not
-//! defined*. That includes a history of another model that contains only reads.
+//! defined*. This applies to a history of a model other than a register even if it contains only reads.
 //!
 //! Failed operations and reads of unknown outcome are excluded. A write of unknown outcome is included if its
 //! value was read. Otherwise every valid order remains valid without it, so it is excluded too. Only the
-//! check of safe registers needs it; see [`Registers::first_unread_write_calls`].
+//! check of safe registers needs such an unread write; see [`Registers::first_unread_write_calls`].
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -167,7 +167,7 @@ impl Registers {
         }
         let index_of: SortedMap<OperationId, u32> = ids.iter().copied().zip(0..).collect();
         let sessions = Sessions::new(history, &ids);
-        let op = |(index, &id): (usize, &OperationId)| {
+        let to_op = |(index, &id): (usize, &OperationId)| {
             let record = history.record(id);
             let kind = match (&record.operation, &record.outcome) {
                 (Operation::Read, Outcome::Ok(Reply::Value(value)))
@@ -193,7 +193,7 @@ impl Registers {
                 },
             }
         };
-        let ops: Vec<Op> = ids.iter().enumerate().map(op).collect();
+        let ops: Vec<Op> = ids.iter().enumerate().map(to_op).collect();
         Ok(Self::build_indices(ops, keys, first_unread_write_calls, sessions))
     }
 

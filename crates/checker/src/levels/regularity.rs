@@ -12,9 +12,9 @@
 //! enough to find the latest call among the writes that returned before the read was called. The check takes
 //! O(n log n) time.
 //!
-//! A safe register may return any value to a read that overlaps a write, even a value that was never written.
-//! A write of unknown outcome may be in progress at any time after its call. It therefore overlaps every
-//! later read of its object, whether or not its value was ever read.
+//! In a safe register, a read that overlaps a write may return any value, even one that was never written. A
+//! write of unknown outcome may be in progress at any time after its call. It therefore overlaps every later
+//! read of its object, whether or not its value was ever read.
 
 use super::evidence::Evidence;
 use super::level::LevelResult;

@@ -9,18 +9,19 @@
 //! steps are tried in turn:
 //! 1. If the history is linearizable, the objects' linearizations are merged. Assign each operation the
 //!    latest call time up to and including it in its object's linearization. Sorting by that time, and
-//!    breaking ties by the linearizations and process order, gives a total order. This fails only if equal
-//!    timestamps let the linearizations contradict process order.
+//!    breaking ties by the linearizations and process order, gives a total order. The merge fails only if
+//!    equal timestamps let the linearizations contradict process order.
 //! 2. If reads-from is known, process order and reads-from are closed under both rules of
 //!    [`closure`](super::closure) (saturation: Zennou, Bouajjani, Enea and Erradi, CAV 2019). A cycle is a
 //!    violation. This step finds almost all violations.
 //! 3. A depth-first search runs within the budget. A configuration consists of each client's progress and
 //!    each object's state.
 //!
-//! The search takes some steps without branching. A legal observer does not change the state, so it can be
-//! moved to the front of any valid completion. The same is true of a write if no remaining operation must
-//! observe the object's current value, and the closure orders all other remaining writes to the object after
-//! it. The search backtracks when a remaining operation must observe a state that has become unreachable.
+//! The search takes some steps without branching. An observer (an operation that never changes the state)
+//! that is legal in the current state can be moved to the front of any valid completion. The same is true of
+//! a write if no remaining operation must observe the object's current value, and the closure orders all
+//! other remaining writes to the object after it. The search backtracks when a remaining operation must
+//! observe a state that has become unreachable.
 //!
 //! An operation of unknown outcome may be placed anywhere after the operations that its client had completed,
 //! or omitted.
@@ -148,7 +149,7 @@ struct SearchObject {
     /// For each state, the number of unplaced required operations that must observe it, and the number of
     /// unplaced operations that produce it.
     counts: BTreeMap<u32, (u32, u32)>,
-    /// Whether every mutator has a fixed resulting state.
+    /// Whether every mutator always results in the same state, regardless of the state that it is applied to.
     has_fixed_results: bool,
 }
 
@@ -161,6 +162,7 @@ impl SearchObject {
         }
     }
 
+    /// Returns the state that an operation of `class` would produce, without changing the current state.
     fn step(&mut self, class: u32) -> u32 {
         match &mut self.machine {
             Compiled::Register(machine) => machine.step(self.state, class),
@@ -185,11 +187,12 @@ impl SearchObject {
     }
 
     /// Returns the number of unplaced required operations that must observe `state`.
-    fn consumers(&self, state: u32) -> u32 {
+    fn consumer_count(&self, state: u32) -> u32 {
         self.counts.get(&state).map_or(0, |counts| counts.0)
     }
 
-    /// Returns whether an unplaced operation must observe `state`, but none can produce it.
+    /// Returns whether an unplaced operation must observe `state`, but none can produce it. Always returns
+    /// `false` unless `has_fixed_results` is set.
     fn lacks_producer(&self, state: u32) -> bool {
         self.has_fixed_results
             && self.counts.get(&state).is_some_and(|&(consumers, producers)| consumers > 0 && producers == 0)
@@ -285,11 +288,11 @@ impl<'a> Search<'a> {
                 if configurations.is_multiple_of(POLL_INTERVAL) && budget.stopped() {
                     return LevelResult::Undecided(Limit::Stopped);
                 }
-                // The machines keep every state that they reach. Adding up their sizes visits every object,
-                // so it is not done for each configuration.
+                // The machines keep every state that they reach, which counts towards the memory limit.
+                // Adding up their sizes visits every object, so it is not done for each configuration.
                 if configurations.is_multiple_of(64) {
-                    let states: usize = self.objects.iter().map(|object| object.machine().bytes()).sum();
-                    if bytes + states > budget.memory {
+                    let machine_bytes: usize = self.objects.iter().map(|object| object.machine().bytes()).sum();
+                    if bytes + machine_bytes > budget.memory {
                         return LevelResult::Undecided(Limit::Memory);
                     }
                 }
@@ -364,7 +367,7 @@ impl<'a> Search<'a> {
         let Some((registers, closure)) = self.closure else { return false };
         let object = &self.objects[op.object as usize];
         let key = registers.op(head).key as usize;
-        object.consumers(object.state) == 0
+        object.consumer_count(object.state) == 0
             && registers.writes[key].iter().all(|group| {
                 let placed = group.count_within(self.placed[group.chain as usize]);
                 let next = group.operations.get(placed);
@@ -372,7 +375,8 @@ impl<'a> Search<'a> {
             })
     }
 
-    /// Returns the mutators that can be placed next. The one with the earliest call is last.
+    /// Returns the mutators that can be placed next. The one with the earliest call is last, so that it is
+    /// tried first.
     fn choices(&mut self) -> Vec<u32> {
         let mut choices: Vec<u32> =
             self.heads().filter(|&head| !self.ops[head as usize].is_observer).collect();
@@ -384,7 +388,8 @@ impl<'a> Search<'a> {
         choices
     }
 
-    /// Places a legal operation. Returns `false` if this makes another operation impossible to place.
+    /// Places a legal operation. Returns `false` if a remaining required operation must observe a state that
+    /// this has made unreachable.
     fn place(&mut self, index: u32) -> bool {
         let op = self.ops[index as usize];
         let object = &mut self.objects[op.object as usize];

@@ -9,10 +9,11 @@
 //! return a version older than any visible write. That order always starts with the initial value and
 //! preserves the order of each client's writes.
 //! - *Read your writes*: the session's earlier writes are visible.
-//! - *Monotonic reads*: the writes that it read earlier are visible.
-//! - *Monotonic writes*: if it has read a write, the writer's earlier writes are visible.
-//! - *Writes follow reads*: if it has read a write, the writes that the writer had read before are visible,
-//!   and so on transitively. The version order also puts a write after those that its writer had read.
+//! - *Monotonic reads*: the writes that the session read earlier are visible.
+//! - *Monotonic writes*: if the session has read a write, the writer's earlier writes are visible.
+//! - *Writes follow reads*: if the session has read a write, the writes that the writer had read before are
+//!   visible, and so on transitively. The version order also puts a write after those that its writer had
+//!   read.
 //! - *All four*: every write in the read's causal past is visible. The version order extends the causal
 //!   order.
 //!
@@ -225,7 +226,8 @@ fn read_sequences(
                     }
                 }
             } else {
-                // The last write of the chain implies the earlier ones.
+                // The chain's last visible write is enough, because the version order puts the chain's
+                // earlier writes before it.
                 new_ops = &new_ops[new_ops.len().saturating_sub(1)..];
                 visible.extend(new_ops.iter().map(|&write| (write, via)));
             }
@@ -286,7 +288,7 @@ impl VersionGraph {
             }
             if guarantee == Guarantee::WritesFollowReads {
                 // Skip the reads that precede the client's previous write, whose edges are already implied.
-                let before: SortedSet<u32> = registers.reads[key]
+                let sources: SortedSet<u32> = registers.reads[key]
                     .iter()
                     .flat_map(|group| {
                         let implied =
@@ -299,8 +301,8 @@ impl VersionGraph {
                         _ => None,
                     })
                     .collect();
-                for before in before {
-                    graph.add_edge(before, write, LinkReason::Causal);
+                for source in sources {
+                    graph.add_edge(source, write, LinkReason::Causal);
                 }
             }
         }
@@ -355,11 +357,11 @@ impl VersionGraph {
             }
         }
         let mut order = Vec::new();
-        // In reverse topological order.
+        // `kosaraju_scc` returns the components in reverse topological order.
         for component in kosaraju_scc(&graph) {
-            let mut in_component = component.iter().filter(|node| node.index() < version_count);
-            let Some(&version) = in_component.next() else { continue };
-            if in_component.next().is_some() {
+            let mut component_versions = component.iter().filter(|node| node.index() < version_count);
+            let Some(&version) = component_versions.next() else { continue };
+            if component_versions.next().is_some() {
                 return Err(self.find_cycle(registers, &graph, &component, version));
             }
             if version.index() > 0 {

@@ -20,8 +20,8 @@ pub(crate) enum Compiled {
 
 /// Returns the machine and the operations of a subhistory.
 ///
-/// Omits operations that neither change nor constrain the state: reads of unknown outcome, and
-/// compare-and-sets of unknown outcome whose expected and new values are equal.
+/// Omits observers of unknown outcome, because they neither change nor constrain the state. Examples are a
+/// read, and a compare-and-set whose expected and new values are equal.
 pub(crate) fn compile(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperation>) {
     match subhistory.model {
         Model::Register | Model::CasRegister | Model::Mutex => compile_register(subhistory),
@@ -39,8 +39,8 @@ pub(crate) fn compile(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperat
     }
 }
 
-/// Returns whether all operations concern the same set element. The set is then a register with the values
-/// *absent* and *present*.
+/// Returns whether all operations add, remove or look up the same set element. The set is then a register
+/// with the values *absent* and *present*.
 fn is_single_element(subhistory: &Subhistory<'_>) -> bool {
     let element = |&id: &_| match &subhistory.history.record(id).operation {
         Operation::Add(element) | Operation::Remove(element) | Operation::Contains(element) => Some(element),
@@ -121,7 +121,7 @@ pub(crate) fn compile_object(subhistory: &Subhistory<'_>) -> (GenericMachine<Obj
     (machine, operations)
 }
 
-/// Pairs each operation's interval with its class, skipping operations that have no class.
+/// Pairs each operation's interval with its class, skipping operations for which `classify` returns `None`.
 fn timed_operations<'h>(
     subhistory: &Subhistory<'h>,
     mut classify: impl FnMut(&'h Operation, Option<&'h Reply>) -> Option<u32>,

@@ -1,7 +1,7 @@
 //! Runs any specification as a machine by interning its states and caching its transitions.
 //!
-//! This is the slowest machine, because it provides none of the [`Machine`] hints. It is used for queues,
-//! counters and custom specifications.
+//! This is the slowest machine, because it provides none of the [`Machine`] hints. It is used for custom
+//! specifications and for built-in models without a specialized machine, such as queues and counters.
 
 use std::rc::Rc;
 
@@ -35,7 +35,9 @@ impl<S: Specification> GenericMachine<S> {
         }
     }
 
-    /// Interns a state. Returns `None` if it is new and the memory limit has been reached.
+    /// Interns a state. Returns `None` if it is new and the table of states cannot grow within the memory
+    /// limit. If only the state's own heap memory exceeds the limit, the state is interned and `memory` is
+    /// marked as exhausted.
     fn try_intern(&mut self, state: S::State) -> Option<u32> {
         if !self.states.reserve_one(&self.memory) {
             return self.states.find(&state);

@@ -1,7 +1,8 @@
-//! The machine for registers, locks and keys without appends. Each state is one value.
+//! The machine for registers, mutexes, keys without appends and sets with a single element. Each state is one
+//! value.
 //!
-//! A lock is a register with the values *free* and *held*. An acquire is a compare-and-set from free to held,
-//! and a release is the reverse.
+//! A mutex is a register with the values *free* and *held*. An acquire is a compare-and-set from free to
+//! held, and a release is the reverse.
 
 use super::{ILLEGAL, Machine};
 use crate::table::{Interner, to_u32};

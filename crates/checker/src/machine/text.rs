@@ -1,4 +1,5 @@
-//! The machine for keys with appends. Each string is stored as a parent string and a suffix.
+//! The machine for keys with appends, and for lists encoded as strings. Each string is stored as a parent
+//! string and a suffix.
 //!
 //! ```text
 //! append "a", append "b", append "c"      texts  0 = "a", 1 = 0 + "b", 2 = 1 + "c"
@@ -54,7 +55,7 @@ pub(crate) struct TextMachine {
     nodes: Vec<Node>,
     table: IndexTable,
     transitions: PairMap,
-    /// Caches whether a state is a prefix of a string: maps (state, string) to 1 or 0.
+    /// Caches `is_prefix`: maps a pair of states to 1 if the first is a prefix of the second, or else to 0.
     prefix_cache: PairMap,
     text_bytes: usize,
     /// Whether the initial value or a written value cannot be appended to.
@@ -105,7 +106,8 @@ impl TextMachine {
         &self.classes
     }
 
-    /// Returns the string of a state that is stored in one piece, as operation arguments and results are.
+    /// Returns the string of a state, or `None` if the state is not a string that is stored in one piece.
+    /// Strings that operations read or write are always stored in one piece.
     pub(crate) fn text_of(&self, state: u32) -> Option<&str> {
         match &self.nodes[state as usize] {
             Node::Text { parent: ILLEGAL, suffix, .. } => Some(suffix),
@@ -242,13 +244,14 @@ impl TextMachine {
     }
 }
 
-/// Compares two strings of equal length from back to front.
+/// Returns whether two strings of the same length are equal, comparing from back to front. Each is given as a
+/// parent and a suffix.
 fn same_text(nodes: &[Node], first: (u32, &Arc<str>), second: (u32, &Arc<str>)) -> bool {
-    let (mut a, mut b) = (first, second);
-    let (mut left, mut right) = (a.1.as_bytes(), b.1.as_bytes());
+    let (mut left_node, mut right_node) = (first, second);
+    let (mut left, mut right) = (left_node.1.as_bytes(), right_node.1.as_bytes());
     loop {
         // With the same parent and equally long remainders, only the remainders can differ.
-        if a.0 == b.0 && left.len() == right.len() {
+        if left_node.0 == right_node.0 && left.len() == right.len() {
             return left == right;
         }
         let common = left.len().min(right.len());
@@ -258,12 +261,12 @@ fn same_text(nodes: &[Node], first: (u32, &Arc<str>), second: (u32, &Arc<str>)) 
             return false;
         }
         (left, right) = (left_head, right_head);
-        for (side, rest) in [(&mut a, &mut left), (&mut b, &mut right)] {
-            while rest.is_empty() && side.0 != ILLEGAL {
-                let Node::Text { parent, suffix, .. } = &nodes[side.0 as usize] else {
+        for (current, rest) in [(&mut left_node, &mut left), (&mut right_node, &mut right)] {
+            while rest.is_empty() && current.0 != ILLEGAL {
+                let Node::Text { parent, suffix, .. } = &nodes[current.0 as usize] else {
                     unreachable!("the parent of a string is a string");
                 };
-                *side = (*parent, suffix);
+                *current = (*parent, suffix);
                 *rest = suffix.as_bytes();
             }
         }

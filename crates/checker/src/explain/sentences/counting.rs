@@ -148,8 +148,8 @@ fn describe_lock_violation(renderer: &Renderer<'_>, interval: Interval, definite
     let needed = group.len() - usize::from(!since_start);
     let (singular, plural) = if acquires { ("a release", "releases") } else { ("an acquire", "acquires") };
     let count = if needed == 1 { singular.to_owned() } else { format!("{needed} {plural}") };
-    let lead = if since_start { "The lock is initially free, and acquires" } else { "Acquires" };
-    format!("{lead} and releases must alternate, so that interval would have to contain {count}.")
+    let opening = if since_start { "The lock is initially free, and acquires" } else { "Acquires" };
+    format!("{opening} and releases must alternate, so that interval would have to contain {count}.")
 }
 
 /// Lists the possible changes: `Only op2 could have increased n between op1 and op3, by 3 in total.`
@@ -206,8 +206,8 @@ fn describe_register_violation(
     )
 }
 
-/// States the bound at the start of the interval, the definite changes since then, and the contradiction at
-/// its end.
+/// States the definite changes during the interval and the contradiction at its end. For a collection, first
+/// states the bound at the start of the interval.
 fn describe_out_of_range(
     renderer: &Renderer<'_>,
     quantity: &Quantity,
@@ -268,7 +268,8 @@ fn describe_out_of_range(
     format!("{start}{changes}{end}")
 }
 
-/// States the number of copies at the start of the interval, unless it is obvious.
+/// States the bound on the number of copies at the start of the interval. Returns an empty string if the
+/// bound is trivial.
 fn describe_initial_copies(
     renderer: &Renderer<'_>,
     element: Option<&Value>,

@@ -13,21 +13,21 @@ impl SuccessionFact {
     pub(crate) fn describe(&self, renderer: &Renderer<'_>) -> String {
         match self {
             Self::CannotFollow { first, second, lack: transition } => {
-                let (a, b) = (renderer.point(*first), renderer.label(*second));
+                let (first_label, second_label) = (renderer.point(*first), renderer.label(*second));
                 let is_ordered = precedes(renderer.subject, *first, *second);
-                let at = first.map_or_else(|| "initially".to_owned(), |_| format!("after {a}"));
-                let between = first.map_or_else(|| format!("before {b}"), |_| format!("between {a} and {b}"));
-                let premise = describe_transition(renderer, transition, [&between, &b, &at], is_ordered);
+                let at = first.map_or_else(|| "initially".to_owned(), |_| format!("after {first_label}"));
+                let between = first.map_or_else(|| format!("before {second_label}"), |_| format!("between {first_label} and {second_label}"));
+                let premise = describe_transition(renderer, transition, [&between, &second_label, &at], is_ordered);
                 let suppose =
-                    if is_ordered { String::new() } else { format!("Suppose that {a} precedes {b}. ") };
+                    if is_ordered { String::new() } else { format!("Suppose that {first_label} precedes {second_label}. ") };
                 format!("{suppose}{premise}. But {}.", describe_observation(renderer, *second))
             }
             Self::NeitherFirst { one: first, other: second } => {
-                let (a, b) = (renderer.point(*first), renderer.label(*second));
+                let (first_label, second_label) = (renderer.point(*first), renderer.label(*second));
                 if precedes(renderer.subject, *first, *second) {
-                    format!("So {b} cannot be linearized.")
+                    format!("So {second_label} cannot be linearized.")
                 } else {
-                    format!("So {a} and {b} cannot be linearized in either order.")
+                    format!("So {first_label} and {second_label} cannot be linearized in either order.")
                 }
             }
         }

@@ -5,7 +5,7 @@ use anachron_vocabulary::OperationId;
 use crate::explain::render::Renderer;
 use crate::explain::subject::token;
 
-/// Returns the sentence for a token regression (`Fact::TokensFall`).
+/// Returns the sentence for a token that decreased or was used twice (`Fact::TokensFall`).
 pub(crate) fn describe_regression(
     renderer: &Renderer<'_>,
     first: OperationId,

@@ -8,8 +8,8 @@ use crate::transactions::{
     Axioms, IsolationLevel, ReadAnomaly, elements, find_internal_contradiction, read_values, steps, writes,
 };
 
-/// The maximum number of edges in a one-line summary. For a longer cycle, the summary mentions only the
-/// anti-dependencies, if there are any.
+/// The maximum number of dependencies, and separately of real-time edges, in a one-line summary. If a cycle
+/// is longer than this and has anti-dependencies, the summary mentions only those.
 const MAX_SUMMARIZED: usize = 5;
 
 /// Returns the guarantee of `level` that a forbidden cycle violates.
