@@ -43,7 +43,7 @@ pub enum Model {
     Multiset,
     /// An integer with read and increment.
     Counter,
-    /// An append-only list, which reads return in full.
+    /// An append-only list. A read returns the entire list.
     List,
     /// A priority queue that removes its smallest element first.
     PriorityQueue,

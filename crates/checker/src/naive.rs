@@ -16,8 +16,9 @@
 //! operation returned before its call, and if the specification allows its result in the current state. The
 //! search succeeds once it has placed every successful operation, and fails once it has tried every choice.
 //!
-//! Different orders of the same operations often reach the same state. The search remembers these
-//! configurations and explores each only once (Lowe 2017). It still takes exponential time in the worst case.
+//! Different orders of the same operations often reach the same state. The search remembers each
+//! *configuration*, the set of placed operations together with the state, and explores it only once (Lowe
+//! 2017). It still takes exponential time in the worst case.
 //!
 //! The rest of the crate computes the same verdicts faster, and is tested against this module. Continue with:
 //! - `subhistory`, which splits a history into independent objects;
@@ -32,8 +33,8 @@ use anachron_vocabulary::{OperationId, Outcome};
 
 use crate::{CheckOptions, Specification};
 
-/// Returns a linearization of a history of one object, or `None` if there is none. It may omit operations of
-/// unknown outcome.
+/// Returns a linearization of a history of one object, or `None` if there is none. The linearization omits
+/// failed operations, and may omit operations of unknown outcome.
 ///
 /// # Panics
 /// Panics if more than 64 operations may have taken effect, because sets of operations are stored as bit masks.

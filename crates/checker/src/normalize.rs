@@ -54,13 +54,14 @@ pub fn normalize(history: &mut History, model: Model) -> bool {
     }
 }
 
+/// Applies `rewrite` to every record. Returns whether it changed any.
 fn rewrite_each(history: &mut History, mut rewrite: impl FnMut(&mut Record) -> bool) -> bool {
     let changed = history.records.iter_mut().filter_map(|record| rewrite(record).then_some(())).count();
     changed > 0
 }
 
-/// Returns whether each write adds an element to a collection that reads return in full, as in Jepsen's
-/// causal-reverse workload.
+/// Returns whether each write adds an element to a collection and each read returns the entire collection, as
+/// in Jepsen's causal-reverse workload.
 ///
 /// This holds if the history has only reads and writes, no write is of a list, every read returns a list or
 /// `null`, and some read returns an element that was written. A register could not explain any of those
@@ -95,8 +96,9 @@ fn rewrite_writes(history: &mut History, insert: fn(Value) -> Operation) -> bool
     })
 }
 
-/// Returns the model that a deque behaves as, if all elements are inserted at one end and all are removed at
-/// one end.
+/// Returns whether a deque is used as a stack (all operations at the same end) or as a queue (all pushes at
+/// one end, all pops and peeks at the other). Returns `None` for any other history, including one that only
+/// pushes or never pushes.
 pub fn queue_or_stack(history: &History) -> Option<Model> {
     let (mut insert_end, mut remove_end) = (None, None);
     for record in &history.records {
@@ -183,7 +185,8 @@ fn normalize_locks(history: &mut History, model: Model) -> bool {
 }
 
 /// Merges operations on single registers, which use the register's name as their key, into the object that
-/// the multi-register operations act on.
+/// the multi-register operations act on. `rewrite` is applied to the merged and the multi-register
+/// operations alike. Returns whether anything changed.
 fn merge_registers(history: &mut History, rewrite: fn(&mut Record, &str) -> bool) -> bool {
     let is_multi = |record: &&Record| {
         matches!(
@@ -231,7 +234,7 @@ mod tests {
     use super::*;
     use crate::{CheckOptions, VerdictKind, check};
 
-    /// Builds a sequential history with one operation per line.
+    /// Builds a sequential history. Each line holds the JSON fields of one operation, without its timestamps.
     fn history(lines: &[&str]) -> History {
         let line = |(number, line): (usize, &&str)| {
             format!("{{{line},\"call\":{},\"return\":{}}}\n", 2 * number, 2 * number + 1)

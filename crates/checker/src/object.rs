@@ -32,12 +32,12 @@ use crate::{Model, Specification};
 /// The state of an object.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum ObjectState {
-    /// The value of a register or key, the current leader, or the holder of an owned lock. The last two are
-    /// `null` if there is none.
+    /// The value of a register or key, the current leader, or the holder of an owned lock. It is `null` if
+    /// there is no leader or holder.
     Holds(Value),
-    /// A free lock.
+    /// A free mutex or reentrant lock.
     Free,
-    /// A held lock.
+    /// A held mutex.
     Held,
     /// A lock with fencing tokens.
     Fenced(Grant),
@@ -221,7 +221,7 @@ fn initial_count(initial: &Value) -> i64 {
     if let Value::Integer(number) = initial { *number } else { 0 }
 }
 
-/// Returns the elements of a list value. Null counts as an empty list.
+/// Returns the elements of a list, or `None` if the value is not a list. `null` counts as an empty list.
 pub(crate) fn elements(value: &Value) -> Option<Vec<Value>> {
     match value {
         Value::Null => Some(Vec::new()),

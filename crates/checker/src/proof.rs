@@ -33,7 +33,8 @@
 //! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leadership |
 //! | `transactions` | The included transactions' reads of each other's writes allow no serial order | Transactions |
 //!
-//! For the first two rules, `search` then confirms that the counterexample has no linearization.
+//! The `unobserved` and `elements` rules only justify the omissions. After them, `search` confirms that the
+//! counterexample has no linearization.
 
 mod certificate;
 mod counting;
@@ -247,7 +248,8 @@ impl<'h> Verifier<'h> {
     }
 }
 
-/// Returns the options for replaying a linearization from the initial value that a certificate chose.
+/// Returns the options for replaying a linearization from the initial value that a certificate chose, or
+/// [`Flaw::InvalidInitial`] if the model does not allow that value.
 pub(crate) fn with_chosen_initial(options: &CheckOptions, initial: &Value) -> Result<CheckOptions, Flaw> {
     // Zero permits would remove a semaphore's upper limit.
     if options.model == Model::Semaphore && !matches!(initial, Value::Integer(1..)) {
@@ -339,7 +341,7 @@ fn replay_linearization(
         }
     }
     // No operation may follow one that was called after it returned. It suffices to compare each operation
-    // with the predecessor that was called last.
+    // with whichever earlier operation in the order has the latest call time.
     let mut latest: Option<OperationId> = None;
     for &id in order {
         let record = object.record(id);
@@ -406,7 +408,8 @@ pub(crate) fn verify_with_effort(
         Start::Any if stale_value::is_violation(object, options, operations) => Ok(()),
         Start::Any if double_grant::is_violation(object, options, operations) => Ok(()),
         Start::Any => by_counting,
-        // The general search below starts every key at `options.initial`, so its failure proves nothing here.
+        // The general search below starts every key at `options.initial`. If it finds no linearization, that
+        // proves nothing about other initial values, so it cannot be a fallback here.
         Start::Initial if options.model == Model::Transactions && options.any_initial => {
             TransactionVerifier::new(object, options, operations).verify(operations, effort)
         }
@@ -451,7 +454,7 @@ fn has_allowed_form(object: &ObjectRecords<'_>, model: Model, entry: Counterexam
 }
 
 /// Verifies that the omitted operations are irrelevant. For a collection, returns the elements to which full
-/// reads are restricted.
+/// reads are restricted. Returns `Ok(None)` if reads are not restricted.
 fn verify_omissions(
     object: &ObjectRecords<'_>,
     options: &CheckOptions,

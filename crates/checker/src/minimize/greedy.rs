@@ -9,8 +9,8 @@
 //! instead, which is faster for large register counterexamples and is the only option for custom
 //! specifications.
 //!
-//! The result is *locally minimal*: no operation can be removed or weakened to an unknown outcome. The number
-//! of tests is at most quadratic in the number of operations.
+//! Unless the budget runs out, the result is *locally minimal*: no operation can be removed or weakened to an
+//! unknown outcome. The number of tests is at most quadratic in the number of operations.
 
 use anachron_vocabulary::OperationId;
 
@@ -30,8 +30,8 @@ pub(super) trait CandidateTester {
     /// Returns an operation's call time.
     fn call_time(&self, id: OperationId) -> i64;
 
-    /// Returns whether the operation may have changed the object. Weakening an observer is pointless, because
-    /// it then constrains nothing.
+    /// Returns whether the operation may have changed the object. Weakening a read-only operation is
+    /// pointless, because it then constrains nothing.
     fn is_mutator(&self, id: OperationId) -> bool;
 
     /// Returns whether a counterexample must include every mutation since the start. If so, the latest
@@ -41,6 +41,7 @@ pub(super) trait CandidateTester {
     }
 }
 
+/// An attempt to remove or weaken one operation. Returns whether it changed the counterexample.
 type Step<T> = fn(&mut T, &mut Counterexample, CounterexampleOperation) -> bool;
 
 /// Reduces a counterexample until it is locally minimal or the budget is exhausted.
@@ -157,8 +158,9 @@ fn try_weaken(
     try_replace(tester, current, candidate)
 }
 
-/// Rebuilds the counterexample from its required operations and their dependencies, if that makes it smaller.
-/// This removes operations of unknown outcome that are needed only by each other.
+/// Drops all operations of unknown outcome, then adds back those that the tester reports as missing. Keeps
+/// the result, and returns `true`, if it is valid and smaller. This removes operations of unknown outcome
+/// that are needed only by each other.
 fn try_rebuild(tester: &mut impl CandidateTester, current: &mut Counterexample) -> bool {
     let mut candidate = current.clone();
     candidate.operations.retain(|entry| entry.kept != OperationForm::AsUnknown);

@@ -50,7 +50,7 @@ impl Window {
     }
 }
 
-/// Returns the smallest counterexample for a lock, ignoring any tokens.
+/// Returns the smallest counterexample for a lock, if there is one. Fencing tokens are ignored.
 pub(crate) fn find_counterexample(subhistory: &Subhistory<'_>) -> Option<Counterexample> {
     let operations = subhistory.ids.iter().map(|&id| {
         let record = subhistory.history.record(id);
@@ -120,7 +120,7 @@ fn by_return(operations: &[TimedOperation]) -> Vec<(i64, &TimedOperation)> {
 /// Sweeps the start time backwards. For every possible end, a segment tree holds the number of `excess`
 /// operations in the window minus the number of `opposite` operations called by that end. An `excess`
 /// operation called at the start counts for every end at or after its return. An `opposite` operation that
-/// returned before the start counts for none.
+/// returned before the start is outside the window, which the search allows for by lowering its threshold.
 fn smallest_window(excess: &[(i64, &TimedOperation)], opposite: &[TimedOperation]) -> Option<Window> {
     let mut calls: Vec<i64> = opposite.iter().map(|op| op.call).collect();
     calls.sort_unstable();

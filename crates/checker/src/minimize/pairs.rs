@@ -1,8 +1,8 @@
 //! Finds counterexamples of two operations that are close in time.
 //!
 //! ```text
-//! w(1), w(2), … and a minute later   r→2, r→1      the two reads suffice
-//! acquire by A, acquire by B                       so do these, if A did not release in between
+//! w(1), w(2), … and a minute later   r→2, r→1      the two reads are a counterexample
+//! acquire by A, acquire by B                       a counterexample if A did not release in between
 //! ```
 //!
 //! A register's counterexample usually includes the write of the stale value and the write that replaced it.
@@ -23,7 +23,8 @@ const MIN_DURATION_RATIO: i64 = 10;
 /// The number of earlier operations to try, latest first.
 const MAX_CANDIDATES: usize = 8;
 
-/// Returns a two-operation counterexample that spans much less time than `original`, if there is one.
+/// Looks for a two-operation counterexample for a register that spans much less time than `original`: the
+/// read that ends `original`, and an earlier operation that wrote or read a different value.
 pub(crate) fn find_stale_read(
     subhistory: &Subhistory<'_>,
     original: &Counterexample,
@@ -57,7 +58,7 @@ pub(crate) fn find_stale_read(
         .find(|candidate| proposer.accepts(candidate))
 }
 
-/// Returns a counterexample of two grants of a lock with owners: the one that returned at `time` and an
+/// Looks for a counterexample of two grants of a lock with owners: the one that returned at `time` and an
 /// earlier one.
 pub(crate) fn find_double_grant(
     subhistory: &Subhistory<'_>,
@@ -106,7 +107,7 @@ fn read_value(record: &Record) -> Option<&Value> {
     }
 }
 
-/// Returns whether the register definitely held a value other than `value` after the operation.
+/// Returns whether the operation is a successful write or read of a value other than `value`.
 fn implies_other_value(record: &Record, value: &Value) -> bool {
     match &record.operation {
         Operation::Write(written) => record.outcome == Outcome::Ok(Reply::Done) && written != value,

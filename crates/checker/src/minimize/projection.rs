@@ -14,7 +14,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 use super::proposals::{self, Proposer, element_of};
 use crate::{Budget, CheckOptions, Counterexample, Model, Subhistory, Verdict, partition};
 
-/// The configuration budget for checking one projection.
+/// The maximum number of search configurations to visit when checking one projection.
 const PROJECTION_BUDGET: u64 = 3_000;
 /// The number of successively smaller counterexamples after which the search stops.
 const MAX_IMPROVEMENTS: usize = 4;
@@ -52,7 +52,8 @@ fn is_unknown_removal(record: &Record) -> bool {
 }
 
 impl Projection {
-    /// Projects onto the given operations, restricting their results to `elements`.
+    /// Projects onto the given operations. Any list that they return, and the initial value if it is a list,
+    /// is restricted to `elements`.
     fn new(subhistory: &Subhistory<'_>, mut ids: Vec<OperationId>, elements: &SortedSet<&Value>) -> Self {
         ids.sort_unstable();
         ids.dedup();
@@ -99,7 +100,7 @@ impl Projection {
     }
 
     /// Reduces a counterexample within the projection. The argument and the result use the original history's
-    /// IDs.
+    /// IDs. Returns `None` if the verifier rejects `candidate` for the projection.
     pub(super) fn reduce(
         &self,
         candidate: &Counterexample,
@@ -273,7 +274,7 @@ pub(super) fn find_for_two_elements(
             break;
         }
         let Some(element) = element_of(access) else { continue };
-        // Pair it with elements that are definitely present when the operation takes effect.
+        // Pair this element with each element that is definitely present when `access` takes effect.
         let is_present = |ids: &[OperationId]| {
             let inserts = ids
                 .iter()

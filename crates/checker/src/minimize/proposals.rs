@@ -22,7 +22,7 @@ use crate::{
 
 /// The verifier's work limit per candidate, in configurations times operations.
 const MAX_EFFORT: usize = 400_000;
-/// The maximum number of candidates.
+/// The number of candidates after which a [`Proposer`] stops growing and reducing counterexamples.
 const MAX_PROPOSALS: usize = 1_500;
 /// The largest known counterexample that is used directly as the starting point.
 const MAX_STARTING_SIZE: usize = 40;
@@ -83,7 +83,7 @@ pub(crate) fn scan_for_counterexample(
 }
 
 /// Returns a minimized counterexample, given operations that are known to have no linearization. Adds their
-/// dependencies first.
+/// dependencies first, and returns `None` if that does not give a counterexample that the verifier accepts.
 pub(crate) fn minimize_operations(
     subhistory: &Subhistory<'_>,
     operations: &[OperationId],
@@ -95,6 +95,9 @@ pub(crate) fn minimize_operations(
 
 /// Extends a counterexample found in a portion of the history to one that is valid for the entire subhistory,
 /// by adding the operations that the verifier requires. `form` selects the form of each added operation.
+///
+/// A candidate that is too large to verify is returned unverified. Returns `None` if the verifier rejects the
+/// candidate for another reason, too many operations are missing, or the check is stopped.
 pub(crate) fn extend_to_subhistory(
     subhistory: &Subhistory<'_>,
     mut candidate: Counterexample,
@@ -107,7 +110,7 @@ pub(crate) fn extend_to_subhistory(
         match proposer.verify(&candidate) {
             Ok(()) if candidate.operations.len() == original_len => return Some(candidate),
             Ok(()) => return Some(proposer.reduce(candidate)),
-            // The candidate was already too large to verify.
+            // The candidate is too large to verify.
             Err(Flaw::TooBig) => return Some(candidate),
             Err(Flaw::Needed(id))
                 if candidate.operations.len() < original_len + MAX_WINDOW && !proposer.is_stopped() =>
@@ -160,8 +163,10 @@ pub(crate) fn find_smaller(
     }
 }
 
-/// Like `find_smaller`, but uses only the verifier. Unless `thorough` is set, skips projections and window
-/// growth for large counterexamples.
+/// Looks for a smaller counterexample by proposing candidates to the verifier.
+///
+/// If `known` is small and valid, it is reduced directly. Otherwise the scans are tried and then, if
+/// `thorough` is set, projections onto two elements and a growing window.
 fn find_by_proposals(
     subhistory: &Subhistory<'_>,
     known: &Counterexample,
@@ -292,8 +297,8 @@ impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {
         None
     }
 
-    /// Extends a window with the operations that the verifier requires. Returns `None` if the result is
-    /// linearizable or too large.
+    /// Extends a window with the operations that the verifier requires. Returns `None` if the result is not a
+    /// valid counterexample or is too large, or if the budget is exhausted.
     fn with_dependencies(&mut self, window: &[OperationId]) -> Option<Counterexample> {
         let mut included: SortedSet<OperationId> = window.iter().copied().collect();
         let mut candidate = Counterexample::default();

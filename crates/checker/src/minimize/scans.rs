@@ -20,7 +20,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 use super::proposals::element_of;
 use crate::{Budget, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory};
 
-/// The number of earlier observations that each observation is compared with.
+/// The number of earlier observations that each observation of a counter is compared with.
 const LOOKBACK: usize = 8;
 /// The maximum number of candidates passed to the verifier.
 const MAX_CANDIDATES: usize = 8;
@@ -56,7 +56,8 @@ fn return_time(record: &Record) -> i64 {
     record.returned().map_or(i64::MAX, |end| end.0)
 }
 
-/// Finds pairs of operations whose fencing tokens are not in ascending order.
+/// Finds two grants or two releases with the same fencing token, and pairs of operations whose real-time
+/// order contradicts their tokens.
 fn scan_tokens(subhistory: &Subhistory<'_>) -> Vec<Counterexample> {
     let mut ranked: Vec<((i64, bool), OperationId, &Record)> = records(subhistory)
         .filter_map(|(id, record)| match (&record.operation, &record.outcome) {
@@ -77,7 +78,8 @@ fn scan_tokens(subhistory: &Subhistory<'_>) -> Vec<Counterexample> {
         .take(MAX_CANDIDATES)
         .map(|window| pair(window[0].1, window[1].1))
         .collect();
-    // Scan from the largest token down, tracking the earliest return among larger tokens.
+    // Scan from the largest token down, tracking the earliest return among the operations that must come
+    // later: those with a larger token and, for a grant, the release of its token.
     let mut earliest_return: Option<(i64, OperationId)> = None;
     for &(_, id, record) in ranked.iter().rev() {
         if let Some((end, greater)) = earliest_return
@@ -210,8 +212,9 @@ fn scan_counter(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Cou
                 }
             }
             for (sign_index, ids) in counted.into_iter().enumerate() {
-                // The amount by which the bound is exceeded. Definite increments of the opposite sign tighten
-                // the bound.
+                // The amount by which the observed change exceeds what the increments of this sign can
+                // explain. Each increment of the opposite sign that definitely lies between the two
+                // observations adds to the excess.
                 let excess = if sign_index == 0 { change - sums[0] } else { sums[1] - change };
                 let mut opposite: Vec<&&Increment> = definite
                     .iter()
@@ -311,6 +314,8 @@ struct ListRead<'h> {
     elements: &'h [Value],
 }
 
+/// Finds list reads that have too many or too few copies of an element, list two elements against the
+/// real-time order of their appends, or contradict another read.
 fn scan_list(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Counterexample> {
     let mut reads: Vec<ListRead<'_>> = records(subhistory)
         .filter_map(|(id, record)| match (&record.operation, &record.outcome) {
@@ -343,7 +348,7 @@ fn scan_list(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Counte
         let counts = occurrences(read.elements);
         let mut seen: BTreeSet<&Value> = BTreeSet::new();
         // Scan backwards, tracking the earliest return among the appends of later elements. An append that
-        // was called after it is out of order.
+        // was called after that return is out of order.
         let mut earliest: Option<(i64, &Value)> = None;
         for element in read.elements.iter().rev() {
             let possible_appends = calls
@@ -410,8 +415,8 @@ fn scan_list(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Counte
 /// A possible violation: one or two reads, and the elements on which they appear to be inconsistent.
 type Suspect<'h> = (Vec<OperationId>, Vec<&'h Value>);
 
-/// Finds pairs of reads where the shorter is not a prefix of the longer, or was called after the longer
-/// returned. `reads` must be sorted by length.
+/// Finds pairs of reads where the shorter list is not a prefix of the longer one, or where the read of the
+/// shorter list was called after the other read returned. `reads` must be sorted by length.
 fn inconsistent_reads<'h>(reads: &[ListRead<'h>]) -> Vec<Suspect<'h>> {
     let mut suspects: Vec<Suspect<'h>> = Vec::new();
     for pair in reads.windows(2) {

@@ -56,7 +56,7 @@ struct Drain {
     index: usize,
     /// The result of each dequeue. All entries are `None` if the drain did not succeed.
     results: Vec<Option<Value>>,
-    /// Whether no other operation on the queue was called or returned during the drain.
+    /// Whether the drain succeeded, and no other operation on the queue was called or returned during it.
     is_isolated: bool,
     call: i64,
     /// The extra time that the drain needs to give each dequeue its own timestamp.
@@ -109,8 +109,8 @@ impl Drain {
     }
 }
 
-/// Returns the number of elements that are not known to be removed. It is at least 1, so that the drain
-/// leaves a record.
+/// Returns the number of elements that may have been enqueued and are not known to be removed. The result is
+/// at least 1, so that a drain of unknown outcome becomes at least one dequeue.
 fn remaining_elements(history: &History, key: Key) -> usize {
     let (mut inserted, mut removed) = (0_usize, 0);
     for record in history.records.iter().filter(|record| record.key == key) {
@@ -128,8 +128,8 @@ fn remaining_elements(history: &History, key: Key) -> usize {
     inserted.saturating_sub(removed).max(1)
 }
 
-/// Delays every timestamp after a drain's call by the extra time that the drain needs. This preserves their
-/// order.
+/// Delays every timestamp after a drain's call by the extra time that the drain needs. This preserves the
+/// order of the timestamps.
 fn shift_timestamps(history: &mut History, drains: &[Drain]) {
     let mut shifts: Vec<(i64, i64)> = drains
         .iter()

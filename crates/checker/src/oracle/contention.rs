@@ -64,8 +64,8 @@ fn contended_history(model: Model, options: &CheckOptions, corrupt: bool, rng: &
     History { records, ..History::default() }
 }
 
-/// An unsound reduction prunes a valid linearization, so every set of reductions must accept histories that
-/// are linearizable by construction.
+/// Every set of reductions must accept histories that are linearizable by construction. A rejection means
+/// that an unsound reduction has pruned every linearization.
 #[test]
 fn reductions_preserve_linearizations() {
     let mut rng = TestRng::new(23);

@@ -7,7 +7,8 @@ use super::{Stats, assert_algorithms_agree, oracle};
 use crate::{CheckOptions, Model};
 
 /// A chain of compare-and-sets starts at the initial value and includes one of unknown outcome. A
-/// counterexample that involves the chain must start at the initial value, not at that operation.
+/// counterexample that involves the chain must start at the initial value, not at the compare-and-set of
+/// unknown outcome.
 #[test]
 fn counterexample_includes_chain_from_initial_value() {
     let value = Value::Integer;

@@ -78,6 +78,7 @@ pub struct Counterexample {
 
 impl Counterexample {
     /// Returns the latest return time of the required operations. From then on, the violation is certain.
+    /// Returns `None` if there are no required operations.
     pub fn certain_at(&self, history: &History) -> Option<Timestamp> {
         let required = self.operations.iter().filter(|entry| entry.kept != OperationForm::AsUnknown);
         required.filter_map(|entry| history.record(entry.id).returned()).max()

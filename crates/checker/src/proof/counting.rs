@@ -26,9 +26,9 @@
 //! Take a linearization and its segment for the interval. The segment can contain only operations that had
 //! not returned before the starting operation was called, and were not called after the ending operation
 //! returned. It must contain those that took effect, were called after the start and returned before the end.
-//! So the quantity grows by at most the sum of all positive changes of the former and any negative changes of
-//! the latter. The lower bound follows with the signs exchanged. All other operations are irrelevant,
-//! including those before the interval.
+//! So the quantity grows by at most the sum of the positive changes of the operations that the segment can
+//! contain, plus the negative changes of any that it must contain. The lower bound follows with the signs
+//! exchanged. All other operations are irrelevant, including those before the interval.
 //!
 //! *Lists* only grow, so the shorter of two reads took effect first and is a prefix of the longer one. Two
 //! reads that contradict this are a counterexample by themselves.
@@ -69,7 +69,8 @@ impl Segment<'_> {
     }
 }
 
-/// Verifies that the counterexample violates a bound.
+/// Verifies that the counterexample's quantity changed by more or less than the operations in its interval
+/// allow. Returns [`Flaw::NoWindow`] if it did not, or if this rule does not apply.
 pub(super) fn verify(
     object: &ObjectRecords<'_>,
     options: &CheckOptions,
@@ -218,7 +219,8 @@ fn verify_list_reads(
         _ => None,
     });
     let occurrences = |element: &Value| suffix.iter().filter(|other| *other == element).count() as i128;
-    // The counterexample lists no append if none can lie between the reads, so try every new element.
+    // The counterexample lists no append if none can lie between the reads. In that case, try every element
+    // by which the longer read extends the shorter one.
     let elements: Vec<&Value> = appended.map_or_else(|| suffix.iter().collect(), |element| vec![element]);
     let verify_element = |element: &Value| {
         let count = occurrences(element);

@@ -8,13 +8,13 @@
 //! its operations mention. It may omit:
 //! - *Observers*: reads, membership tests, peeks, and removals that found the collection empty.
 //! - *Operations on other elements*.
-//! - *Late operations*, which were called after all required operations had returned. For a list, only the
-//!   reads that contain the element must have returned.
+//! - *Late operations*, which were called after all required operations had returned. An append to a list is
+//!   late if it was called after all required reads that contain its element had returned.
 //! - *Removals of unknown outcome*, if they are late, or if other operations removed the counterexample's
 //!   elements as many times as they may have been inserted.
 //!
-//! An element in the result of a read is relevant if no operation on that element is missing. Otherwise it is
-//! ignored.
+//! An element that appears only in the results of reads is taken into account if every omitted update of that
+//! element is late. Otherwise it is removed from those results.
 //!
 //! # Proof
 //!

@@ -21,7 +21,8 @@
 //!
 //! *Counters*: an observed value is the initial value plus a subset of the increments. The subset includes
 //! all that returned before the observer's call, and none that were called after its return. Without an
-//! observer, any value from which no order overflows will do. If there is none, the candidates are unknown.
+//! observer, any initial value will do from which no order of the increments overflows. If there is no such
+//! value, the candidates cannot be determined.
 //!
 //! *Semaphores*: if there are as many permits as are ever requested, no acquire has to wait. A smaller
 //! positive number allows no additional behaviour. Zero is not a candidate, because it removes the upper
@@ -40,8 +41,8 @@ use crate::{CheckOptions, Model};
 /// The maximum number of candidates.
 const MAX_CANDIDATES: usize = 4_096;
 
-/// Returns the candidate initial values, most likely first. Returns `None` if there are too many, or if the
-/// model has no single initial value.
+/// Returns the candidate initial values, most likely first. Returns `None` if there are too many or they
+/// cannot be determined, or if the model's initial state is fixed or has a value for each register.
 pub(crate) fn initial_candidates(object: &ObjectRecords<'_>, options: &CheckOptions) -> Option<Vec<Value>> {
     let records: Vec<&Record> =
         object.iter().map(|(_, record)| record).filter(|record| record.outcome != Outcome::Failed).collect();
@@ -74,7 +75,8 @@ pub(crate) fn initial_candidates(object: &ObjectRecords<'_>, options: &CheckOpti
     candidates.filter(|values| values.len() <= MAX_CANDIDATES)
 }
 
-/// Returns the value that an operation observes if it takes effect.
+/// Returns the value that a successful read returned, or that a compare-and-set observed if it may have
+/// swapped.
 fn observed_value(record: &Record) -> Option<&Value> {
     match (&record.operation, &record.outcome) {
         (Operation::Read, Outcome::Ok(Reply::Value(value))) => Some(value),
@@ -126,7 +128,7 @@ fn register_candidates(records: &[&Record]) -> Option<Vec<Value>> {
         .iter()
         .flat_map(|record| record.operation.arguments().into_iter().chain(observed_value(record).cloned()));
     let longest = mentioned.map(|value| value.to_string().len()).max().unwrap_or(0);
-    // A fresh string: it is longer than every mentioned value, so appends cannot turn it into one.
+    // A fresh string: it is longer than every mentioned value, so appends cannot turn it into any of them.
     values.push(Value::Text("?".repeat(longest + 1).into()));
     Some(values)
 }

@@ -52,8 +52,8 @@ impl<'h> ObjectRecords<'h> {
         self.history.records.get(id.index())
     }
 
-    /// Returns the object's mutations, grouped by the cell that they write (see `unobserved`). They are
-    /// computed once, with the options of the first call.
+    /// Returns the object's mutations, grouped by the register or set element that they write (a *cell* in
+    /// `unobserved`). They are computed once, with the options of the first call.
     pub(super) fn mutations(&self, options: &CheckOptions) -> &Mutations<'h> {
         self.mutations.get_or_init(|| Mutations::new(self, options))
     }

@@ -239,9 +239,11 @@ impl ReplayState {
     }
 
     /// Sets each key's initial value to the result of its first read in `order`, minus any elements appended
-    /// before that read.
+    /// before that read. A key that is written before it is read starts as `null`. Only the state of the
+    /// transactions model is affected.
     pub(super) fn infer_initial_state<'h>(&mut self, order: impl Iterator<Item = &'h Record>) {
         let Self::Store { accessed, .. } = self else { return };
+        // The number of appends to each key so far, or `None` once its initial value is determined.
         let mut appended: BTreeMap<&str, Option<usize>> = BTreeMap::new();
         for record in order {
             let Operation::Transaction(steps) = &record.operation else { continue };

@@ -8,8 +8,8 @@
 //!
 //! # Proof
 //!
-//! **Observers first.** In a linearization of the remaining operations, everything before the observer is
-//! equally legal after it.
+//! **Observers first.** An observer does not change the state. So if it can come next, it can be moved to the
+//! front of any linearization of the remaining operations, and all other operations stay legal.
 //!
 //! **Append-only values.** A string only grows until the next write. Without writes, it must be a prefix of
 //! every remaining read. With writes, an append of unknown outcome can be skipped unless its result is a
@@ -47,7 +47,7 @@ pub(super) fn find_linearization(
     let replies: Vec<Option<Reply>> = entries
         .iter()
         .map(|entry| match (&object.record(entry.id).outcome, relevant) {
-            // A list that any other operation returns is a single element.
+            // Restrict only reads. If a dequeue or a peek returns a list, that list is a single element.
             (Outcome::Ok(Reply::Value(Value::List(list))), Some(relevant))
                 if matches!(object.record(entry.id).operation, Operation::Read) =>
             {

@@ -32,7 +32,8 @@ fn value_before(record: &Record) -> Option<&Value> {
     }
 }
 
-/// Returns the register's value after the operation takes effect. For a read, this is the observed value.
+/// Returns the register's value after the operation takes effect, if the operation determines it. For a read,
+/// this is the observed value.
 fn value_after(record: &Record) -> Option<&Value> {
     match (&record.operation, &record.outcome) {
         (Operation::CompareAndSet { .. }, Outcome::Ok(Reply::Answer(false))) => None,

@@ -54,8 +54,8 @@ pub(crate) struct TransactionVerifier<'h> {
     aborted: BTreeSet<(&'h str, &'h Value)>,
     /// Registers that are appended to.
     lists: SortedSet<&'h str>,
-    /// Registers that are appended to but are also written or do not start as a list. All steps on them are
-    /// ignored.
+    /// Registers that are appended to, but are also written or start as something other than a list or null.
+    /// All steps on them are ignored.
     mixed: SortedSet<&'h str>,
 }
 
@@ -193,8 +193,8 @@ impl<'h> TransactionVerifier<'h> {
         self.search(&transactions, start, effort)
     }
 
-    /// Splits a list into its leading elements that no transaction wrote, and the rest. The first part must
-    /// come from the initial value, and is empty if that value is known.
+    /// Splits a list into its leading elements that no transaction wrote, which must come from an unknown
+    /// initial value, and the rest. If the register's initial value is known, the first part is always empty.
     fn split_initial(&self, register: &'h str, list: &'h Value) -> (&'h [Value], &'h [Value]) {
         let is_initial = |element: &&'h Value| {
             self.initial(register).is_none() && self.is_unwritten(register, canonical(element))
@@ -291,9 +291,9 @@ impl<'h> TransactionVerifier<'h> {
         Ok(())
     }
 
-    /// Returns whether the transaction starts with a read that can no longer be satisfied. That is the case
-    /// if the current list is not a prefix of its result, or if the register has another value and no
-    /// remaining transaction writes the expected one.
+    /// Returns whether the transaction starts with a read that no continuation of the order can satisfy. That
+    /// is the case if the current list is not a prefix of the read's result, or if the register has another
+    /// value and no remaining transaction writes the expected one.
     fn is_unsatisfiable<'a>(
         &self,
         state: &State<'h>,
@@ -325,7 +325,8 @@ impl<'h> TransactionVerifier<'h> {
                     let current = match (after.get(register), self.initial(register)) {
                         (Some(current), _) => current.clone(),
                         (None, Some(initial)) => vec![canonical(initial)],
-                        // The first read determines the initial value, unless a transaction wrote that value.
+                        // The first read determines the initial value, unless a transaction wrote the value
+                        // that was read. In that case, the register starts as null.
                         (None, None) if self.is_unwritten(register, expected[0]) => expected.clone(),
                         (None, None) => vec![&NULL],
                     };

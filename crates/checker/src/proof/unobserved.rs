@@ -19,8 +19,8 @@
 //!
 //! A mutation may also be omitted if it is:
 //! - *late*: it was called after all required operations had returned; or
-//! - *overwritten*: it returned before any required operation was called, and each of those either replaces
-//!   the entire state or was called after the return of one that does.
+//! - *overwritten*: it returned before any required operation was called, and every required operation either
+//!   replaces the entire state or was called after the return of a required operation that does.
 //!
 //! Observers may always be omitted.
 //!
@@ -122,7 +122,7 @@ struct Access<'h> {
     effect: Option<Effect<'h>>,
 }
 
-/// Whether the object has appends, and whether it can hold a value that cannot be appended to.
+/// Whether the object has appends and, if so, whether it can hold a value that cannot be appended to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Appends {
     None,
@@ -314,7 +314,8 @@ struct IncludedAccess<'h> {
     is_required: bool,
     precondition: Precondition<'h>,
     writes: bool,
-    /// Whether this is a full read of a set, whose result for this cell may be ignored.
+    /// Whether this is a read of an entire set. Its result for this cell may be ignored (see the module
+    /// documentation).
     is_full_read: bool,
 }
 
@@ -406,7 +407,8 @@ fn overwritten_before(accesses: &[IncludedAccess<'_>]) -> Option<Timestamp> {
     required().map(|access| access.record.call).min().filter(|_| can_truncate)
 }
 
-/// Returns the last-called omitted mutation that `access` may observe.
+/// Returns the last-called omitted mutation that `access` may observe. Mutations that returned before `begin`
+/// or were called after `end` are ignored.
 fn find_observable<'a, 'h>(
     mutations: &'a [Mutation<'h>],
     accesses: &[IncludedAccess<'h>],
@@ -443,7 +445,8 @@ fn find_observable<'a, 'h>(
         })
 }
 
-/// Returns a write of the value that `access` requires, if there are such writes and none is included.
+/// Returns the first write of the value that `access` requires, if that value is not the initial one and the
+/// counterexample includes no write of it.
 fn find_missing_source<'a, 'h>(
     mutations: &'a [Mutation<'h>],
     access: &IncludedAccess<'h>,

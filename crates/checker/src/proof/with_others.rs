@@ -4,11 +4,11 @@
 //! w(1) ├──┤
 //! w(2)       ├──┤
 //! w(3)       ├──┤
-//! r→1              ├──┤     counterexample: r. Each write may take effect repeatedly until it returns.
+//! r→1              ├──┤     counterexample: w(2) and r
 //! ```
 //!
-//! When `r` is called, the last write must have been `w(2)` or `w(3)`, so `r` cannot return 1. The
-//! counterexample need not specify which. Only certificates written by earlier releases use this rule.
+//! `w(2)` must take effect, and the only omitted write that can follow it is `w(3)`. Whether or not `w(3)`
+//! takes effect, `r` cannot return 1. Only certificates written by earlier releases use this rule.
 //!
 //! The verifier sweeps over all calls and returns, up to the counterexample's last return. It maintains every
 //! possible [`Configuration`]: the included operations that have taken effect, and the object's state.
@@ -65,7 +65,7 @@ enum Participant<'h> {
 struct Configuration<'h> {
     /// The required operations that have taken effect.
     linearized: Bits,
-    /// The active operations that are included as unknown and have taken effect.
+    /// The operations that are included as unknown, have taken effect and have not yet returned.
     used: Bits,
     /// The object's abstract state.
     state: State<'h>,

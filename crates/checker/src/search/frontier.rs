@@ -1,8 +1,8 @@
 //! Searches one window of a stream, from the configurations at one return to those at a later one.
 //!
 //! A stream is unbounded, so it is searched window by window (just-in-time linearization: Lowe 2017, section
-//! 5). The next window needs only the *frontier*: the configurations that are live at the cut between the
-//! two.
+//! 5). The boundary between two windows is the *cut*. The next window needs only the *frontier*: the
+//! configurations that are still possible at the cut.
 //!
 //! # Proof
 //!
@@ -34,7 +34,7 @@ pub(crate) struct Configuration {
 /// The result of searching a window.
 #[derive(Debug)]
 pub(crate) enum WindowResult {
-    /// The configurations that are live at the end of the window. Never empty.
+    /// The configurations that are still possible at the end of the window. Never empty.
     Frontier(Vec<Configuration>),
     /// No configuration remains. Holds the highest index of a required operation that the violation may
     /// involve.

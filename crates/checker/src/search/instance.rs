@@ -23,7 +23,7 @@ use crate::machine::Machine;
 use crate::memory::bytes;
 use crate::table::to_u32;
 
-/// An operation's class and time interval.
+/// An operation's class and time interval. Operations of the same class have the same effect on every state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct TimedOperation {
     pub(crate) id: OperationId,
@@ -38,8 +38,10 @@ pub(crate) struct TimedOperation {
 pub(crate) struct Required {
     pub(crate) id: OperationId,
     pub(crate) class: u32,
-    /// The smallest `m` at which the operation is enabled. At most its own index.
+    /// The smallest `m` (see the module documentation) at which the operation is enabled. At most its own
+    /// index.
     pub(crate) enabled_at: u32,
+    /// The operation's bit in the bitset of linearized operations.
     pub(crate) slot: u32,
 }
 
@@ -80,7 +82,8 @@ impl Producers {
 /// The required operations that are legal only in a given state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Consumers {
-    /// The `enabled_at` of each consumer, sorted, with the smallest operation index from that entry onwards.
+    /// One entry per consumer, sorted by `enabled_at`. Each holds the consumer's `enabled_at`, and the
+    /// smallest operation index among this consumer and all that follow it.
     entries: Vec<(u32, u32)>,
 }
 
@@ -118,7 +121,7 @@ pub(crate) struct Instance {
     consumers: Vec<(u32, Consumers)>,
     /// Whether every required observer is legal in exactly one state.
     pub(crate) observers_are_exact: bool,
-    /// The writes, which restart a sequence of appends.
+    /// The operations with a fixed resulting state, which discard any earlier appends.
     pub(crate) writes: Writes,
     /// The indices of the required reads that are used for lookahead, sorted.
     pub(crate) lookahead_reads: Vec<u32>,
@@ -133,12 +136,12 @@ impl Instance {
     /// Panics if there are 2^31 or more operations.
     pub(crate) fn new(machine: &dyn Machine, operations: &[TimedOperation]) -> Self {
         assert!(operations.len() < 1 << 31, "an object must have fewer than 2^31 operations");
-        let mut ok: Vec<&TimedOperation> =
+        let mut successful: Vec<&TimedOperation> =
             operations.iter().filter(|operation| operation.returned.is_some()).collect();
-        ok.sort_unstable_by_key(|operation| (operation.returned, operation.id));
-        let returns: Vec<i64> = ok.iter().filter_map(|operation| operation.returned).collect();
+        successful.sort_unstable_by_key(|operation| (operation.returned, operation.id));
+        let returns: Vec<i64> = successful.iter().filter_map(|operation| operation.returned).collect();
         let enabled_at = |call: i64| to_u32(returns.partition_point(|&returned| returned < call));
-        let mut required: Vec<Required> = ok
+        let mut required: Vec<Required> = successful
             .iter()
             .map(|operation| Required {
                 id: operation.id,
@@ -260,7 +263,7 @@ fn group_consumers(
 }
 
 /// Assigns slots by greedily colouring the intervals `enabled_at..=index`. This is optimal for interval
-/// graphs, so the number of slots equals the maximum number of live operations.
+/// graphs, so the returned number of slots equals the largest number of intervals that overlap.
 fn assign_slots(required: &mut [Required], by_enabled_at: &[u32]) -> u32 {
     let mut free: Vec<u32> = Vec::new();
     let mut slots = 0;

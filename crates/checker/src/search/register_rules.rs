@@ -11,13 +11,16 @@
 //!   is a forced move, followed by those reads.
 //!
 //! If every value is written once, the two rules together leave no choice at all, as in `decide::clusters`.
-//! Without the second, a few generated register histories (3 of 960) need more than 20,000 configurations.
+//! Without write clusters, a few generated register histories (3 of 960) need more than 20,000
+//! configurations.
 //!
 //! # Proof
 //!
-//! **Preserve needed states.** Otherwise there is no completion, because the state that `o` requires never
-//! recurs. *Dead-end detection* (see `rules`) would notice this only once `o` is enabled, perhaps a hundred
-//! configurations later.
+//! A *completion* is a linearization of the remaining operations.
+//!
+//! **Preserve needed states.** If another operation changes the state, there is no completion, because the
+//! state that `o` requires does not recur in time. *Dead-end detection* (see `rules`) would notice this only
+//! once `o` is enabled, perhaps a hundred configurations later.
 //!
 //! **Write clusters.** Take a completion. It begins with a blind write, because no enabled operation requires
 //! the current state. Move `w` and all reads of `v` to the front. They are all enabled there, and the blind
@@ -58,8 +61,8 @@ impl Rules<'_> {
         };
         let first =
             enabled.iter().copied().find(needs_state).into_iter().chain(consumers.first_after(at.m)).min()?;
-        // Checking the first to return is enough, because any producer that can precede it can also precede
-        // the others.
+        // It is enough to check the consumer that returns first, because any producer that can precede it can
+        // also precede the remaining consumers.
         let is_stranded = first < self.known_until
             && !self
                 .instance
@@ -107,8 +110,9 @@ impl Rules<'_> {
         None
     }
 
-    /// Returns whether every remaining consumer of `value` is enabled, and is either a read or a
-    /// compare-and-set to another value with this property.
+    /// Returns whether every remaining operation that requires `value` is enabled, and all are reads except
+    /// for at most one compare-and-set. If there is such a compare-and-set, `value` must have a single
+    /// producer, and the value that the compare-and-set writes must pass this test too.
     fn is_cluster_enabled(&self, at: Position, enabled: &[u32], mut value: u32) -> bool {
         loop {
             let is_needed_later = |consumers: &Consumers| consumers.first_after(at.m).is_some();

@@ -29,7 +29,7 @@ struct Read<'h> {
 struct Write<'h> {
     writer: Transaction<'h>,
     value: &'h Value,
-    /// The transaction's latest read of the key before this write.
+    /// The index in `Accesses::reads` of the transaction's last external read of the key, if it has one.
     preceding_read: Option<usize>,
 }
 
@@ -41,8 +41,8 @@ struct Accesses<'h> {
     is_list: bool,
 }
 
-/// Returns the initial values that the history requires of the selected keys, apart from null and unwritten
-/// values.
+/// Infers the initial values of the selected keys. A register is left out if it can start as null, or if it
+/// was read with a value that no transaction wrote. A list is included only if it was read before any append.
 pub(crate) fn infer_initial_values<'h>(
     transactions: impl Iterator<Item = Transaction<'h>>,
     is_selected: impl Fn(&'h str) -> bool,
@@ -82,15 +82,18 @@ pub(crate) fn infer_initial_values<'h>(
 }
 
 impl<'h> Accesses<'h> {
-    /// Returns a list that was read before anything could have been appended to it.
+    /// Returns the result of the first read, if it is a list and that read cannot have seen any update.
     fn initial_list(&self) -> Option<&'h Value> {
         let read = self.reads.first().filter(|read| matches!(read.value, Value::List(_)))?;
         self.writes.iter().all(|write| !can_see(read.reader, write.writer)).then_some(read.value)
     }
 
-    /// Infers a register's initial value: the first candidate that leaves no read
-    /// [untraceable](Self::untraceable). If there is no such candidate, returns the earliest one, unless a
-    /// read returned null. Returns `None` if null explains every read or an unwritten value was read.
+    /// Infers a register's initial value.
+    ///
+    /// The candidates are the values that are [untraceable](Self::untraceable) if the register starts as
+    /// null. Returns the first candidate that leaves no read untraceable. Failing that, returns the earliest
+    /// candidate, unless a read returned null. Returns `None` if there are no candidates, or if a read
+    /// returned a non-null value that no transaction wrote.
     fn initial_value(&self) -> Option<&'h Value> {
         let written: BTreeSet<&Value> = self.writes.iter().map(|write| write.value).collect();
         if self.reads.iter().any(|read| *read.value != Value::Null && !written.contains(read.value)) {

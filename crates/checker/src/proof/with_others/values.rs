@@ -147,8 +147,8 @@ impl<'h> TrackedValues<'h> {
         found.map_or(State::OtherText, |text| State::Text(&text[..start.len() + rest.len()]))
     }
 
-    /// Returns the transition of an operation in the given form, or `None` if it has no effect. An omitted
-    /// operation has the same transition as one included as unknown.
+    /// Returns the transition of an operation in the given form, or `None` if it neither changes nor
+    /// constrains the state. An omitted operation has the same transition as one included as unknown.
     pub(super) fn step(&self, record: &'h Record, form: OperationForm) -> Option<Step<'h>> {
         let exact = form == OperationForm::AsItWas;
         Some(match (&record.operation, &record.outcome) {
