@@ -28,11 +28,11 @@ pub trait Specification {
     /// Returns the state before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// Returns the state after `operation` returns `reply` in `state`, or `None` if it cannot. This must be a
-    /// pure function.
+    /// Returns the state after `operation` returns `reply` in `state`, or `None` if that reply is impossible
+    /// in `state`. This must be a pure function.
     ///
-    /// `reply` is `None` if the outcome is unknown. Return the state that the operation leaves behind if it
-    /// takes effect, or `None` if it would block, like an attempt to acquire a held lock.
+    /// `reply` is `None` if the outcome is unknown. In that case, return the state after the operation takes
+    /// effect, or `None` if it would block, like an attempt to acquire a held lock.
     fn step(
         &self,
         state: &Self::State,
@@ -43,8 +43,8 @@ pub trait Specification {
     /// Returns the partition that `operation` acts on, such as a bank account.
     ///
     /// Operations on one partition must not affect those on another. Partitions are checked separately, which
-    /// can be exponentially faster (P-compositionality: Horn and Kroening 2015). If any operation returns
-    /// `None`, the history is not partitioned.
+    /// can be exponentially faster (P-compositionality: Horn and Kroening 2015). If this method returns
+    /// `None` for any operation, the history is not partitioned.
     fn part(&self, _operation: &Self::Operation) -> Option<u64> {
         None
     }
@@ -108,8 +108,8 @@ pub struct Event<S: Specification> {
     pub returned: i64,
 }
 
-/// Checks whether the operations on one object are linearizable. The verdict identifies each by its index in
-/// `events`.
+/// Checks whether the operations on one object are linearizable. The verdict identifies each operation by its
+/// index in `events`.
 ///
 /// ```
 /// use anachron_checker::{Budget, Event, Specification, Verdict, check_specification};
@@ -132,14 +132,14 @@ pub struct Event<S: Specification> {
 /// }
 ///
 /// let add = |operation, reply, call, returned| Event::<Counter> { operation, reply, call, returned };
-/// // The last result includes the 2 of an addition whose outcome is unknown.
+/// // The outcome of adding 2 is unknown, but the last result shows that it took effect.
 /// let events = [add(1, Some(1), 0, 5), add(2, None, 3, 0), add(1, Some(4), 10, 15)];
 /// let verdict = check_specification(&Counter, &events, &mut Budget::default());
 /// assert!(matches!(verdict, Verdict::Linearizable(_)));
 /// ```
 ///
 /// # Panics
-/// Panics if an event returns before its call.
+/// Panics if an event that has a reply returns before its call.
 pub fn check_specification<S: Specification>(
     specification: &S,
     events: &[Event<S>],

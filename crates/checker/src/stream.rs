@@ -18,8 +18,8 @@
 //! ```
 //!
 //! The search is just-in-time linearization (Lowe 2017, section 5). An object falls back to it when a value
-//! is written again or a compare-and-set occurs. Each element of a set is checked as a separate object until
-//! the entire set is read.
+//! is written again or an operation such as compare-and-set occurs. Each element of a set is checked as a
+//! separate object until the entire set is read.
 //!
 //! Results are certain up to the *watermark*: the caller guarantees that every operation that it has not
 //! recorded yet was called at that time or later. If calls are recorded as they happen
@@ -38,9 +38,9 @@
 //! [`Violation`] lists the operations that prove it, from which the batch checker can usually derive a
 //! counterexample.
 //!
-//! Compare-and-sets use the search even if all values are unique. Clusters could track writes, reads and
-//! successful swaps incrementally. But a failed compare-and-set must be linearized while the register has a
-//! different value, and the positions of several of them can depend on each other.
+//! A register with compare-and-sets uses the search even if all values are unique. The zone test could handle
+//! successful compare-and-sets incrementally. But a failed one must be linearized while the register differs
+//! from the expected value, and the positions of several failed ones can depend on each other.
 
 mod clusters;
 mod discarded;
@@ -70,7 +70,7 @@ use discarded::DiscardedClusters;
 use frontier::Frontier;
 use object::ObjectChecker;
 
-/// The minimum number of operations between two passes over all objects.
+/// The minimum number of operations between two passes over all objects, unless the caller forces a pass.
 const CHECK_INTERVAL: usize = 512;
 
 /// An operation of a stream.
@@ -134,8 +134,8 @@ pub struct Violation {
 /// How the operations of a [`Violation`] prove it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ViolationKind {
-    /// They have no linearization, regardless of the rest of the stream. If they read the initial value, it
-    /// had been overwritten much earlier.
+    /// The operations have no linearization, regardless of the rest of the stream. If one of them reads the
+    /// initial value, that value may have been overwritten by a much earlier operation that is not listed.
     Alone,
     /// The last operation read a value that cannot be current. Every value that is no longer tracked had been
     /// overwritten by operations that returned before `since`, and the read was called later. The other
@@ -144,8 +144,8 @@ pub enum ViolationKind {
         /// The time by which the untracked values had been overwritten.
         since: i64,
     },
-    /// They are all the operations of the current window, and have no linearization from any state that is
-    /// possible at its start. Operations that span the start may already have taken effect in those states.
+    /// The operations make up the current window, and have no linearization from any state that is possible
+    /// at its start. Operations that span the start may already have taken effect in those states.
     NoOrder {
         /// The possible states at the start of the window.
         from: Vec<ObjectState>,
@@ -178,7 +178,7 @@ pub enum Finding {
 pub enum InputError {
     /// The operation is not valid for the model.
     Wrong(Problem),
-    /// The operation was called before this watermark.
+    /// The operation was called before the watermark, whose value is given.
     Late(i64),
 }
 
@@ -263,7 +263,8 @@ pub struct OnlineChecker {
 }
 
 impl OnlineChecker {
-    /// Creates a checker that retains at most `memory` bytes.
+    /// Creates a checker with a limit of `memory` bytes. If a pass over the objects finds that the limit is
+    /// exceeded, the largest object is reported as undecided.
     ///
     /// [`CheckOptions::any_initial`] applies only to transactions. Other objects start with their initial value
     /// in `options`, because finding the candidate values takes the entire history.
@@ -383,8 +384,8 @@ impl OnlineChecker {
         Ok(())
     }
 
-    /// Records a complete operation. If it has no result, its outcome is unknown. Failed operations must be
-    /// omitted.
+    /// Records an operation that has already ended. If it has no result, its outcome is unknown. Failed
+    /// operations must be omitted.
     ///
     /// # Errors
     /// Returns an error if the operation is not valid for the model, or if it is late and has a result.
@@ -409,8 +410,8 @@ impl OnlineChecker {
         Ok(())
     }
 
-    /// Declares that the earlier values of the registers recorded so far were omitted, and had been
-    /// overwritten by operations that returned before `time`.
+    /// Declares that the stream omits earlier values of the registers recorded so far, and that those values
+    /// were overwritten by operations that returned before `time`.
     pub fn forget_before(&mut self, time: i64) {
         self.objects.values_mut().for_each(|object| object.forget_before(time));
     }

@@ -87,7 +87,7 @@ impl CheckOptions {
 pub enum Problem {
     /// The model does not support the operation.
     Unknown,
-    /// The result has the wrong type, such as a read that returns a compare-and-set's `true`.
+    /// The result has the wrong type, such as a read that reports success instead of returning a value.
     Reply,
     /// The argument is invalid, such as a number appended to a string.
     Argument,
@@ -174,8 +174,8 @@ impl<'h> Subhistory<'h> {
 
 /// Splits a history into one subhistory per object, in key order.
 ///
-/// The history must be well-formed ([`History::validate`]). The checker asserts this wherever it relies on
-/// it.
+/// The history must be well-formed ([`History::validate`]). Checking a malformed history may fail an
+/// assertion.
 ///
 /// # Errors
 /// Returns the first operation that is invalid for the model, even if that operation failed.
@@ -193,11 +193,11 @@ pub fn partition<'h>(
                 problem,
             });
         }
-        let slot = record.key.index();
-        if slot >= subhistories.len() {
-            subhistories.resize_with(slot + 1, || None);
+        let index = record.key.index();
+        if index >= subhistories.len() {
+            subhistories.resize_with(index + 1, || None);
         }
-        let subhistory = subhistories[slot].get_or_insert_with(|| Subhistory {
+        let subhistory = subhistories[index].get_or_insert_with(|| Subhistory {
             history,
             model: options.model,
             initial: options.initial_of(record.key).clone(),

@@ -11,8 +11,8 @@ use hashbrown::hash_table::Entry;
 
 use crate::memory::{Memory, bytes};
 
-/// Converts a count or index to `u32`. Panics on overflow, but 2^32 operations on one object would exhaust
-/// memory first.
+/// Converts a count or index to `u32`. Panics on overflow, which is not expected in practice: 2^32 operations
+/// on one object would exhaust memory first.
 #[inline]
 pub(crate) fn to_u32(number: usize) -> u32 {
     u32::try_from(number).expect("the count fits in u32")
@@ -87,7 +87,7 @@ struct Slot {
 
 /// Returns the tag of a hash, and the hash that the table uses for that tag.
 #[inline]
-fn split(hash: u64) -> (u32, u64) {
+fn tag_and_hash(hash: u64) -> (u32, u64) {
     let tag = (hash >> 32) as u32;
     (tag, spread(tag))
 }
@@ -110,7 +110,7 @@ impl IndexTable {
         new: u32,
         mut is_same: impl FnMut(u32) -> bool,
     ) -> (u32, bool) {
-        let (tag, hash) = split(hash);
+        let (tag, hash) = tag_and_hash(hash);
         match self.0.entry(hash, |slot| slot.tag == tag && is_same(slot.index), |slot| spread(slot.tag)) {
             Entry::Occupied(entry) => (entry.get().index, true),
             Entry::Vacant(entry) => (entry.insert(Slot { tag, index: new }).get().index, false),
@@ -120,7 +120,7 @@ impl IndexTable {
     /// Returns the index of the key that has this hash and satisfies `is_same`.
     #[inline]
     pub(crate) fn find(&self, hash: u64, mut is_same: impl FnMut(u32) -> bool) -> Option<u32> {
-        let (tag, hash) = split(hash);
+        let (tag, hash) = tag_and_hash(hash);
         self.0.find(hash, |slot| slot.tag == tag && is_same(slot.index)).map(|slot| slot.index)
     }
 
@@ -205,7 +205,7 @@ impl<T: Hash + Eq> Interner<T> {
     }
 }
 
-/// A map from pairs of IDs to an ID, used to cache state transitions.
+/// A map from pairs of IDs to an ID, used to cache results such as state transitions.
 #[derive(Debug, Default)]
 pub(crate) struct PairMap {
     entries: Vec<(u32, u32, u32)>,

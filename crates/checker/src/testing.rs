@@ -194,6 +194,7 @@ pub fn linearizable(shape: &Shape) -> History {
     History { records, keys, clients, ..History::default() }
 }
 
+/// Returns whether `operation` is one that can block, and has been blocked for too long since `effect_time`.
 fn has_timed_out(operation: &Operation, time: u64, effect_time: u64) -> bool {
     let can_block = matches!(
         operation,
@@ -265,7 +266,7 @@ fn pick_update(history: &History, seed: u64, predicate: fn(&Reply) -> bool) -> O
 /// Marks a random successful update in the middle half of the history as failed, so that later operations may
 /// observe an update that supposedly had no effect.
 ///
-/// The history may remain linearizable.
+/// Returns the update's ID, or `None` if there is no suitable update. The history may remain linearizable.
 pub fn inject_false_failure(history: &mut History, seed: u64) -> Option<OperationId> {
     let target = pick_update(history, seed, |reply| matches!(reply, Reply::Done | Reply::Answer(true)))?;
     history.records[target].outcome = Outcome::Failed;
@@ -273,7 +274,7 @@ pub fn inject_false_failure(history: &mut History, seed: u64) -> Option<Operatio
 }
 
 /// Duplicates a random update in the middle half of the history, with the same timestamps and result but
-/// another client.
+/// another client. Returns the duplicate's ID, or `None` if there is no suitable update.
 ///
 /// This simulates a store that grants a lock, or delivers an element, twice. The history may remain
 /// linearizable.
@@ -289,6 +290,7 @@ pub fn inject_duplicate(history: &mut History, seed: u64) -> Option<OperationId>
 /// naive ones.
 pub fn random_history(model: Model, rng: &mut TestRng) -> History {
     let operations = 1 + rng.index(8);
+    // The number of distinct values. 100 is a special case, which mixes unique values with repeated ones.
     let values = rng.choose(&[1, 2, 3, 100]);
     let span = rng.choose(&[4, 8, 16, 40]);
     let unknown_permille = rng.choose(&[0, 100, 400]);

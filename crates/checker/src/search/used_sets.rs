@@ -19,10 +19,12 @@ use crate::table::{IndexTable, PairMap, mix};
 pub(super) struct UsedSets {
     /// The (class, count) pairs of all sets, concatenated. Each set is sorted by class.
     entries: Vec<(u32, u32)>,
+    /// The end of each set in `entries`.
     ends: Vec<usize>,
     /// The number of operations in each set.
     totals: Vec<u32>,
     table: IndexTable,
+    /// The cached results of [`with`](Self::with), by set and class.
     successors: PairMap,
 }
 

@@ -50,14 +50,15 @@ impl Visited {
         false
     }
 
-    /// Returns whether this configuration, or one that dominates it, has been visited.
+    /// Returns whether this configuration has been visited. If `dominance` is set, a configuration that
+    /// dominates it also counts.
     pub(super) fn contains(&self, key: &[u64], used: u32, sets: &UsedSets, dominance: bool) -> bool {
         self.table
             .find(hash_words(key), |index| Self::key_matches(&self.keys, self.width, index, key))
             .is_some_and(|index| self.is_dominated(index, used, sets, dominance))
     }
 
-    /// Inserts a configuration. Returns `false` if it, or one that dominates it, has been visited, or if the
+    /// Inserts a configuration. Returns `false` if the set already [contains](Self::contains) it, or if the
     /// memory limit is reached.
     pub(super) fn insert(
         &mut self,

@@ -21,19 +21,19 @@
 //! **Conflicts.** Let `first(C)` be a cluster's earliest return and `last(C)` its latest call. A must precede
 //! B if first(A) < last(B), and two clusters conflict if each must precede the other. When the first
 //! operation of a cluster returns, no known call is later, so the cluster has no conflict. After that, only
-//! last(C) can grow, when a read returns. The clusters that must now also precede C are those with old
-//! last(C) ≤ first < new last(C). C conflicts with any of them that it must precede.
+//! last(C) can grow, when a read returns. A cluster D then has to precede C for the first time if
+//! old last(C) ≤ first(D) < new last(C). The two conflict if C must also precede D.
 //!
 //! **Discarding clusters.** `decide::zones` proves which clusters can be discarded. The horizon is the
 //! earliest call of an open read, or the current time if there is none.
 //!
-//! Two things are retained indefinitely: a write of unknown outcome whose value has not been read, and the
-//! values that a read that stays open could return.
+//! Two things are retained indefinitely: a write of unknown outcome whose value has not been read, and every
+//! value that an open read could return, for as long as that read stays open.
 //!
 //! **Falling back to the search.** Some linearization starts with all overwritten clusters, and their values
 //! can no longer be observed. The search can therefore start from the value of any cluster that can come last
-//! among them. A read that has returned cannot observe a write that is called only now, so each cluster can
-//! be replaced by its *witnesses*: its write, its first operation to return and its last to be called.
+//! among them. A read that has returned cannot observe a write that is called later, so each cluster can be
+//! replaced by its *witnesses*: its write, its first operation to return and its last to be called.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -92,7 +92,7 @@ impl Cluster {
         }
     }
 
-    /// Returns whether the slot is unused, because its write failed or it was discarded.
+    /// Returns whether this cluster is an unused entry, because its write failed or it was discarded.
     fn is_vacant(&self) -> bool {
         self.write.is_none() && !self.has_returned
     }
@@ -179,12 +179,13 @@ pub(super) struct UniqueRegister {
     clusters: Vec<Cluster>,
     /// The index of each value in `clusters`. A vacant cluster is treated as absent.
     values: BTreeMap<Value, usize>,
-    /// The earliest return and index of each cluster that has returned and is not overwritten, sorted.
+    /// The earliest return and index of each cluster in which an operation has returned, in ascending order.
+    /// Overwritten clusters are excluded.
     by_return: Vec<(i64, usize)>,
     /// The value from which a fallback search starts: the initial value, or that of the last cluster to be
     /// vacated after it was overwritten.
     base_value: Value,
-    /// The horizon at which a cluster was last discarded.
+    /// The horizon at which a cluster was last discarded, or the time passed to `forget_before`.
     discard_horizon: Option<i64>,
     /// The number of clusters that triggers the next attempt to discard overwritten ones.
     discard_at: usize,
@@ -444,8 +445,9 @@ impl UniqueRegister {
                 };
                 cluster.is_overwritten = cluster.write.as_ref().is_some_and(is_open);
                 if !cluster.is_overwritten {
-                    // A fallback search replays a retained cluster. If it started from that cluster's value,
-                    // the reads would not need the write, which could then fail or take effect later.
+                    // Only a vacated cluster may provide the base value, because a fallback search replays
+                    // the retained ones. If the search started from a retained cluster's value, the reads
+                    // would not need that cluster's write, which could then fail or take effect later.
                     self.base_value = cluster.value.clone();
                     cluster.vacate();
                 }

@@ -1,7 +1,7 @@
 //! A buffer of recently discarded clusters, so that a violation can still list their operations.
 //!
 //! A read of a discarded value is always a violation, and most such reads occur soon after the value was
-//! overwritten. All objects share one fixed-size buffer, so its memory does not grow with their number.
+//! overwritten. All objects share one fixed-size buffer, so its memory does not depend on the object count.
 
 use std::collections::VecDeque;
 

@@ -17,11 +17,11 @@
 //!
 //! **Reported violations are certain.** Let the *cut* be a time such that every removal that is open or not
 //! yet recorded was called at the cut or later. The check covers the values whose removal returned before the
-//! cut, the values whose insertion returned before the cut and that have no known removal, and the *empty*
-//! results before the cut. If the complete history is linearizable, so is this subhistory: values and *empty*
-//! results can be omitted (see [`collections`]), and a removal that is called at the cut cannot affect
-//! anything before it. If a value was removed before the cut and its insertion is not known, any insertion is
-//! called after that removal returned, which is a violation.
+//! cut, the values whose insertion returned before the cut and that have no known removal, and the removals
+//! that found the collection empty (*empty* results) before the cut. If the complete history is linearizable,
+//! so is this subhistory: values and *empty* results can be omitted (see [`collections`]), and a removal that
+//! is called at the cut cannot affect anything before it. If a value was removed before the cut and its
+//! insertion is not known, any insertion is called after that removal returned, which is a violation.
 
 use std::collections::BTreeMap;
 
@@ -90,7 +90,8 @@ fn return_time(op: &StreamOperation) -> Option<i64> {
     op.answer.as_ref().map(|&(end, _)| end)
 }
 
-/// Returns the result of a removal: the element, or `null` for *empty*.
+/// Returns the result of a removal: the element, or `null` if the collection was empty. Returns `None` if the
+/// operation did not return a value.
 fn removed(op: &StreamOperation) -> Option<&Value> {
     match &op.answer {
         Some((_, Reply::Value(value))) => Some(value),
@@ -155,7 +156,8 @@ impl Elements {
     }
 
     /// Checks the operations up to the watermark or the first open removal, then discards those that no
-    /// longer matter.
+    /// longer matter. Unless `eager` is set or the stream has ended, waits for a full batch of new
+    /// operations. Transactions are never discarded.
     pub(super) fn advance(
         &mut self,
         key: Key,
@@ -188,7 +190,8 @@ impl Elements {
         result
     }
 
-    /// Returns a violation before the watermark that is certain regardless of the open operations.
+    /// Returns a violation before the watermark that is certain regardless of the open operations. Always
+    /// returns `None` for transactions.
     pub(super) fn look_ahead(&self, key: Key, options: &CheckOptions, watermark: i64) -> Option<Violation> {
         if options.model == Model::Transactions {
             // Checking all transactions at every return would be too slow.

@@ -1,7 +1,8 @@
 //! Checks one object of a stream with a windowed search.
 //!
-//! It stores the *frontier*, which is the set of live configurations after the last checked return, and the
-//! operations that are not linearized in all of them. `window` advances the frontier to a later return.
+//! The *frontier* is the set of live configurations after the last checked return. [`Frontier`] stores it,
+//! together with the operations that some configuration has not linearized yet. The `window` module advances
+//! the frontier to a later return.
 
 use std::collections::BTreeMap;
 
@@ -76,7 +77,8 @@ impl Frontier {
     }
 
     /// Merges the frontier of an independent element of the same set. The result is the product of the two
-    /// sets of configurations.
+    /// sets of configurations. The set is abandoned if that product is too large or either frontier has
+    /// already been abandoned.
     pub(super) fn merge(&mut self, other: Self) {
         self.open.extend(other.open);
         if self.is_abandoned
@@ -159,7 +161,8 @@ impl Frontier {
         ops + unknown + self.entries_bytes
     }
 
-    /// Advances the frontier to the last return before the watermark.
+    /// Advances the frontier to the last return before both the watermark and the earliest open call. Unless
+    /// `eager` is set, waits for a full batch of returns. If there is a finding, the object is abandoned.
     pub(super) fn advance(
         &mut self,
         key: Key,

@@ -21,8 +21,8 @@ pub(super) enum ObjectChecker {
 }
 
 impl ObjectChecker {
-    /// Creates an object in its initial state. If it was discarded earlier, `since` is the time from which
-    /// that state is known.
+    /// Creates the checker of an object in its initial state. For a set element that may have been discarded
+    /// earlier, `since` is the time from which that state is known.
     pub(super) fn new(options: &CheckOptions, since: Option<i64>) -> Self {
         match options.model {
             Model::Register | Model::CasRegister | Model::KeyValue => {
@@ -89,7 +89,8 @@ impl ObjectChecker {
         }
     }
 
-    /// Processes an operation's call once the watermark has passed it.
+    /// Delivers an operation's call to the zone test once the watermark has passed it. Falls back to the
+    /// search if the zone test cannot handle the operation.
     pub(super) fn on_call(&mut self, id: u64) {
         let Self::Clusters(clusters) = self else { return };
         if !clusters.on_call(id) {
@@ -98,7 +99,8 @@ impl ObjectChecker {
         }
     }
 
-    /// Processes an operation's end once the watermark has passed it.
+    /// Delivers an operation's end to the zone test once the watermark has passed it. If that reveals a
+    /// violation, abandons the object and returns the violation.
     pub(super) fn on_end(
         &mut self,
         key: Key,
@@ -144,8 +146,8 @@ impl ObjectChecker {
         frontier.advance(key, options, watermark, eager, budget)
     }
 
-    /// Returns a violation before the watermark that is certain regardless of the open operations. The zone
-    /// test has already reported any such violation.
+    /// Returns a violation before the watermark that is certain regardless of the open operations. Returns
+    /// `None` for the zone test, which has already reported any such violation.
     pub(super) fn look_ahead(
         &self,
         key: Key,

@@ -7,7 +7,7 @@
 //! Without pruning, the search would notice the contradiction only at that operation's return, after
 //! exploring everything that can happen in between. Pruning applies to objects whose state is monotonic:
 //! - *A lock with fencing tokens*: tokens increase, so a grant follows all grants with a smaller token.
-//! - *A list*: it only grows, so each state is a prefix or an extension of the list that a read returns.
+//! - *A list*: it only grows, so each state is a prefix or an extension of the longest list that was read.
 //! - *A counter* that only grows: no step may skip a value that is observed. Only results before the
 //!   watermark count, because a later operation may decrease the counter. Operations that are already
 //!   linearized do not count either, because they may have preceded a decrease.
@@ -45,7 +45,7 @@ impl PrunedObject {
         watermark: i64,
     ) -> Self {
         let replies = || completed.iter().filter_map(|op| op.answer.as_ref().map(|(_, reply)| reply));
-        let mut tokens: Vec<i64> = completed.iter().filter_map(token).collect();
+        let mut tokens: Vec<i64> = completed.iter().filter_map(returned_token).collect();
         tokens.sort_unstable();
         let lists = replies().filter(|_| object.model == Model::List).filter_map(|reply| match reply {
             Reply::Value(value) => elements(value),
@@ -70,7 +70,7 @@ impl PrunedObject {
     }
 }
 
-fn token(op: &StreamOperation) -> Option<i64> {
+fn returned_token(op: &StreamOperation) -> Option<i64> {
     let (_, reply) = op.answer.as_ref()?;
     granted_token(&op.operation, Some(reply))
 }

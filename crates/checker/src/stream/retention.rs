@@ -9,18 +9,20 @@
 //! Let the *cut* be a time such that every removal that is open or not yet recorded was called at the cut or
 //! later. Assume that everything before the cut has been checked without a violation.
 //!
-//! An element or an *empty* result is *finished* if its removal returned before the cut, and before the call
-//! of every removal that returned after the cut. Such a later removal has not been checked. Its element may
-//! still be inserted a second time, so that element is *uncertain*. If any removal has an unknown outcome,
-//! every element that is still in the collection is uncertain too.
+//! An *empty* result is a removal that found the collection empty. An element or an *empty* result is
+//! *finished* if its removal returned before the cut, and before the call of every removal that returned
+//! after the cut. A removal that returned after the cut has not been checked. Its element may still be
+//! inserted a second time, so that element is *uncertain*. If any removal has an unknown outcome, every
+//! element that is still in the collection is uncertain too.
 //!
 //! If no element is uncertain, the following can be discarded:
-//! - **Queue:** everything that is finished. A finished element can violate FIFO order only with one whose
-//!   removal is called later. That element's insertion would have returned before this one's was called,
-//!   which is already a violation. A finished element cannot contradict a later *empty*, because it is
-//!   certainly present only before its own removal was called.
-//! - **Priority queue:** everything that is finished. The conditions on its removal involve only removals
-//!   that have already been called, and it can only block removals that were called before its own.
+//! - **Queue:** everything that is finished. A finished element A can violate FIFO order only with an element
+//!   B whose removal is called later. B's insertion would have returned before A's was called, which is
+//!   already a violation. A finished element cannot contradict a later *empty*, because it is certainly
+//!   present only before its own removal was called.
+//! - **Priority queue:** everything that is finished. The conditions on a finished element's removal involve
+//!   only removals that have already been called, and the element can only block removals that were called
+//!   before its own.
 //! - **Stack:** if the same elements are certainly present at two times, everything that was pushed and
 //!   popped between them. Let R be a linearization of the rest and M one of the discarded operations. Each
 //!   operation of M can be clipped to the interval between the two times, because its pushes return after the
@@ -31,8 +33,8 @@
 //! The following may depend on an uncertain element even if they are finished: a queue element inserted
 //! behind it, a larger element of a priority queue, a stack element after a removal of unknown outcome, or an
 //! *empty*. In that case, everything after the return of the uncertain element's insertion is retained.
-//! So once a removal of unknown outcome has actually taken
-//! an element, memory grows until it reaches the limit.
+//! So once a removal of unknown outcome has actually taken an element, memory grows until it reaches the
+//! limit.
 
 use std::collections::BTreeMap;
 

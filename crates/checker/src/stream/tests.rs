@@ -97,7 +97,7 @@ fn record_event(online: &mut OnlineChecker, history: &History, event: Event) {
 }
 
 /// Records calls and returns in time order, with a look-ahead at each timestamp. Returns the first time at
-/// which a violation is reported, or `i64::MAX` if that is at the end of the stream.
+/// which a violation is reported (`i64::MAX` for the end of the stream), or `None` if there is no violation.
 fn run_by_event(
     history: &History,
     options: &CheckOptions,
@@ -128,7 +128,8 @@ fn run_by_event(
 /// Records complete operations, roughly in call or return order, with the tightest valid watermark. Returns
 /// whether the stream is linearizable.
 ///
-/// If there are only reads and writes, also asserts that a violation is reported as soon as it is certain.
+/// If there are only reads, writes and deletes, also asserts that a reported violation is certain, and that
+/// the zone test reports it without delay.
 fn run_by_operation(history: &History, options: &CheckOptions, rng: &mut TestRng) -> Result<bool, Undecided> {
     let mut order: Vec<usize> = (0..history.records.len())
         .filter(|&index| history.records[index].outcome != Outcome::Failed)
@@ -194,7 +195,7 @@ fn small_history(model: Model, rng: &mut TestRng) -> History {
     history
 }
 
-/// Returns the number of histories to test per model: `ANACHRON_HISTORIES`, or 250 by default.
+/// Returns the base number of histories to test per model: `ANACHRON_HISTORIES`, or 250 by default.
 fn histories_per_model() -> u64 {
     let setting = std::env::var("ANACHRON_HISTORIES").ok();
     setting.map_or(250, |number| number.parse().expect("ANACHRON_HISTORIES is a number"))
@@ -453,7 +454,7 @@ fn detects_violation_at_max_timestamp() {
 /// fail nor take effect again.
 #[test]
 fn fallback_remembers_that_an_open_write_took_effect() {
-    for (late_read, outcome, is_linearizable) in [
+    for (final_read, outcome, is_linearizable) in [
         (None, Outcome::Ok(Reply::Done), true),
         (Some(3), Outcome::Unknown, true),
         (Some(1), Outcome::Ok(Reply::Done), false),
@@ -462,7 +463,7 @@ fn fallback_remembers_that_an_open_write_took_effect() {
         let mut online = OnlineChecker::new(&CheckOptions::new(Model::Register), 1 << 30);
         online.record_call(Key(0), StreamOperation { answer: None, ..write(0, 1, 1, 50) }).expect("valid");
         let complete = [read(1, 1, 2, 3), write(2, 2, 4, 5), write(3, 3, 6, 7), write(4, 3, 30, 31)];
-        for op in complete.into_iter().chain(late_read.map(|value| read(5, value, 40, 41))) {
+        for op in complete.into_iter().chain(final_read.map(|value| read(5, value, 40, 41))) {
             online.record_operation(Key(0), op).expect("valid");
         }
         let budget = &mut Budget::default();
@@ -470,7 +471,7 @@ fn fallback_remembers_that_an_open_write_took_effect() {
         assert_eq!(online.zone_checked_count(), 0);
         online.record_end(Key(0), 0, 50, outcome).expect("valid");
         findings.extend(online.finish(budget));
-        assert_eq!(findings.is_empty(), is_linearizable, "{late_read:?}: {findings:?}");
+        assert_eq!(findings.is_empty(), is_linearizable, "{final_read:?}: {findings:?}");
     }
 }
 

@@ -13,8 +13,8 @@ use crate::{Budget, CheckOptions, Verdict, partition};
 /// Maximum number of configurations to search while the stream is still growing.
 const INTERIM_CONFIGURATIONS: u64 = 10_000;
 
-/// Checks the transactions that returned before the watermark. All others are treated as having an unknown
-/// outcome.
+/// Checks all of `ops`, treating every transaction that did not return before the watermark as having an
+/// unknown outcome.
 pub(super) fn check(
     mut ops: Vec<&StreamOperation>,
     key: Key,

@@ -23,7 +23,7 @@ pub(super) struct FrontierEntry {
     before_unknown: Option<ObjectState>,
     /// The indices of the operations that span the watermark and are already linearized.
     linearized: Vec<u32>,
-    /// The number of operations used from each group, as (group, count).
+    /// The number of operations used from each [`UnknownGroup`], as (group index, count).
     used: Vec<(u32, u32)>,
 }
 
@@ -32,8 +32,8 @@ impl FrontierEntry {
         Self { state, before_unknown: None, linearized: Vec::new(), used: Vec::new() }
     }
 
-    /// Combines this entry with one for another element of the same set. `offsets` shifts the other's
-    /// operation and group indices.
+    /// Combines this entry with one for another element of the same set. The two `offsets` are added to the
+    /// operation indices and the group indices of `other`, respectively.
     pub(super) fn combine(&self, other: &Self, offsets: (u32, u32)) -> Self {
         let mut combined = Self { before_unknown: None, ..self.clone() };
         let (ObjectState::Bag(elements), ObjectState::Bag(more)) = (&mut combined.state, &other.state) else {
@@ -120,6 +120,7 @@ impl UnknownGroup {
 /// The input to the search of one window.
 pub(super) struct Window<'w> {
     pub(super) options: &'w CheckOptions,
+    /// The frontier at the start of the window.
     pub(super) from: &'w [FrontierEntry],
     /// The operations that have a result.
     pub(super) operations: &'w [StreamOperation],
@@ -203,9 +204,9 @@ impl Window<'_> {
             .collect();
         let mut machine = builder.build();
         let instance = Instance::new(B::machine(&machine), &operations);
-        let mut numbers = vec![0; self.operations.len()];
-        for (number, required) in instance.required.iter().enumerate() {
-            numbers[required.id.index()] = to_u32(number);
+        let mut required_indices = vec![0; self.operations.len()];
+        for (index, required) in instance.required.iter().enumerate() {
+            required_indices[required.id.index()] = to_u32(index);
         }
         let groups = GroupMap::new(&classes, &instance);
         let from: Vec<Configuration> = self
@@ -215,7 +216,7 @@ impl Window<'_> {
             .map(|(entry, &(state, before_pending))| Configuration {
                 state,
                 before_pending,
-                linearized: entry.linearized.iter().map(|&position| numbers[position as usize]).collect(),
+                linearized: entry.linearized.iter().map(|&index| required_indices[index as usize]).collect(),
                 used: entry.used.iter().map(|&(group, count)| (groups.pending(group), count)).collect(),
             })
             .collect();
@@ -307,7 +308,7 @@ trait MachineBuilder {
     fn decode_state(built: &Self::Built, state: u32) -> ObjectState;
 }
 
-/// The builder for registers, mutexes and keys without appends.
+/// The builder for registers, mutexes, and key-value objects whose window has no appends.
 #[derive(Default)]
 struct RegisterBuilder {
     states: Interner<ObjectState>,
@@ -374,7 +375,7 @@ impl MachineBuilder for RegisterBuilder {
     }
 }
 
-/// The builder for keys with appends.
+/// The builder for key-value objects whose window has appends.
 struct TextBuilder {
     machine: TextMachine,
     /// The operation classes, with the same flag as in [`RegisterBuilder`].

@@ -35,7 +35,9 @@ pub struct Mvcc {
 /// A transaction that has taken its snapshot.
 struct Running {
     call: i64,
+    /// The number of commits that the snapshot includes.
     snapshot: usize,
+    /// Each step with its key index and the value that it read, which is `null` for a write.
     steps: Vec<(usize, Step, Value)>,
 }
 

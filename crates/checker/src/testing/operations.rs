@@ -11,8 +11,8 @@ use anachron_vocabulary::{End, Operation, Reply, Step, Value};
 use super::{Shape, TestRng};
 use crate::{Model, Object, ObjectState, Specification};
 
-/// Returns whether counterexamples for this model omit most earlier operations, which the verifier supports
-/// with a rule in `verify_omissions`.
+/// Returns whether a counterexample for this model may omit most earlier operations. For each such model,
+/// `verify_omissions` has a rule that justifies the omissions.
 pub fn has_small_counterexamples(model: Model) -> bool {
     matches!(
         model,
@@ -128,7 +128,8 @@ pub(super) fn next_operation(shape: &Shape, rng: &mut TestRng, state: &ObjectSta
     }
 }
 
-/// Executes an operation and returns the new state and the reply, or `None` if the operation would block.
+/// Executes an operation and returns the new state and the reply, or `None` if the operation cannot take
+/// effect in `state`, for example because it would block.
 pub fn execute(object: &Object, state: &ObjectState, operation: &Operation) -> Option<(ObjectState, Reply)> {
     let element = |element: Option<&Value>| Reply::Value(element.cloned().unwrap_or_default());
     let reply = match (operation, state) {
@@ -183,7 +184,7 @@ pub fn execute(object: &Object, state: &ObjectState, operation: &Operation) -> O
 }
 
 /// Executes a transaction step by step and returns its reply: the value of each read, and null for each write
-/// or append.
+/// or append. Returns `None` if a step cannot be applied.
 fn transaction_reply(object: &Object, values: &BTreeMap<Arc<str>, Value>, steps: &[Step]) -> Option<Reply> {
     let mut state = ObjectState::Registers(values.clone());
     let mut results = Vec::new();
@@ -214,7 +215,7 @@ pub fn random_text(rng: &mut TestRng) -> Value {
     Value::Text(text.into())
 }
 
-/// Generates an operation that the model supports, with arguments from `value`.
+/// Generates an operation that the model supports. Most arguments come from `value`.
 pub fn arbitrary_operation(
     model: Model,
     rng: &mut TestRng,

@@ -87,13 +87,13 @@ impl InvalidRead {
 }
 
 impl DependencyEdge {
-    /// Returns the last value that a transaction wrote to this edge's key.
+    /// Returns the last value that `writer` wrote to this edge's key, or null if it wrote none.
     pub(crate) fn written_by(&self, history: &History, writer: OperationId) -> Value {
         writes(history.record(writer), &self.key).last().cloned().unwrap_or_default()
     }
 
-    /// Converts the edge to a [`Dependency`]. Returns `None` if that cannot be confirmed directly from the
-    /// history, as when the edge follows only from a lemma.
+    /// Converts the edge to a [`Dependency`]. Returns `None` if the dependency cannot be confirmed directly
+    /// from the history, as when the edge follows only from a lemma.
     pub(crate) fn dependency(&self, history: &History) -> Option<Dependency> {
         let register = self.key.clone();
         let (first, second) = (self.written_by(history, self.from), self.written_by(history, self.to));

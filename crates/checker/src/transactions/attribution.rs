@@ -2,8 +2,8 @@
 //!
 //! The level holds if it holds for some *attribution* of reads to writes. Each ambiguous read or list element
 //! is a *choice*, whose candidate writers are ranked from 0, the most plausible. The search starts from the
-//! most plausible attribution. Each violation names the few choices that it depends on, and only those are
-//! varied.
+//! most plausible attribution. Each violation depends on only a few choices, and the search varies only
+//! those.
 
 use super::effort::Effort;
 use super::index::Index;
@@ -49,15 +49,15 @@ pub(super) enum AttributionResult<'h> {
     AlwaysViolated(Violation<'h>, Vec<u32>),
 }
 
-/// Decides a level. `guess` is the history with every choice at rank 0.
+/// Decides a level. `most_plausible` is the history with every choice at rank 0.
 pub(super) fn decide<'h>(
     index: &Index<'h>,
     sources: &Sources<'h>,
-    guess: &Result<Observed<'h>, BadRead<'h>>,
+    most_plausible: &Result<Observed<'h>, BadRead<'h>>,
     level: Definition,
     effort: &mut Effort<'_, '_>,
 ) -> Result<AttributionResult<'h>, Limit> {
-    let first_violation = match check(guess, level, effort)? {
+    let first_violation = match check(most_plausible, level, effort)? {
         AttributionResult::Violated(violation) => violation,
         result => return Ok(result),
     };
@@ -90,6 +90,7 @@ pub(super) fn decide<'h>(
     }
 }
 
+/// Checks a level under a single attribution, and minimizes the violating subhistory if there is one.
 fn check<'h>(
     resolved: &Result<Observed<'h>, BadRead<'h>>,
     level: Definition,
@@ -132,8 +133,8 @@ struct Search<'a, 'h> {
 }
 
 impl<'h> Search<'_, 'h> {
-    /// Tries the attributions that avoid `violation`: each branch advances one choice and fixes the earlier
-    /// ones.
+    /// Tries the attributions that may avoid `violation`. Each branch moves one of the violation's choices to
+    /// its next candidate, and keeps the choices of the earlier branches fixed.
     fn search(
         &mut self,
         violation: &Violation<'h>,

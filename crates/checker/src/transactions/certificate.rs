@@ -39,7 +39,7 @@ pub(super) fn build(
         .or_else(|| (subhistory.ids.len() <= MAX_TRANSACTIONS).then(|| attempt(subhistory.ids.clone()))?)
 }
 
-/// Builds a certificate's counterexample from the same transactions, without running the verifier.
+/// Builds a certificate's counterexample from the transactions of `counterexample`, without verifying it.
 pub(super) fn build_unverified(
     subhistory: &Subhistory<'_>,
     counterexample: &IsolationCounterexample,
@@ -64,7 +64,8 @@ fn options(subhistory: &Subhistory<'_>) -> CheckOptions {
     if subhistory.any_initial { options.any_initial() } else { options }
 }
 
-/// Verifies and minimizes a counterexample. Returns `None` if the verifier rejects it.
+/// Verifies and minimizes a counterexample. Returns `None` if the verifier rejects it. If the budget or the
+/// verifier's work limit runs out first, returns it without marking it as minimal.
 fn verify_and_minimize(
     subhistory: &Subhistory<'_>,
     mut operations: Vec<CounterexampleOperation>,
@@ -111,8 +112,9 @@ fn verify_and_minimize(
     finish(operations, true)
 }
 
-/// Returns the writers of the values that the counterexample's reads involve. The verifier ignores a value
-/// unless all of its writers are included.
+/// Returns the writers of the values that the counterexample reads or appends, because the verifier ignores a
+/// value unless all of its writers are included. For a key whose initial value is unknown, also returns a
+/// transaction that read that value.
 fn writers(index: &Index<'_>, counterexample: &IsolationCounterexample) -> Vec<OperationId> {
     let invalid_read = match &counterexample.evidence {
         Evidence::Read(read) if !counterexample.is_ambiguous => Some(read),

@@ -97,14 +97,14 @@ impl<'h> IsolationChecker<'h> {
         &self.results
     }
 
-    /// Decides one level, searching until the budget stops the check.
+    /// Tries to decide one level. The result is undecided if the budget or a search limit stops the check.
     pub fn decide(&mut self, level: IsolationLevel, budget: &mut Budget<'_>) -> State {
         self.decide_all(&[level], budget);
         self.results.state_of(level)
     }
 
-    /// Decides several levels, searching until the budget stops the check. The levels take turns with growing
-    /// effort, so a hard level does not starve the others.
+    /// Tries to decide several levels, until the budget or a search limit stops the check. The levels take
+    /// turns with growing effort, so a hard level does not starve the others.
     pub fn decide_all(&mut self, levels: &[IsolationLevel], budget: &mut Budget<'_>) {
         let effort = &mut Effort::new(budget);
         let mut units = self.survey_effort();
@@ -183,8 +183,8 @@ impl<'h> IsolationChecker<'h> {
     fn resolved(&self, dirty_reads: DirtyReads) -> &Resolved<'h> {
         self.resolved[dirty_reads as usize].get_or_init(|| {
             let sources = Sources::new(&self.index, &self.reads, dirty_reads)?;
-            let guess = sources.resolve(&self.index, Some(&vec![0; sources.choice_count()]));
-            Ok((sources, guess))
+            let most_plausible = sources.resolve(&self.index, Some(&vec![0; sources.choice_count()]));
+            Ok((sources, most_plausible))
         })
     }
 
@@ -255,8 +255,8 @@ impl<'h> IsolationChecker<'h> {
             self.reads.internal_anomaly.or(absent).filter(|_| definition.axioms >= Axioms::ReadAtomic);
         match (resolved, internal_anomaly) {
             (&Err(read), _) | (_, Some(read)) => Ok(AttributionResult::Violated(Violation::Read(read))),
-            (Ok((sources, guess)), None) => {
-                attribution::decide(&self.index, sources, guess, definition, effort)
+            (Ok((sources, most_plausible)), None) => {
+                attribution::decide(&self.index, sources, most_plausible, definition, effort)
             }
         }
     }
@@ -301,8 +301,8 @@ impl<'h> IsolationChecker<'h> {
         }
     }
 
-    /// Records a counterexample. `others` are the transactions that refute the other attributions, if there
-    /// are any.
+    /// Records a counterexample. If the violation depends on the attribution of reads to writes, `others`
+    /// holds the transactions that refute the alternative attributions.
     fn record(
         &mut self,
         definition: Definition,

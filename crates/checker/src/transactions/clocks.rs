@@ -15,7 +15,7 @@ use crate::table::to_u32;
 
 /// A partition of nodes into paths, called chains.
 pub(super) struct Chains {
-    /// For each covered node: its chain and its position in it, starting at 1.
+    /// For each covered node: its chain, and its position in that chain, starting at 1.
     locations: Vec<(u32, u32)>,
     pub(super) count: u32,
 }
@@ -45,7 +45,7 @@ impl Chains {
         Self { locations, count: to_u32(tails.len()) }
     }
 
-    /// Returns the chain of a node and its position in it.
+    /// Returns the chain of a node and the node's position in that chain.
     #[inline]
     pub(super) fn locate(&self, node: u32) -> (u32, u32) {
         self.locations[node as usize]
@@ -56,10 +56,11 @@ impl Chains {
 /// member of that chain from which the node is reachable (including the node itself), or 0 if there is none.
 pub(super) struct Clocks {
     width: usize,
-    cells: Vec<u32>,
+    entries: Vec<u32>,
 }
 
 impl Clocks {
+    /// Computes the clocks for the chains in `columns`. `order` is a topological order of all nodes.
     pub(super) fn new(
         predecessors: &Groups<Neighbour>,
         order: &[u32],
@@ -68,13 +69,13 @@ impl Clocks {
         effort: &mut Effort<'_, '_>,
     ) -> Result<Self, Limit> {
         let width = columns.len();
-        let mut cells = vec![0; order.len() * width];
+        let mut entries = vec![0; order.len() * width];
         let mut clock = vec![0; width];
         for &node in order {
             effort.poll((1 + predecessors.get(node).len()) * (1 + width / 16))?;
             clock.fill(0);
             for earlier in predecessors.get(node) {
-                let other = &cells[earlier.node as usize * width..][..width];
+                let other = &entries[earlier.node as usize * width..][..width];
                 clock
                     .iter_mut()
                     .zip(other)
@@ -85,14 +86,14 @@ impl Clocks {
             {
                 clock[(chain - columns.start) as usize] = position;
             }
-            cells[node as usize * width..][..width].copy_from_slice(&clock);
+            entries[node as usize * width..][..width].copy_from_slice(&clock);
         }
-        Ok(Self { width, cells })
+        Ok(Self { width, entries })
     }
 
     #[inline]
     pub(super) fn get(&self, node: u32) -> &[u32] {
-        &self.cells[node as usize * self.width..][..self.width]
+        &self.entries[node as usize * self.width..][..self.width]
     }
 }
 

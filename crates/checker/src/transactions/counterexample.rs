@@ -14,8 +14,8 @@ pub struct IsolationCounterexample {
     pub(crate) level: IsolationLevel,
     pub(crate) transactions: Vec<OperationId>,
     pub(crate) evidence: Evidence,
-    /// Whether the evidence covers only the most plausible attribution of repeated values to their writers. The
-    /// search has refuted the others.
+    /// Whether the evidence covers only the most plausible attribution of repeated values to their writers.
+    /// The search has refuted all other attributions.
     pub(crate) is_ambiguous: bool,
 }
 
@@ -109,7 +109,8 @@ impl IsolationCounterexample {
         self.classify().0
     }
 
-    /// Returns the usual name of the anomaly, followed by Adya's or Elle's: `write skew (G2-item)`.
+    /// Returns the usual name of the anomaly, followed by Adya's or Elle's name for it if there is one:
+    /// `write skew (G2-item)`.
     pub fn name(&self) -> String {
         self.classify().1
     }

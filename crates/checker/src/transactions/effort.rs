@@ -52,7 +52,7 @@ impl<'a, 'b> Effort<'a, 'b> {
         result
     }
 
-    /// Runs `work` with a separate allowance that does not count towards the current limit.
+    /// Runs `work` with its own limit of `units`. Its effort does not count towards the current limit.
     pub(super) fn separately<T>(&mut self, units: u64, work: impl FnOnce(&mut Self) -> T) -> T {
         let outer = (self.spent, self.limit);
         (self.spent, self.limit) = (0, units);

@@ -47,7 +47,8 @@ impl Graph {
         self.edges.push((from, to));
     }
 
-    /// Adds session and real-time order, as edges from the commit of a transaction to the start of a later one.
+    /// Adds the orders that `respects` requires (session, real-time), as edges from the commit of a
+    /// transaction to the start of a later one. `start` and `commit` map a transaction to its nodes.
     pub(super) fn add_external_order(
         &mut self,
         observed: &Observed<'_>,
@@ -99,8 +100,8 @@ impl Graph {
         )
     }
 
-    /// Sorts the nodes topologically. Follows the order of `preferred`, and moves a node earlier only if a
-    /// preceding node depends on it.
+    /// Sorts the nodes topologically, or finds a cycle. Follows the order of `preferred`, and moves a node
+    /// earlier only if it must precede a node that is listed before it.
     pub(super) fn sort(
         &self,
         predecessors: &Groups<Neighbour>,

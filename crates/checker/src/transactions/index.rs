@@ -40,7 +40,7 @@ pub(super) struct Key<'h> {
     pub(super) name: &'h str,
     /// Whether transactions append to the key instead of overwriting it.
     pub(super) is_list: bool,
-    /// The initial value, or `None` if it may be anything that no transaction wrote.
+    /// The initial value, or `None` if it is unknown and may be any value that no transaction wrote.
     pub(super) initial: Option<&'h Value>,
 }
 
@@ -115,7 +115,7 @@ impl<'h> Index<'h> {
     ) -> Result<Self, UnsupportedHistory> {
         let mut index = Self {
             history,
-            transactions: transactions(history, ids),
+            transactions: number_transactions(history, ids),
             keys: Vec::new(),
             step_keys: Vec::new(),
             updates: Vec::new(),
@@ -224,13 +224,15 @@ pub(super) fn session_key(history: &History, id: OperationId) -> (i64, bool, Ope
     (record.call.0, record.end.is_some_and(|end| end > record.call), id)
 }
 
-fn transactions(history: &History, mut ids: Vec<OperationId>) -> Vec<Transaction> {
+/// Sorts the transactions by call time, numbers them and assigns them to sessions.
+fn number_transactions(history: &History, mut ids: Vec<OperationId>) -> Vec<Transaction> {
     if !ids.is_sorted_by_key(|&id| session_key(history, id)) {
         ids.sort_by_cached_key(|&id| session_key(history, id));
     }
     let mut clients = Interner::default();
     // For each client: its session, and the time at which its last committed transaction returned.
     let mut latest: Vec<(u32, i64)> = Vec::new();
+    // `latency` is a moving average, which estimates the return time of a transaction that has none.
     let (mut sessions, mut latency) = (0, 0_i64);
     let mut transactions = Vec::with_capacity(ids.len());
     for (id, number) in ids.into_iter().zip(0..) {
@@ -245,15 +247,15 @@ fn transactions(history: &History, mut ids: Vec<OperationId>) -> Vec<Transaction
         if client == latest.len() {
             latest.push((NONE, i64::MAX));
         }
-        let (session, free_from) = &mut latest[client];
+        let (session, last_return) = &mut latest[client];
         // Nothing is known about the order of overlapping transactions, so an overlap starts a new session.
-        if *session == NONE || *free_from > call {
-            (*session, *free_from) = (sessions, call);
+        if *session == NONE || *last_return > call {
+            (*session, *last_return) = (sessions, call);
             sessions += 1;
         }
         let returned = record.returned().map_or(call.saturating_add(latency), |time| time.0);
         if status == Status::Committed {
-            *free_from = returned;
+            *last_return = returned;
             latency = latency - latency / 8 + returned.saturating_sub(call).max(0) / 8;
         }
         transactions.push(Transaction { id, number, session: *session, status, call, returned });
@@ -265,7 +267,7 @@ pub(super) fn steps(record: &Record) -> &[Step] {
     if let Operation::Transaction(steps) = &record.operation { steps } else { &[] }
 }
 
-/// Returns the result of each step, or an empty slice if the transaction did not commit.
+/// Returns the result of each step, or an empty slice if the transaction is not known to have committed.
 pub(super) fn results(record: &Record) -> &[Value] {
     if let Outcome::Ok(Reply::Value(Value::List(results))) = &record.outcome { results } else { &[] }
 }

@@ -18,7 +18,8 @@ pub(crate) enum Axioms {
     ReadUncommitted,
     /// No G1 (Adya 1999, PL-2).
     ReadCommitted,
-    /// After observing a transaction, later reads observe all of it (Bailis et al. 2014).
+    /// Once a read observes one write of a transaction, later reads observe all of that transaction's writes
+    /// (Bailis et al. 2014).
     MonotonicAtomicView,
     /// The INT and EXT axioms. This and the following definitions are from Cerone, Bernardi and Gotsman
     /// (2015).
@@ -53,7 +54,7 @@ pub(crate) struct Definition {
 }
 
 impl Definition {
-    /// Returns the level with this definition.
+    /// Returns the first level in [`IsolationLevel::all`] that has this definition.
     pub(crate) fn level(self) -> IsolationLevel {
         IsolationLevel::all().find(|level| level.sufficient == self).expect("every definition has a name")
     }
@@ -314,7 +315,7 @@ impl Level {
         IsolationLevel::from(self).name
     }
 
-    /// Returns the name with spaces, such as `snapshot isolation`.
+    /// Returns the name with spaces instead of hyphens, such as `snapshot isolation`.
     pub fn title(self) -> &'static str {
         match self {
             Self::StrictSerializable => "strict serializable",

@@ -71,12 +71,12 @@ fn with_witnesses(observed: &Observed<'_>, suspects: Vec<u32>) -> Vec<u32> {
         let register_reads = observed.reads_of(suspect).iter().filter(|read| !observed.is_list(read.key));
         witnesses.extend(register_reads.filter_map(|read| observed.writer(read.version)));
         for version in observed.versions_of(suspect) {
-            let revealing = match observed.list_orders[observed.version(version).key as usize].last() {
+            let witness = match observed.list_orders[observed.version(version).key as usize].last() {
                 Some(&last) => readers[last as usize],
                 None if observed.is_acknowledged(suspect) => NONE,
                 None => readers[version as usize],
             };
-            witnesses.extend(Some(revealing).filter(|&reader| reader != NONE));
+            witnesses.extend(Some(witness).filter(|&reader| reader != NONE));
         }
     }
     sorted_unique(suspects.into_iter().chain(witnesses))

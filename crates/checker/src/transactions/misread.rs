@@ -14,7 +14,7 @@ use super::dependency::{as_elements, read_values, writes};
 /// The reason that a read is invalid.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MisreadKind {
-    /// No transaction wrote the value.
+    /// No transaction wrote the value, and it is not the initial value.
     Unwritten,
     /// The value was written by an aborted transaction (G1a).
     Aborted,
@@ -22,11 +22,11 @@ pub enum MisreadKind {
     Intermediate,
     /// The reader itself wrote the value, but only after the read.
     Future,
-    /// The list contains an element twice that was appended only once.
+    /// An element that was appended only once appears more than once in the list.
     Repeated,
     /// The list contains two appends of one transaction in the wrong order, or only the later one.
     Disordered,
-    /// Neither this read of the list nor another one is a prefix of the other.
+    /// This read and another read returned two lists, neither of which is a prefix of the other.
     Incompatible,
     /// The read contradicts an earlier read or write in the same transaction.
     Internal,

@@ -22,8 +22,8 @@
 //! 1. `index`, `reads` and `sources` match each read to the writes that it could have returned, and reject
 //!    reads that have none. The result is an `observed` history. If values repeat, `attribution` searches
 //!    among the matches.
-//! 2. `weak` decides the levels up to causal consistency in polynomial time, and `strong` searches for the
-//!    others.
+//! 2. `weak` decides the levels up to causal consistency in polynomial time, and `strong` decides the
+//!    stronger levels by search.
 //! 3. `minimize` reduces a violation to a few transactions, and `prove` derives a cycle that the level forbids.
 //! 4. `certificate` turns a counterexample into a certificate for `anachron verify`.
 
@@ -72,7 +72,8 @@ pub(crate) use reads::ReadAnomaly;
 pub use results::IsolationResults;
 pub(crate) use verdict::{check, weakest_counterexample};
 
-/// Decides every [standard](IsolationLevel::STANDARD) level, searching until the budget stops the check.
+/// Tries to decide every [standard](IsolationLevel::STANDARD) level, until the budget or a search limit stops
+/// the check.
 ///
 /// For a malformed history, every level is reported as not defined: see [`IsolationChecker::new`].
 ///
@@ -92,7 +93,8 @@ pub fn classify(
 /// Decides strict serializability, as [`Subhistory::check`](crate::Subhistory::check) does, and
 /// [surveys](IsolationChecker::survey) the other levels.
 ///
-/// Returns `None` if the history has several objects, or a key that is used both as a register and as a list.
+/// Returns `None` if the history is empty, has several objects, or has a key that is used both as a register
+/// and as a list.
 ///
 /// # Errors
 /// Returns the first operation that is not a valid transaction.

@@ -30,7 +30,8 @@ pub(super) struct Read {
     pub(super) version: u32,
 }
 
-/// A history in which every external read has exactly one source.
+/// A history in which every external read has exactly one source. A read is *external* if it observes the
+/// writes of other transactions or the initial value, rather than its own transaction's write.
 ///
 /// Transactions that did not take effect are present, but have neither versions nor reads.
 #[derive(Clone, Debug)]
@@ -123,7 +124,8 @@ impl<'h> Observed<'h> {
         self.transactions[transaction as usize].status == Status::Committed
     }
 
-    /// Returns the versions whose writes a read observed: one for a register, a prefix of the order for a list.
+    /// Returns the versions whose writes a read observed: one for a register, a prefix of the version order
+    /// for a list, and none if it read the initial value.
     #[inline]
     pub(super) fn visible<'a>(&'a self, read: &'a Read) -> &'a [u32] {
         match read.version {

@@ -2,8 +2,8 @@
 //!
 //! A level is violated if and only if every version order closes a cycle that the level forbids (Adya 1999;
 //! Cerone, Gotsman and Yang 2017). A lemma fixes the order of two writers by refuting the opposite order,
-//! until a forbidden cycle remains. The search shares no code with the checks, so it also confirms their
-//! verdict.
+//! until a forbidden cycle remains. This search shares no code with the checks in `weak` and `strong`, so it
+//! also confirms their verdict.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ use crate::Limit;
 /// The size limit for proofs. A proof about more transactions would be too long to read.
 const MAX_TRANSACTIONS: u32 = 200;
 
-/// Two transactions, of which the first commits first.
+/// Two transactions in commit order.
 type Pair = (u32, u32);
 
 #[derive(Clone, Copy)]
@@ -26,9 +26,9 @@ struct Edge {
     to: u32,
     relation: Relation,
     key: u32,
-    /// The step of the read, for a write-read edge.
+    /// The step of the read for a write-read or read-write edge, and 0 for any other edge.
     step: usize,
-    /// The commit order under which the edge exists.
+    /// The commit order under which the edge exists, or `None` if it always exists.
     condition: Option<Pair>,
 }
 
@@ -42,13 +42,13 @@ struct Proof {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum PathState {
     Empty,
-    /// One edge that makes its source visible to its target.
+    /// The path is a single visibility edge: write-read, session or real-time.
     Direct,
-    /// Several such edges, or at least one since the last anti-dependency. Under prefix consistency, any
-    /// longer path that ends with one.
+    /// The path consists of several visibility edges, or has only such edges (at least one) since its last
+    /// anti-dependency. Under prefix consistency, this is any longer path that ends with a visibility edge.
     Visible,
-    /// The path contains a write-write edge since its last anti-dependency. Under prefix consistency, it ends
-    /// with one.
+    /// The path contains a write-write edge since its last anti-dependency. Under prefix consistency, the
+    /// path ends with a write-write edge.
     AfterWriteWrite,
     /// The path ends with an anti-dependency.
     AfterAntidependency,
@@ -73,8 +73,8 @@ struct Prover<'a, 'h> {
     axioms: Axioms,
     /// The dependency edges, sorted by source, with the most direct evidence first.
     edges: Vec<Edge>,
-    /// The pairs that write a common key, in both orders, each with one such key. Those that agree with the
-    /// timestamps come first.
+    /// The pairs of transactions that write a common key, in both orders, each with one such key. The pairs
+    /// whose order agrees with the return times come first.
     pairs: Vec<(Pair, u32)>,
     /// The commit orders that are currently proved or assumed.
     known: Vec<Pair>,
@@ -251,11 +251,11 @@ impl<'a, 'h> Prover<'a, 'h> {
     fn forbidden_cycle(&self, effort: &mut Effort<'_, '_>) -> Result<Option<Vec<usize>>, Limit> {
         let transaction_count = self.observed.len() as usize;
         let mut is_known = vec![false; transaction_count * transaction_count];
-        let slot = |(first, second): Pair| first as usize * transaction_count + second as usize;
-        self.known.iter().for_each(|&pair| is_known[slot(pair)] = true);
+        let pair_index = |(first, second): Pair| first as usize * transaction_count + second as usize;
+        self.known.iter().for_each(|&pair| is_known[pair_index(pair)] = true);
         let mut outgoing = vec![Vec::new(); transaction_count];
         for (number, edge) in self.edges.iter().enumerate() {
-            if edge.condition.is_none_or(|pair| is_known[slot(pair)]) {
+            if edge.condition.is_none_or(|pair| is_known[pair_index(pair)]) {
                 outgoing[edge.from as usize].push(number);
             }
         }
@@ -273,6 +273,7 @@ impl<'a, 'h> Prover<'a, 'h> {
         Ok(best)
     }
 
+    /// Returns the edges of a shortest forbidden cycle that starts at `origin`.
     fn cycle_from(&self, origin: u32, outgoing: &[Vec<usize>]) -> Option<Vec<usize>> {
         let mut is_seen = vec![[false; 5]; outgoing.len()];
         let mut queue = VecDeque::from([(origin, PathState::Empty, Vec::<usize>::new())]);
@@ -293,7 +294,8 @@ impl<'a, 'h> Prover<'a, 'h> {
         None
     }
 
-    /// Steps the automaton that accepts the level's forbidden cycles.
+    /// Steps the automaton that accepts the level's forbidden cycles. Returns `None` if `edge` cannot extend
+    /// the path.
     fn extend(&self, state: PathState, previous: Option<&Edge>, edge: &Edge) -> Option<PathState> {
         let axioms = self.axioms;
         let allows_several = matches!(axioms, Axioms::Prefix | Axioms::Snapshot | Axioms::Serializable);

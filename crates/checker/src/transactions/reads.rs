@@ -5,9 +5,10 @@
 //! w x 1, r x → 1                          no external read
 //! ```
 //!
-//! A transaction's appends take their place in a list when it commits, so its own view of them fixes no order.
-//! It may read `[2]` after appending 2, although the list ends up as `[1, 2]`. It has then missed a write, which
-//! is an anti-dependency and not one of Adya's G0 or G1. Elle reports an incompatible order instead.
+//! The position of a transaction's appends in a list is determined when it commits, so its own reads of them
+//! imply nothing about the version order. A transaction may read `[2]` after appending 2, although the list
+//! ends up as `[1, 2]`. It has then missed a write, which is an anti-dependency rather than Adya's G0 or G1.
+//! Elle reports an incompatible order instead.
 
 use anachron_vocabulary::{Step, Value};
 
@@ -38,7 +39,7 @@ pub(crate) enum ReadAnomaly {
     Reordered,
     /// A list has another transaction's element between two appends of one transaction (G0).
     Interleaved,
-    /// Neither of two reads of a list is a prefix of the other.
+    /// Two reads of a key returned lists, neither of which is a prefix of the other.
     Incompatible,
     /// The read does not reflect the transaction's own latest write.
     MissedOwnWrite,
@@ -83,7 +84,7 @@ pub(super) struct ExternalRead<'h> {
 }
 
 impl<'h> ExternalRead<'h> {
-    /// Returns the elements that other transactions appended, or `None` if the value is not a list.
+    /// Returns the list without the transaction's own trailing appends, or `None` if the value is not a list.
     pub(super) fn external_elements(&self) -> Option<&'h [Value]> {
         elements(self.value).map(|all| &all[..all.len() - self.own_appends as usize])
     }
@@ -170,8 +171,8 @@ impl<'h> Reads<'h> {
 
     fn add_register_read(&mut self, read: ExternalRead<'h>, access: &mut Access<'h>) {
         match (access.writes.last(), access.last_read) {
-            (Some(&written), _) if written != read.value => self.flag(&read, ReadAnomaly::MissedOwnWrite),
-            (None, Some(last)) if last.value != read.value => self.flag(&read, ReadAnomaly::NonRepeatable),
+            (Some(&written), _) if written != read.value => self.record_anomaly(&read, ReadAnomaly::MissedOwnWrite),
+            (None, Some(last)) if last.value != read.value => self.record_anomaly(&read, ReadAnomaly::NonRepeatable),
             _ => {}
         }
         if !access.has_written(read.value) {
@@ -189,16 +190,16 @@ impl<'h> Reads<'h> {
             (1..=access.writes.len().min(list.len())).rev().find(ends_with_own_appends).unwrap_or(0);
         read.own_appends = to_u32(own_appends);
         if own_appends < access.writes.len() {
-            self.flag(&read, ReadAnomaly::MissedOwnWrite);
+            self.record_anomaly(&read, ReadAnomaly::MissedOwnWrite);
         } else if access.last_read.is_some_and(|last| last.external_elements() != read.external_elements()) {
-            self.flag(&read, ReadAnomaly::NonRepeatable);
+            self.record_anomaly(&read, ReadAnomaly::NonRepeatable);
         }
         access.last_read = Some(read);
         self.external.push(read);
     }
 
     /// Records an internal anomaly, unless an earlier one has been recorded.
-    fn flag(&mut self, read: &ExternalRead<'h>, anomaly: ReadAnomaly) {
+    fn record_anomaly(&mut self, read: &ExternalRead<'h>, anomaly: ReadAnomaly) {
         self.internal_anomaly.get_or_insert(read.with_anomaly(anomaly, read.value, None));
     }
 }

@@ -59,7 +59,7 @@ impl IsolationResults {
         self.counterexamples.iter().map(|(counterexample, _)| counterexample)
     }
 
-    /// Returns a counterexample for a level, if it is violated. It may violate a weaker level too.
+    /// Returns a counterexample if the level is violated. The counterexample may also violate a weaker level.
     pub fn counterexample(&self, level: IsolationLevel) -> Option<&IsolationCounterexample> {
         self.evidence(level).map(|(counterexample, _)| counterexample)
     }

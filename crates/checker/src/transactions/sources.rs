@@ -48,7 +48,7 @@ struct Choice {
     reader: u32,
     /// An index into [`Sources::candidates`].
     candidates: u32,
-    /// The position of the most plausible candidate.
+    /// The position of the most plausible candidate in the list of candidates.
     guess: u32,
 }
 
@@ -119,7 +119,8 @@ impl<'h> Sources<'h> {
         candidates[position as usize]
     }
 
-    /// Returns the choices that affect the subhistory of `members`, which are sorted transaction numbers.
+    /// Returns the choices that affect the subhistory of `members` (sorted transaction numbers), when each
+    /// choice is resolved to the candidate given by `ranks`.
     pub(super) fn choices_among(&self, index: &Index<'h>, members: &[u32], ranks: &[u32]) -> Vec<u32> {
         let is_member = |transaction: u32| members.binary_search(&transaction).is_ok();
         let by_member = |write: u32| write == INITIAL || is_member(index.writer(write).number);
@@ -175,7 +176,7 @@ impl<'h> Sources<'h> {
     }
 }
 
-/// A timestamp, with the transaction number to order histories that have no clock.
+/// A timestamp and a transaction number. The number breaks ties, as in a history without timestamps.
 type Time = (i64, u32);
 
 fn commit_time(index: &Index<'_>, write: u32) -> Time {

@@ -1,8 +1,8 @@
 //! Decides prefix consistency, (parallel) snapshot isolation and serializability, which are NP-complete.
 //!
-//! Each of these levels requires a total order of events. Under serializability an event is a transaction.
-//! Under snapshot isolation and prefix consistency, a transaction has two: its start, at which it reads, and
-//! its commit, at which it writes (Biswas and Enea, OOPSLA 2019).
+//! Each of these levels requires a total order of events. Under serializability and parallel snapshot
+//! isolation, a transaction is one event. Under snapshot isolation and prefix consistency, it has two: its
+//! start, at which it reads, and its commit, at which it writes (Biswas and Enea, OOPSLA 2019).
 //!
 //! Cobra, Viper and PolySI encode all constraints on that order up front, which is quadratic in the writes of
 //! a key. This module starts from the order that the timestamps suggest and replays it. Only a read that
@@ -66,7 +66,7 @@ struct Events<'a, 'h> {
     /// The number of events per transaction: 2 if start and commit are separate, otherwise 1.
     stride: u32,
     graph: Graph,
-    /// The first edge that pruning derived.
+    /// The index of the first edge that pruning derived.
     first_derived_edge: u32,
     /// For each derived edge, the ends of the path of earlier edges that implies it.
     premises: Vec<(u32, u32)>,
@@ -172,7 +172,7 @@ impl<'a, 'h> Events<'a, 'h> {
             return;
         }
         // With one event per transaction, a reader that is also a writer would precede itself through an
-        // auxiliary node, so it serves as the hub instead.
+        // auxiliary node, so it serves as the intermediate node (`hub`) instead.
         let reader_and_writer =
             readers.iter().copied().find(|txn| self.stride == 1 && writers.binary_search(txn).is_ok());
         let hub = match (reader_and_writer, writers) {
@@ -222,6 +222,8 @@ impl<'a, 'h> Events<'a, 'h> {
     /// read are least likely to have been overwritten.
     fn hoist_reads(&self, predecessors: &Groups<Neighbour>, mut order: Vec<u32>) -> Vec<u32> {
         let observed = self.observed;
+        // For each node, the position of the last writing commit that it must follow, or its own position if
+        // it is such a commit.
         let mut anchors = vec![0_u32; order.len()];
         let mut last_commits = vec![0; observed.keys.len()];
         for (&node, position) in order.iter().zip(1..) {

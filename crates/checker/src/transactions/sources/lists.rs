@@ -1,7 +1,7 @@
 //! Matches the elements of lists to appends.
 //!
-//! A list has one version order, so every read is a prefix of the longest read, and only that read needs
-//! matching.
+//! A list has one version order, so every valid read is a prefix of the longest read, and only that read
+//! needs matching. If dirty reads are allowed, this applies only to the elements that certainly committed.
 
 use anachron_vocabulary::Value;
 
@@ -17,7 +17,7 @@ pub(super) struct List<'h> {
     initial: &'h [Value],
     longest: Option<ExternalRead<'h>>,
     /// Whether every transaction that appends to the list is known to have committed.
-    pub(super) is_certain: bool,
+    pub(super) all_committed: bool,
     /// The appended elements. If dirty reads are allowed, only those that certainly committed: G0 is a
     /// cycle of committed transactions, and a dirty read does not show that its writer committed.
     pub(super) elements: Vec<(&'h Value, Source)>,
@@ -34,10 +34,10 @@ impl<'h> Sources<'h> {
             return Ok(());
         }
         let reads = || reads.iter().filter(|read| index.keys[read.key as usize].is_list);
-        let mut lists = vec![List { is_certain: true, ..List::default() }; index.keys.len()];
+        let mut lists = vec![List { all_committed: true, ..List::default() }; index.keys.len()];
         for update in &index.updates {
             let status = index.transactions[update.transaction as usize].status;
-            lists[update.key as usize].is_certain &= status == Status::Committed;
+            lists[update.key as usize].all_committed &= status == Status::Committed;
         }
         for read in reads() {
             let list = &mut lists[read.key as usize];
@@ -110,7 +110,8 @@ impl<'h> Sources<'h> {
         Some(to_u32(length))
     }
 
-    /// Checks that enough appends exist for the elements of a read, and returns those that fix a version order.
+    /// Checks that enough appends exist for the elements of a read, and returns the elements that constrain
+    /// the version order.
     fn validate_elements(
         &self,
         index: &Index<'h>,

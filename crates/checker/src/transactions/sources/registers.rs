@@ -27,7 +27,8 @@ impl<'a, 'h> Registers<'a, 'h> {
         Self { index, initial_by_key, repeated: Interner::default(), candidates: Vec::new(), commits: None }
     }
 
-    /// Returns the source of a read, or `None` if it constrains nothing.
+    /// Returns the source of a read, or `None` if the read constrains nothing. Returns an error if the read
+    /// has no valid source.
     pub(super) fn match_read(
         &mut self,
         sources: &mut Sources<'h>,
@@ -88,8 +89,9 @@ impl<'a, 'h> Registers<'a, 'h> {
         }
     }
 
-    /// Returns the position of the most plausible candidate: the last one that returned before the read was
-    /// called or, if that one had been overwritten, a concurrent one.
+    /// Returns the position of the most plausible candidate: the last write that returned before the reader
+    /// was called. If there is none, returns the next write by another transaction. That write is also
+    /// preferred if it is concurrent with the reader and the earlier write had already been overwritten.
     fn guess(&mut self, read: &ExternalRead<'h>, candidates: &[u32], is_own: impl Fn(u32) -> bool) -> usize {
         let index = self.index;
         let reader = &index.transactions[read.transaction as usize];
@@ -110,8 +112,8 @@ impl<'a, 'h> Registers<'a, 'h> {
     }
 }
 
-/// Returns the initial value of each key. An unknown one is the first value read that no transaction wrote,
-/// or else null.
+/// Returns the initial value of each key. If it is unknown, it is taken to be the first value that was read
+/// but never written, or null if there is no such value.
 fn initial_values<'h>(index: &Index<'h>, reads: &[ExternalRead<'h>]) -> Vec<&'h Value> {
     let mut initial_by_key: Vec<&Value> =
         index.keys.iter().map(|key| key.initial.map_or(&Value::Null, normalized)).collect();

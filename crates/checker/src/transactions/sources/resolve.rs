@@ -17,7 +17,8 @@ struct RevealedOrder {
 }
 
 impl<'h> Sources<'h> {
-    /// Resolves every choice to the candidate with the given rank.
+    /// Builds the history in which every choice is resolved to the candidate with the given rank. Returns an
+    /// error if that makes a read invalid.
     ///
     /// Without `ranks`, drops every ambiguous register read and every list update with an ambiguous element.
     /// The result then violates only levels that all attributions violate.
@@ -141,8 +142,8 @@ impl<'h> Sources<'h> {
         is_ambiguous
     }
 
-    /// Splits a list into one update per transaction. `matched` counts the elements seen so far for each
-    /// update.
+    /// Splits a list into one update per transaction, or returns an error if its elements are duplicated,
+    /// reordered or interleaved. `matched` counts the elements seen so far for each update.
     fn split_into_updates(
         &self,
         index: &Index<'h>,
@@ -210,7 +211,7 @@ impl<'h> Sources<'h> {
             return appends;
         }
         let update = index.updates[update as usize];
-        if self.lists[update.key as usize].is_certain {
+        if self.lists[update.key as usize].all_committed {
             return appends;
         }
         let values = writes(index.record(update.transaction), index.keys[update.key as usize].name);
