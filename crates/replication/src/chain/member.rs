@@ -41,7 +41,7 @@ impl Chain {
         cx.send_after_sync(cx.appended(), to, message);
     }
 
-    /// Sends updates or an acknowledgement to a neighbour.
+    /// Sends updates or an acknowledgement to a neighbour once the journal is durable.
     fn propagate(&self, to: NodeId, message: Message, cx: &mut Context<'_, Self>) {
         if self.has_bug(InjectedBug::ForwardBeforeSync) {
             cx.send(to, message);
@@ -138,7 +138,8 @@ impl Chain {
         }
     }
 
-    /// Forwards an update to the head, or appends it if this node is the head.
+    /// Forwards an update to the head. If this node is the head, appends the update unless it is already
+    /// pending.
     pub(super) fn submit(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         let head = self.configuration.head();
         if head != self.me {
@@ -346,7 +347,7 @@ impl Chain {
         self.retry_client_requests(cx);
     }
 
-    /// Returns whether this node is waiting for a response from another node.
+    /// Returns whether a state transfer, an update or a read is still outstanding at this node.
     pub(super) fn needs_resend(&self) -> bool {
         let successor = self.configuration.successor(self.me).filter(|_| self.is_active());
         let awaits_successor = successor.is_some_and(|successor| {
@@ -356,7 +357,7 @@ impl Chain {
         awaits_successor || !self.client_updates.is_empty() || self.has_reads()
     }
 
-    /// Sends a heartbeat to every peer.
+    /// Sends a heartbeat to every peer and schedules the next one.
     pub(super) fn send_heartbeats(&mut self, cx: &mut Context<'_, Self>) {
         let hears = self.detector.live_peers(cx.now());
         for peer in cx.peers() {

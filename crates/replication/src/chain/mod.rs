@@ -88,8 +88,8 @@ pub struct Chain {
     out_of_order: SortedMap<u64, Request>,
     /// The position up to which the journal is durable.
     synced: Position,
-    /// The sequence number of the last update restored from the journal or a state transfer. Committing an
-    /// update up to this one sends a response only if a client of this node is waiting for it.
+    /// The sequence number of the last update restored from the journal or a state transfer. When a restored
+    /// update is committed, a response is sent only if a client of this node is waiting for it.
     restored_up_to: u64,
     /// The updates for which this node's clients are waiting.
     client_updates: SortedMap<ClientId, Request>,

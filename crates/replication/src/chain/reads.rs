@@ -42,7 +42,7 @@ pub(super) struct PendingRead {
     /// Whether the master has confirmed the epoch.
     pub(super) confirmed: bool,
     /// The sequence number of the update that must be committed before the read is served, or `None` until
-    /// the tail has responded.
+    /// the tail has responded to a version query.
     pub(super) read_index: Option<u64>,
 }
 
@@ -79,8 +79,8 @@ impl Chain {
         self.enqueue_read(pending, cx);
     }
 
-    /// Queues a read, and sends the epoch confirmation request and version query that it needs. A node
-    /// without complete state sends neither.
+    /// Queues a read, and sends an epoch confirmation request and a version query if the read needs them. A
+    /// node without complete state sends neither.
     fn enqueue_read(&mut self, mut pending: PendingRead, cx: &mut Context<'_, Self>) {
         if self.is_active() {
             let epoch = self.configuration.epoch;
@@ -142,7 +142,8 @@ impl Chain {
         self.history.clean_state().store.observe(*key, operation)
     }
 
-    /// Restarts all pending reads, after an epoch change or a possible message loss.
+    /// Restarts the pending client reads and drops the pending version queries, after an epoch change or a
+    /// possible message loss.
     pub(super) fn restart_reads(&mut self, cx: &mut Context<'_, Self>) {
         for pending in std::mem::take(&mut self.reads) {
             match pending.requester {
@@ -153,7 +154,8 @@ impl Chain {
         }
     }
 
-    /// Rejects all pending reads. This is safe because reads have no effect.
+    /// Rejects the pending client reads and drops the pending version queries. This is safe because reads
+    /// have no effect.
     pub(super) fn reject_reads(&mut self, cx: &mut Context<'_, Self>) {
         let tail = self.configuration.tail();
         for pending in std::mem::take(&mut self.reads) {

@@ -2,12 +2,12 @@
 //!
 //! Total order broadcast can be built on any sequence of consensus instances (Chandra and Toueg, *Unreliable
 //! Failure Detectors for Reliable Distributed Systems*, JACM 1996, section 7). The broadcast layer depends
-//! only on this trait, so it is independent of terms and ballots, and the protocols are independent of
+//! only on this trait, so it works with any of the protocols, and the protocols know nothing about
 //! broadcasts.
 //!
-//! A protocol guarantees that all nodes that know an index to be decided store the same entry there,
-//! permanently. It does not guarantee that a submission is decided exactly once, or at all. The submitter
-//! must retry, and deduplicate by message ID.
+//! A protocol guarantees that a decided entry never changes, and is the same on every node that knows it to
+//! be decided. The protocol does not guarantee that a submission is decided exactly once, or at all. The
+//! submitter must retry, and deduplicate by message ID.
 
 use std::fmt;
 use std::sync::Arc;

@@ -1,9 +1,9 @@
-//! A platform-independent 64-bit hash.
+//! A 64-bit hash that is platform-independent, except for slices of integers.
 //!
 //! Merkle trees compare digests instead of data, and acknowledgements use them to identify versions. Every
 //! integer is widened to 64 bits before it is mixed in (with wyhash's mixing step), so the result depends on
 //! neither byte order nor the width of `usize`. Two different values collide with a probability of about 1 in
-//! 2^64. The hash is not cryptographic. Slices of integers are the exception to platform independence: `std`
+//! 2^64. The hash is not cryptographic. Slices of integers are platform-dependent because `std`
 //! hashes them as native-endian bytes, without widening.
 
 use std::hash::{Hash, Hasher};

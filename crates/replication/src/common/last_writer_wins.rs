@@ -29,8 +29,9 @@ impl<S: Timestamp> Timestamped<S> {
         Self { stamp, content: Content::Value(value) }
     }
 
-    /// Returns whether this write replaces `old`. Only wall clocks can give two writes the same timestamp.
-    /// The greater value then wins, so that all nodes keep the same one.
+    /// Returns whether this write replaces `old`. If the timestamps are equal, which only happens with wall
+    /// clocks, the greater value wins, so that all nodes keep the same one. `CounterOnly` breaks no ties, by
+    /// node or by value.
     pub fn is_newer(&self, old: &Self, order: VersionOrder) -> bool {
         match order {
             VersionOrder::Total | VersionOrder::GreatestOnly => {

@@ -76,7 +76,7 @@ impl Nonces {
         Self { last: random.bits() >> 2 }
     }
 
-    /// Returns a nonce that this node has never used.
+    /// Returns the next nonce. It is unique within this incarnation, and almost certainly across restarts.
     pub fn fresh(&mut self) -> Nonce {
         self.last += 1;
         Nonce(self.last)

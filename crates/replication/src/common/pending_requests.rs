@@ -2,7 +2,7 @@
 //!
 //! Every quorum coordinator tracks the same state:
 //! - The pending requests. A client has at most one, and a newer request replaces it.
-//! - The responses already sent, to deduplicate retries.
+//! - The last response sent to each client, to deduplicate retries.
 //! - The durable journal position, because the coordinator's local copy counts only once it is synced.
 //! - A single retransmission timer.
 //!
@@ -32,7 +32,7 @@ pub struct PendingRequest<W> {
 #[derive(Debug)]
 pub struct PendingRequests<W> {
     pending: SortedMap<ClientId, PendingRequest<W>>,
-    /// The responses sent since boot.
+    /// The last response sent to each client since boot.
     sessions: Sessions,
     /// The position up to which the journal is durable.
     synced: Position,
@@ -55,7 +55,7 @@ impl<W> PendingRequests<W> {
         }
     }
 
-    /// Deduplicates a request: returns whether it is new and should be processed.
+    /// Returns whether a request is new and should be processed, and handles it if it is a retry.
     ///
     /// A retry of a completed request is sent the cached response once the journal is durable. A retry of a
     /// pending request waits for the original. Older requests are ignored.
@@ -105,7 +105,7 @@ impl<W> PendingRequests<W> {
     }
 
     /// Counts the coordinator towards the quorum of each request whose local copy has become durable, and
-    /// returns those requests.
+    /// returns the IDs of those requests.
     ///
     /// `local_position` returns the journal position after a request's local copy, or `None` if that copy
     /// does not count.

@@ -9,7 +9,8 @@ use super::{Content, Versions};
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum ReadPolicy {
     /// Returns the value if there is only one, or else a sorted list of the distinct values, which exposes
-    /// the conflict to the client.
+    /// the conflict to the client. Tombstones are ignored, and the result is null if there are only
+    /// tombstones.
     #[default]
     All,
     /// Returns the last version in clock order, so nodes with the same versions return the same value. This
@@ -42,7 +43,7 @@ impl ReadPolicy {
     }
 }
 
-/// Returns the union of all versions, treating each as a set.
+/// Returns the union of all versions, treating each as a set. Uses `initial` if there are no versions.
 pub fn elements<V: Versions>(versions: &V, initial: &Value) -> SortedSet<Value> {
     let contents = versions.contents();
     let values: Vec<Value> = match &*contents {
@@ -76,7 +77,8 @@ pub fn changed_set<V: Versions>(versions: &V, initial: &Value, element: &Value, 
     Content::Value(set.into_iter().collect())
 }
 
-/// Returns whether a read cannot distinguish `versions` from a key that was never written.
+/// Returns whether `versions` reads like a key that was never written: either it is empty, or it holds only
+/// tombstones and the initial value is null.
 pub(crate) fn reads_as_unwritten<V: Versions>(versions: &V, initial: &Value) -> bool {
     versions.contents().is_empty()
         || *initial == Value::Null

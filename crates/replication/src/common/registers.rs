@@ -9,7 +9,7 @@ use super::{ReadPolicy, Timestamped, VersionOrder, Versions, read_policy::reads_
 /// The condition under which a replica stores an incoming version.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum StorePolicy {
-    /// Only if it is newer than the stored version.
+    /// Only if it is newer than the stored version or, in a scheme with siblings, concurrent with it.
     IfNewer(VersionOrder),
     /// Unconditionally, so the last version to arrive wins.
     Always,
@@ -53,7 +53,8 @@ impl<V: Versions> Registers<V> {
         self.initial.get(key)
     }
 
-    /// Stores `new` if `policy` allows it, and returns whether it did.
+    /// Merges `new` into a register, or overwrites the register if `policy` is `Always`. Returns whether
+    /// anything was stored.
     pub fn store(&mut self, key: Key, new: &V, policy: StorePolicy) -> bool {
         match policy {
             StorePolicy::IfNewer(order) => {

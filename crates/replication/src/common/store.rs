@@ -27,7 +27,7 @@ use anachron_vocabulary::{ClientId, End, Initial, Key, Operation, Reply, Value};
 
 use super::digest;
 
-/// The objects of one node, by key.
+/// A node's copy of the state machine: its objects and locks, by key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Store {
     /// The values of objects that have not been written.
@@ -67,7 +67,7 @@ struct Mismatch;
 type ApplyResult = Result<Reply, Mismatch>;
 
 impl Store {
-    /// Creates a store in which every object holds `initial` and every lock is free.
+    /// Creates a store in which every object holds its initial value and every lock is free.
     pub fn new(initial: impl Into<Initial>) -> Self {
         let (initial, applied) = (initial.into(), Applied::default());
         Self { initial, objects: SortedMap::new(), locks: SortedMap::new(), applied }

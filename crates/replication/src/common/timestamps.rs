@@ -17,7 +17,7 @@ pub trait Timestamp: Copy + Ord + Hash + Debug + Default {
     /// Whether distinct writes always have distinct timestamps.
     const IS_UNIQUE: bool = true;
 
-    /// Returns whether this clock value is greater than that of `other`, ignoring the node ID.
+    /// Returns whether this timestamp is greater than `other` when the node IDs are ignored.
     fn shows_more(self, other: Self) -> bool;
 
     /// Returns the node that issued the timestamp.

@@ -29,8 +29,9 @@ pub struct Vectors<C> {
 }
 
 impl<C> Vectors<C> {
-    /// Returns the dot of a new write. A node continues from the highest of its counters that it knows of. A
-    /// client's dot is its request's serial number, so a retry has the same dot at any coordinator.
+    /// Returns the dot of a new write. If the actors are nodes, the counter is one more than the highest
+    /// that this node is known to have used. If they are clients, the counter is the request's serial
+    /// number, so a retry has the same dot at any coordinator.
     fn dot(&self, write: &Write<'_, impl Versions>) -> Dot {
         match self.actors {
             Actors::Nodes => {

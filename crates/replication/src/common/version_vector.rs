@@ -221,8 +221,8 @@ mod tests {
         Actor::Node { node: NodeId(0), disk: Some(disk) }
     }
 
-    /// The example from chapter 4 of the course and its scenario: three writes from A and one from B, versus
-    /// two from each.
+    /// Uses the example from the course: three writes from one node and one from another, versus two from
+    /// each.
     #[test]
     fn compares_and_joins_vectors() {
         assert_eq!(vector(&[3, 1]).compare(&vector(&[2, 2])), Causality::Concurrent);

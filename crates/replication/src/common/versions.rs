@@ -26,8 +26,7 @@ pub enum VersionOrder {
 
 /// The versions of one key, as stored by a node and sent between nodes.
 pub trait Versions: Clone + Eq + Hash + Debug {
-    /// A compact identifier, such as a timestamp or digest, by which an acknowledgement refers to these
-    /// versions.
+    /// A compact identifier of these versions, such as a timestamp or digest, for use in acknowledgements.
     type Mark: Copy + Eq + Hash + Debug;
 
     /// Returns the state of a key before its first write.
@@ -104,8 +103,8 @@ pub struct Write<'a, V> {
     pub held: &'a V,
     /// The causal context: the writes that the writer is assumed to have seen.
     pub context: &'a VersionVector,
-    /// The new counter must exceed this value, because the coordinator may have used and since forgotten
-    /// counters up to it.
+    /// The new counter must exceed this value, because the coordinator may have used counters up to it in
+    /// versions that it has since discarded.
     pub counter_floor: u64,
 }
 

@@ -11,8 +11,8 @@ use anachron_vocabulary::NodeId;
 
 use super::{Encoder, Timestamp, TimestampClock};
 
-/// A wall-clock timestamp. A node may issue the same one twice if its clock stalls or jumps backwards. The
-/// greater value then wins, as in Cassandra.
+/// A wall-clock timestamp. A node may issue the same one twice if its clock stalls or jumps backwards. Of
+/// two writes with the same timestamp, the one with the greater value wins, as in Cassandra.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct WallTimestamp {
     /// The clock reading in nanoseconds. It can be negative if the clock is behind.

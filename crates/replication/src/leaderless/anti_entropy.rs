@@ -24,7 +24,7 @@ impl<V: Versioning> Leaderless<V> {
         }
     }
 
-    /// Starts an anti-entropy exchange with a random peer.
+    /// Starts an anti-entropy exchange with a random peer, and schedules the next one.
     pub(super) fn gossip(&mut self, cx: &mut Context<'_, Self>) {
         self.schedule_gossip(cx);
         let peer_count = cx.nodes() as u64 - 1;

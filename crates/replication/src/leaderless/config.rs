@@ -55,7 +55,7 @@ pub struct Config {
     pub weakenings: InjectedBugs,
 }
 
-/// The nodes that count towards a quorum.
+/// Which nodes count towards a quorum.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Quorums {
     /// Only the key's preferred replicas.
@@ -71,7 +71,7 @@ pub enum ReadRepair {
     /// No repair.
     #[default]
     Never,
-    /// Sends them the newest versions without waiting for acknowledgement (Dynamo §5).
+    /// Sends the stale replicas the newest versions without waiting for acknowledgement (Dynamo §5).
     Background,
     /// Responds only once `w` nodes store the result (Cassandra's blocking read repair; ABD's write-back).
     Blocking,
@@ -83,7 +83,7 @@ pub enum AntiEntropy {
     /// One node sends all of its data to the other.
     #[default]
     Everything,
-    /// They compare Merkle trees and exchange what differs.
+    /// The nodes compare Merkle trees and exchange what differs.
     MerkleTrees,
 }
 
@@ -94,13 +94,14 @@ pub enum Replaces {
     /// concurrent only if they have different coordinators.
     #[default]
     WhatTheCoordinatorHolds,
-    /// The versions that the client has read through this coordinator since it booted. This is Dynamo's
-    /// context (§4.4), kept by the coordinator because the register interface cannot carry it. A client that
-    /// has not read supersedes nothing.
+    /// The versions that the client has read through this coordinator since the coordinator booted. This is
+    /// Dynamo's context (§4.4), kept by the coordinator because the register interface cannot carry it. A
+    /// client that has not read supersedes nothing.
     WhatTheClientRead,
 }
 
-/// Replicates to all nodes with `r = w = 1`, and no read repair, anti-entropy, hints or injected bugs.
+/// The default replicates to all nodes with `r = w = 1`, and has no read repair, anti-entropy, hints or
+/// injected bugs.
 impl Default for Config {
     fn default() -> Self {
         Self {
@@ -172,7 +173,7 @@ impl Config {
         self.quorums == Quorums::Sloppy || self.weakenings.contains(InjectedBug::SloppyQuorum)
     }
 
-    /// Returns the version order, allowing for injected bugs.
+    /// Returns the version order, which is `Total` unless an injected bug changes it.
     pub(super) fn order(&self) -> VersionOrder {
         match self.weakenings {
             bugs if bugs.contains(InjectedBug::NoTagTiebreak) => VersionOrder::CounterOnly,
@@ -181,7 +182,7 @@ impl Config {
         }
     }
 
-    /// Returns the store policy, allowing for injected bugs.
+    /// Returns the store policy, which is `IfNewer` unless an injected bug changes it.
     pub(super) fn store_policy(&self) -> StorePolicy {
         let always = self.weakenings.contains(InjectedBug::StoreWithoutCompare);
         if always { StorePolicy::Always } else { StorePolicy::IfNewer(self.order()) }

@@ -130,7 +130,7 @@ impl<V: Versioning> Leaderless<V> {
         self.try_complete(id, cx);
     }
 
-    /// Sends a request to every preferred replica that has not responded to it.
+    /// Sends a request to each of the other preferred replicas that has not responded to it.
     fn send_to_replicas(&self, request: &PendingRequest<Phase<VersionsOf<V>>>, cx: &mut Context<'_, Self>) {
         let &PendingRequest { id, key, .. } = request;
         let ring = self.ring;
@@ -235,8 +235,8 @@ impl<V: Versioning> Leaderless<V> {
         }
     }
 
-    /// Writes the result of a read back to `w` nodes before responding. Nodes that returned exactly that
-    /// result already count.
+    /// Writes the result of a read back to `w` nodes before responding. Other nodes that returned exactly
+    /// that result already count towards the quorum.
     fn write_back(
         &mut self,
         id: RequestId,
@@ -274,8 +274,8 @@ impl<V: Versioning> Leaderless<V> {
         cx.reply_after_sync(cx.appended(), id, response);
     }
 
-    /// Handles a request timeout. The outcome of a write is unknown, because some replicas may have stored
-    /// it. A read has no effect, so it is rejected.
+    /// Handles a request timeout. A write is reported as having an unknown outcome, because some replicas may
+    /// have stored it. A read has no effect, so it is rejected.
     pub(super) fn on_request_timeout(&mut self, id: RequestId, cx: &mut Context<'_, Self>) {
         let Some(request) = self.pending.take(id) else { return };
         let is_write = matches!(request.work, Phase::Store { reply: Reply::Done, .. });
@@ -326,8 +326,8 @@ impl<V: Versioning> Leaderless<V> {
         }
     }
 
-    /// Finishes a step: syncs the journal, and keeps the resend timer set while any pending request needs a
-    /// response from another node.
+    /// Finishes a step: syncs the journal, and keeps the resend timer set while there is a pending request
+    /// whose quorum this node cannot form alone.
     pub(super) fn end_step(&mut self, cx: &mut Context<'_, Self>) {
         let me = cx.me();
         let ring = self.ring;

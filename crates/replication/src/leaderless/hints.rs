@@ -9,9 +9,9 @@
 //! With *sloppy* quorums, a hint counts towards `w`. A write can then succeed without reaching any node that
 //! a read will query, so `r + w > n` no longer guarantees that the quorums overlap.
 //!
-//! A tombstone is purged only when no node has an older hint (`tombstones`). Cassandra expires hints by age
-//! instead, which needs a clock that keeps running across restarts. The coordinator tracks writes only in
-//! memory, so after a crash it relies on anti-entropy.
+//! A tombstone is purged only when no node has an older hint (see the `tombstones` module). Cassandra expires
+//! hints by age instead, which needs a clock that keeps running across restarts. The coordinator tracks
+//! writes only in memory, so after a crash it relies on anti-entropy.
 
 use anachron_node::{Context, RequestId};
 use anachron_sorted::SortedMap;
@@ -61,7 +61,7 @@ impl<V: Versions> Hints<V> {
 pub(super) struct UnacknowledgedWrite<V> {
     key: Key,
     versions: V,
-    /// The time at which fallback replicas are chosen.
+    /// The time after which fallback replicas are chosen for the replicas in `missing`.
     deadline: VirtualTime,
     /// The preferred replicas that have not acknowledged the write, each with its fallback once one is
     /// chosen.
@@ -69,7 +69,8 @@ pub(super) struct UnacknowledgedWrite<V> {
 }
 
 impl<V: Versioning> Leaderless<V> {
-    /// Tracks a write until each preferred replica has stored it, or its fallback has stored a hint.
+    /// If hinted handoff is enabled, tracks a write until each preferred replica has stored it or that
+    /// replica's fallback has stored a hint.
     pub(super) fn track_write(
         &mut self,
         id: RequestId,
@@ -203,7 +204,7 @@ impl<V: Versioning> Leaderless<V> {
         self.schedule_handoff(cx);
     }
 
-    /// Handles the delivery of a hint that another node stored for this one.
+    /// Stores and acknowledges a write that another node kept as a hint for this node.
     pub(super) fn on_handoff(
         &mut self,
         from: NodeId,
@@ -215,7 +216,8 @@ impl<V: Versioning> Leaderless<V> {
         cx.send_after_sync(cx.appended(), from, Message::HandedOff { key, mark: versions.mark() });
     }
 
-    /// Removes a hint that its preferred replica has acknowledged.
+    /// Removes a hint that its preferred replica has acknowledged, unless the hint has changed since it was
+    /// sent.
     pub(super) fn on_handed_off(
         &mut self,
         replica: NodeId,

@@ -4,7 +4,7 @@
 //! If the nodes agree, one message with one digest is enough. If a few keys differ, they exchange the digests
 //! along a few paths and the registers of a few leaves.
 //!
-//! The tree has [`LEAVES`] leaves, and a key's hash determines its leaf. It is built on demand, because
+//! The tree has [`LEAVES`] leaves, and a key's hash determines its leaf. The tree is built on demand, because
 //! simulated nodes store few keys and incremental maintenance would only add complexity.
 
 use std::fmt;

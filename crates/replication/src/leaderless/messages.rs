@@ -25,7 +25,8 @@ pub enum Message<V: Versions> {
     Stored {
         /// The client's request.
         id: RequestId,
-        /// Identifies the acknowledged versions, because a retry after a restart sends different ones.
+        /// Identifies the acknowledged versions. The request ID is not enough, because a request that is
+        /// retried after the coordinator restarts gets new versions.
         mark: V::Mark,
     },
     /// A read from a coordinator.
@@ -169,7 +170,7 @@ pub enum Timer {
     Handoff,
     /// Check for tombstones whose grace period has ended.
     Purge,
-    /// The request has timed out.
+    /// Give up on this request, because it has timed out.
     GiveUp(RequestId),
 }
 

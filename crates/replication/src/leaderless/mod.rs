@@ -1,8 +1,8 @@
 //! Leaderless replication with read and write quorums (DDIA chapter 5, Leaderless Replication; DeCandia et
 //! al., *Dynamo: Amazon's Highly Available Key-value Store*, SOSP 2007; Cassandra; Riak).
 //!
-//! Version vectors and Lamport clocks order writes, but neither determines when a node receives them. Until
-//! the replicas converge, a client may therefore read 1, then 5, then 1.
+//! Version vectors and Lamport clocks order writes, but do not control when a node receives them. Until the
+//! replicas converge, a client may therefore read a new value and then an older one.
 //!
 //! The protocol:
 //! - Each key has `n` *preferred replicas* (`ring`). The node that receives a client's request is its
@@ -10,7 +10,7 @@
 //! - The [`Versioning`] scheme is either last-writer-wins with a Lamport, wall-clock or hybrid timestamp, or
 //!   a plain or dotted version vector that keeps concurrent writes as siblings.
 //! - A node advances its clock past every timestamp that it receives (Lamport 1978, rule IR2), and stores a
-//!   version only if it is newer than its own (`replica`).
+//!   version only if it is newer than, or a sibling of, the local one (`replica`).
 //! - A write is acknowledged once `w` replicas have persisted it. A read merges `r` responses.
 //! - A replica that missed a write catches up through read repair (`read_repair`), hinted handoff (`hints`)
 //!   or anti-entropy (`anti_entropy`, `merkle`). Each is enabled separately.
@@ -90,7 +90,7 @@ pub struct Leaderless<V: Versioning = LastWriterWins<LamportClock>> {
     /// Whether the `Handoff` timer is set.
     handoff_timer_set: bool,
     tombstones: Tombstones,
-    /// The highest counter that this node used in a purged tombstone. New writes must exceed it.
+    /// The highest of this node's counters in any purged tombstone. New writes must use a higher counter.
     counter_floor: u64,
     /// The disk ID, which is part of this node's actor ID.
     disk: DiskId,

@@ -43,7 +43,7 @@ impl<V: Versioning> Leaderless<V> {
         }
     }
 
-    /// Stores versions if they are newer than the local ones.
+    /// Merges `versions` into the local register, and appends the result to the journal if it has changed.
     pub(super) fn store(&mut self, key: Key, versions: &VersionsOf<V>, cx: &mut Context<'_, Self>) {
         if self.registers.store(key, versions, self.config.store_policy()) {
             let stored = self.registers.get(key).clone();

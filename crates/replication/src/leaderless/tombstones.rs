@@ -1,8 +1,8 @@
 //! Tombstones and their garbage collection (Cassandra's `gc_grace_seconds`; `scylla#3560`).
 //!
-//! A delete is an ordinary write, so a replica that missed it is recognizably stale. If the tombstone were
-//! purged while some replica still stored the value, that value would become the newest version and repair
-//! would resurrect it. Purging therefore has two phases:
+//! A delete is an ordinary write of a tombstone, so a replica that missed it can be recognized as stale. If
+//! the tombstone were purged while some replica still stored the value, that value would become the newest
+//! version and repair would resurrect it. Purging therefore has two phases:
 //! 1. After one grace period, a preferred replica asks every other node to acknowledge the tombstone. Each
 //!    node first drops any older hints and tracked writes.
 //! 2. Messages that those nodes sent earlier may still be in flight, so the replica waits for another grace
@@ -19,7 +19,7 @@ use anachron_vocabulary::{Key, NodeId, VirtualTime};
 use super::{InjectedBug, Leaderless, Message, Record, Timer, VersionsId, VersionsOf};
 use crate::common::{Actor, Versioning, Versions};
 
-/// The tombstones of one node.
+/// The tombstones that this node is waiting to purge.
 #[derive(Debug, Default)]
 pub(super) struct Tombstones {
     entries: SortedMap<Key, Tombstone>,
@@ -39,7 +39,8 @@ struct Tombstone {
 }
 
 impl<V: Versioning> Leaderless<V> {
-    /// Starts or stops tracking the tombstone of a register that has just changed.
+    /// Updates tombstone tracking after a register changes. A key is tracked only if purging is enabled, the
+    /// key is deleted and this node is one of its preferred replicas.
     pub(super) fn track_tombstone(&mut self, key: Key, cx: &mut Context<'_, Self>) {
         let Some(grace) = self.config.tombstone_grace else { return };
         if !self.registers.get(key).is_deleted() || !self.ring.is_preferred(cx.me(), key) {
@@ -127,7 +128,8 @@ impl<V: Versioning> Leaderless<V> {
         cx.send_after_sync(cx.appended(), from, Message::Buried { key, mark: versions.mark() });
     }
 
-    /// Records a node's acknowledgement of a tombstone, which restarts the grace period.
+    /// Records a node's acknowledgement of a tombstone. Each node's first acknowledgement restarts the grace
+    /// period.
     pub(super) fn on_buried(
         &mut self,
         from: NodeId,

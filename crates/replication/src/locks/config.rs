@@ -9,9 +9,9 @@ use super::{InjectedBug, InjectedBugs};
 /// The locking algorithm.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum LockAlgorithm {
-    /// A lease record in a register that the lock nodes replicate (`lease`).
+    /// A lease record in a register that the lock nodes replicate (see the `lease` module).
     Lease,
-    /// A key with a time to live on a majority of independent lock nodes (`redlock`).
+    /// A key with a time to live on a majority of independent lock nodes (see the `redlock` module).
     Redlock,
 }
 
@@ -50,7 +50,7 @@ pub struct Settings {
     pub weakenings: InjectedBugs,
 }
 
-/// Three lock nodes, 500 ms leases, a resource that checks tokens, and no injected bugs.
+/// The default has three lock nodes, 500 ms leases, a resource that checks tokens, and no injected bugs.
 impl Default for Settings {
     fn default() -> Self {
         Self {
@@ -111,7 +111,7 @@ impl Settings {
     }
 
     /// Returns the amount by which a holder shortens its lease, so that the lease expires for the holder
-    /// first despite clock drift. It is 1% plus 2 ms, as in the published Redlock libraries.
+    /// first despite clock drift. The amount is 1% of `ttl` plus 2 ms, as in the published Redlock libraries.
     pub(super) fn drift_allowance(&self) -> VirtualDuration {
         VirtualDuration(self.ttl.0 / 100) + VirtualDuration::millis(2)
     }

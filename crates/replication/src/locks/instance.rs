@@ -16,11 +16,11 @@ use anachron_vocabulary::{Key, NodeId, Operation, Reply, Value, VirtualDuration,
 /// What happens to an instance's locks when it restarts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Restart {
-    /// They are lost, because they were only in memory.
+    /// The locks are lost, because they were only in memory.
     Empty,
-    /// They survive, because each lock is persisted before it is granted (`appendfsync always`).
+    /// The locks survive, because each one is persisted before it is granted (`appendfsync always`).
     Persisted,
-    /// They are lost, but the instance stays unavailable until every lock that it may have granted has
+    /// The locks are lost, but the instance stays unavailable until every lock that it may have granted has
     /// expired.
     Delayed,
 }
@@ -139,7 +139,8 @@ impl Replica for Instance {
         }
         let answer = match operation {
             Operation::Claim(value) => {
-                // `NX`: fail even for the same client, whose existing key would expire too early.
+                // `NX` fails even for the key's owner, because the existing key would expire before the new
+                // lock does.
                 let is_free = !self.entries.contains_key(&key);
                 if is_free {
                     let ttl = i64::try_from(self.config.ttl.0).expect("the time to live fits in i64");

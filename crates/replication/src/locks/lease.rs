@@ -5,13 +5,13 @@
 //! `renewals`, and releases it by clearing `owner`. Compare-and-set is linearizable, so only one contender
 //! wins and tokens always increase (Kleppmann, *How to do distributed locking*, 2016).
 //!
-//! **Expiry** (Gray and Cheriton, *Leases*, SOSP 1989). If the lock service expires leases, a new leader must
-//! know or estimate their age (Chubby, section 2.9; etcd extends them all). This implementation instead never
-//! compares the clocks of two nodes. A contender remembers the record that it read, and takes over if the
-//! record is still unchanged one TTL later *by its own clock* (as in Kubernetes' `leaderelection` and the
-//! DynamoDB lock client). The holder subtracts a drift allowance and measures its lease from *before* it sent
-//! the request, so the lease expires for the holder first. Safety therefore requires only that clock rates
-//! differ by less than the allowance.
+//! **Expiry** (Gray and Cheriton, *Leases*, SOSP 1989). In systems where the lock service itself expires
+//! leases, a new leader must know or estimate their age (Chubby, section 2.9; etcd extends every lease). This
+//! implementation instead never compares the clocks of two nodes. A contender remembers the record that it
+//! read, and takes over if the record is still unchanged one TTL later *by its own clock* (as in Kubernetes'
+//! `leaderelection` and the DynamoDB lock client). The holder subtracts a drift allowance and measures its
+//! lease from *before* it sent the request, so the lease expires for the holder first. Safety therefore
+//! requires only that clock rates differ by less than the allowance.
 //!
 //! The takeover is a compare-and-set on the observed record. It fails if the holder has renewed in the
 //! meantime, even if the contender was paused after its wait or acted on a stale read.
@@ -86,7 +86,7 @@ pub(super) struct Lease {
     pending: Option<LeaseRequest>,
     /// The last record read, and the local time at which it was first seen.
     observed: Option<(LockRecord, VirtualTime)>,
-    /// The current record, while the lock is held.
+    /// The current record, while this attempt holds the lock.
     held: Option<LockRecord>,
     /// The local time until which the lease is valid.
     pub(super) valid_until: VirtualTime,
@@ -112,7 +112,7 @@ impl Lease {
         self.held.map(|record| record.token)
     }
 
-    /// Reads the lock record.
+    /// Sends a request to read the lock record.
     pub(super) fn read_record<L: Replica>(
         &mut self,
         lock_cx: &mut LockContext<'_>,
@@ -137,7 +137,8 @@ impl Lease {
         self.pending.is_some()
     }
 
-    /// Renews the lease by incrementing its renewal count, which prevents a takeover.
+    /// Sends a request that increments the lease's renewal count, which prevents a takeover. Does nothing if
+    /// the lock is not held or another request is pending.
     pub(super) fn renew<L: Replica>(
         &mut self,
         lock_cx: &mut LockContext<'_>,
@@ -183,9 +184,9 @@ impl Lease {
     /// Resends the pending request with the same ID.
     ///
     /// A request with no response within one TTL may never get one, because the lock service may have
-    /// seen a later request in this session or forgotten the session. In that case, this starts a new session
-    /// and reads the record to learn the outcome. It is harmless if the old request still executes: no record
-    /// is written twice, so each compare-and-set succeeds at most once.
+    /// seen a later request in this session or forgotten the session. After that long, this method instead
+    /// starts a new session and reads the record to learn the outcome. It is harmless if the old request
+    /// still executes: no record is written twice, so each compare-and-set succeeds at most once.
     pub(super) fn resend<L: Replica>(
         &mut self,
         lock_cx: &mut LockContext<'_>,
@@ -254,7 +255,8 @@ impl Lease {
         }
     }
 
-    /// Decides from a freshly read record whether to acquire the lock or wait.
+    /// Acts on a freshly read record: acquires the lock if it is free or has expired, and otherwise waits. If
+    /// this attempt has already acquired the lock, renews the lease or reports that it was lost.
     fn on_record<L: Replica>(
         &mut self,
         value: &Value,

@@ -39,8 +39,9 @@ pub(super) struct LockContext<'a> {
 }
 
 /// A session with the lock service. A worker has one for each client that it serves, and starts new ones
-/// after a restart. The lock service ignores requests that are older than a session's latest (`Sessions`),
-/// and a restarted worker does not know its previous serial numbers.
+/// after a restart. New sessions are needed because the lock service ignores requests that are older than
+/// a session's latest one (see `Sessions`), and a restarted worker does not know its previous serial
+/// numbers.
 ///
 /// The ID is random, from a range of about 2^32 divided by the number of nodes. If two incarnations of a
 /// worker pick the same ID, requests may be ignored until the worker starts another session

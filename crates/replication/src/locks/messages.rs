@@ -37,7 +37,7 @@ pub enum Message<M> {
         /// The response for the client.
         answer: Answer,
     },
-    /// The resource's response to `Read`.
+    /// The resource's response to `Read`, with the object's current value.
     Holds {
         /// The worker's request.
         visit: ResourceRequest,
@@ -119,7 +119,7 @@ impl std::fmt::Debug for ResourceRequest {
 pub enum Record<R> {
     /// A record of the lock service's own strategy.
     Lock(R),
-    /// The resource rejects tokens below this one from now on.
+    /// The resource raised its highest fencing token for an object, and rejects lower tokens.
     Fence {
         /// The object.
         key: Key,

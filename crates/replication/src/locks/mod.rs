@@ -20,7 +20,8 @@
 //! **Guarantees.**
 //! - With leases over a linearizable register and a resource that checks tokens, every operation on the
 //!   resource is linearizable despite restarts, pauses, clock errors, and dropped, delayed or duplicated
-//!   messages. The lock may have two holders, but the resource accepts writes only from the latest.
+//!   messages. Two workers may act as if they held the lock, but once the resource has seen the newer token,
+//!   it rejects the older one.
 //! - Without the token check, this holds only if no worker pauses and no message is delayed between the
 //!   expiry check and the write.
 //! - With leases, at most one worker believes that it holds a lock, provided that clock rates differ by less
@@ -31,8 +32,8 @@
 //! lease and another acquires it, the checker correctly reports two holders, because the first client was
 //! never notified.
 //!
-//! Not implemented: a queue of waiting workers, shared locks, multiple resources, and sets and multi-register
-//! objects (which are not read and written as a single value).
+//! Not implemented: a queue of waiting workers, shared locks and multiple resources. Sets and multi-register
+//! objects are unsupported, because they are not read and written as a single value.
 
 mod config;
 mod injected_bugs;

@@ -34,7 +34,7 @@ struct Round {
     started_at: VirtualTime,
     /// The nodes that set the key.
     granted: SortedSet<NodeId>,
-    /// The nodes that did not.
+    /// The nodes that responded without setting the key.
     denied: SortedSet<NodeId>,
 }
 
@@ -42,7 +42,7 @@ struct Round {
 #[derive(Debug)]
 pub(super) struct Redlock {
     /// The value written by the latest round. It must be "unique across all clients and all lock requests".
-    /// Otherwise a delayed unlock from an earlier round could undo this one.
+    /// Otherwise a delayed unlock from an earlier round could delete the keys that this round has set.
     value: Option<Nonce>,
     round: Option<Round>,
     /// The local time until which the lock is valid.
@@ -119,7 +119,7 @@ impl Redlock {
         }
     }
 
-    /// Starts a new round after the random delay.
+    /// Handles the retry timer: starts a new round, unless one is in progress or the lock has been acquired.
     pub(super) fn retry<L: Replica>(
         &mut self,
         lock_cx: &mut LockContext<'_>,
@@ -130,7 +130,8 @@ impl Redlock {
         }
     }
 
-    /// Releases the lock. The requests are not resent, because the keys expire anyway.
+    /// Releases the lock or abandons the current round. The unlock requests are not resent, because the keys
+    /// expire anyway.
     pub(super) fn release<L: Replica>(
         &mut self,
         lock_cx: &mut LockContext<'_>,

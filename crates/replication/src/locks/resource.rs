@@ -2,14 +2,14 @@
 //!
 //! It remembers the highest token that it has seen and rejects requests with a lower one (Kleppmann 2016).
 //! Two details are easy to miss, and each has an injected bug:
-//! - *Reads must raise the highest token.* Otherwise W1 reads with token 33, W2 reads with 34, W1 writes with
-//!   33 (still the highest token of any write), and W2 overwrites that with a result computed from the old
-//!   value.
+//! - *Reads must raise the highest token.* Otherwise worker W1 reads with token 33, worker W2 reads with 34,
+//!   W1 writes with 33 (still the highest token of any write), and W2 overwrites that with a result computed
+//!   from the old value.
 //! - *The highest token must be durable before the response is sent.* Otherwise old tokens are accepted again
 //!   after a restart.
 //!
-//! The resource stores each response together with the value, so a client's request executes once, however
-//! often and through whichever workers it is retried.
+//! The resource stores each response together with the value, so a client's request executes only once, even
+//! if it is retried several times or through different workers.
 
 use anachron_node::{Context, Disk, Property, Replica, State};
 use anachron_sorted::SortedMap;
@@ -124,8 +124,9 @@ impl Resource {
         respond(from, message, cx);
     }
 
-    /// Deduplicates a request and checks its fencing token. Returns the response as an error if the request
-    /// must not execute.
+    /// Deduplicates a request and checks its fencing token. With `raise_fence`, also records an accepted
+    /// token as the object's highest. If the request must not execute, returns `Err` with the response to
+    /// send.
     fn admit<L: Replica>(
         &mut self,
         access: ResourceRequest,

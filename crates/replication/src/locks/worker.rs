@@ -13,9 +13,9 @@
 //! the worker starts again. Reads need no lock, because the resource is a single node. A worker that cannot
 //! reach the resource for an entire TTL releases the lock, because other workers may be able to reach it.
 //!
-//! *Acquire* and *release* expose the lock to the client, and the worker renews it in between. A client that
-//! holds a lock must release it before any other operation. A client whose acquire times out may still hold
-//! the lock.
+//! A client can also hold a lock itself, with the *acquire* and *release* operations. The worker renews the
+//! lease in between (Redlock locks are not renewed). A client that holds a lock must release it before any
+//! other operation. A client whose acquire times out may still hold the lock.
 
 use anachron_node::{Answer, Context, Holder, Property, Random, Refusal, Replica, Request, RequestId, State};
 use anachron_sorted::SortedMap;
@@ -90,8 +90,8 @@ pub struct Worker {
     layout: Layout,
     /// The lock node to contact, for algorithms that need only one.
     lock_node: NodeId,
-    /// Whether a leader hint has been followed since the last timeout. Following only one prevents redirect
-    /// loops.
+    /// Whether a leader hint has been followed since the last timeout. At most one hint is followed per
+    /// timeout, which prevents redirect loops.
     followed_hint: bool,
     /// The lock service session of each client.
     sessions: SortedMap<ClientId, Session>,
@@ -100,7 +100,7 @@ pub struct Worker {
     /// The pending read of each client. Unlike a job, a read starts without waiting for the client's previous
     /// lock to be released.
     reads: SortedMap<ClientId, PendingRead>,
-    /// The responses sent to clients since boot.
+    /// The last response sent to each client since boot.
     responses: Sessions,
 }
 
@@ -279,7 +279,8 @@ impl Worker {
         }
     }
 
-    /// Handles the resource's confirmation that a request was executed, now or earlier.
+    /// Handles the resource's confirmation that a client's request was executed, by this attempt or an
+    /// earlier one.
     pub(super) fn on_done<L: Replica>(
         &mut self,
         access: ResourceRequest,
@@ -307,8 +308,8 @@ impl Worker {
         }
     }
 
-    /// Abandons a request whose client has since completed a later one through another worker. Otherwise this
-    /// worker would renew the lock forever.
+    /// Abandons a request because its client has since completed a later request through another worker.
+    /// Otherwise this worker would renew the lock forever.
     pub(super) fn on_outdated<L: Replica>(
         &mut self,
         access: ResourceRequest,
@@ -437,8 +438,9 @@ impl Worker {
         cx.set_timer(super::Timer::Job(client, JobTimer::Again), self.settings.resend_interval);
     }
 
-    /// Abandons a job after the resource has not responded for an entire TTL. The outcome of a write is
-    /// unknown. The response is not cached, so a retry with the same request ID starts a new job.
+    /// Abandons a job after the resource has not responded for an entire TTL. The client's request is
+    /// rejected if the job was still reading, and has an unknown outcome if it was writing. The response is
+    /// not cached, so a retry with the same request ID starts a new job.
     fn on_resource_timeout<L: Replica>(&mut self, client: ClientId, cx: &mut Context<'_, LockSystem<L>>) {
         let job = self.job(client);
         let id = job.request.id;
@@ -457,7 +459,7 @@ impl Worker {
     }
 
     /// Releases the lock, then starts `next_request` if there is one. The release must complete first,
-    /// because a later request in the same session would make the lock service ignore it.
+    /// because the lock service would ignore the release after seeing a later request in the same session.
     fn release<L: Replica>(
         &mut self,
         client: ClientId,
@@ -530,7 +532,8 @@ impl Worker {
     }
 }
 
-/// Returns whether an operation can be executed by reading and writing the object as a single value.
+/// Returns whether a worker supports an operation: `Acquire`, or one of those that it executes by reading and
+/// writing the object as a single value. `Release` is handled separately.
 fn is_supported(operation: &Operation) -> bool {
     match operation {
         Operation::Read

@@ -39,7 +39,8 @@ pub enum Conflicts {
     LastApplied,
 }
 
-/// All-to-all topology, delivery in arrival order, conflict resolution, and no injected bugs.
+/// The default has an all-to-all topology, delivery in arrival order, conflict resolution, and no injected
+/// bugs.
 impl Default for Config {
     fn default() -> Self {
         Self {
@@ -70,7 +71,7 @@ impl Config {
         }
     }
 
-    /// Returns the store policy, allowing for injected bugs.
+    /// Returns the store policy, which depends on `conflicts` and on the injected bugs.
     pub(super) fn store_policy(&self) -> StorePolicy {
         match self.conflicts {
             Conflicts::LastApplied => StorePolicy::Always,

@@ -1,8 +1,8 @@
 //! The order in which received updates are applied: arrival, FIFO or causal (Birman, Schiper and Stephenson,
 //! *Lightweight Causal and Atomic Group Multicast*, TOCS 1991, section 5.1; COPS, SOSP 2011).
 //!
-//! For example (DDIA figure 5-9), client A inserts a row at leader 1, and client B then updates it at
-//! leader 3. Leader 2 receives the update before the insert. If it applies them in arrival order, a reader
+//! For example (DDIA figure 5-9), client A inserts a row at leader 1, and client B then updates it at leader
+//! 3. Leader 2 receives the update before the insert. If leader 2 applies them in arrival order, a reader
 //! sees an update to a row that does not exist. Unless something else orders the two, the insert also
 //! overwrites the update permanently.
 
@@ -19,7 +19,8 @@ pub enum Delivery {
     Arrival,
     /// In the order in which each origin created them.
     Fifo,
-    /// After all updates that their origin had applied before creating them.
+    /// In causal order: each update waits for all the updates that its origin had applied before creating
+    /// it.
     Causal,
 }
 

@@ -1,13 +1,14 @@
 //! Propagates updates to a leader's neighbours and tracks which updates each one has stored.
 //!
-//! An update is sent as soon as it is durable. The neighbour replies with its status, and whatever it is
-//! missing is resent until it has everything. This recovers from lost messages, and refills a leader that
-//! restarts with an empty disk.
+//! An update is sent as soon as it is durable. The neighbour replies with its *status*, which lists the
+//! updates that it has persisted, and any missing updates are resent until it has them all. This recovers
+//! from lost messages, and refills a leader that restarts with an empty disk.
 //!
 //! A status is valid only for the incarnation that sent it, because a restart may lose the disk. A restarted
 //! leader probes its neighbours, which also announces its new incarnation. A message from an unknown
-//! incarnation may be either newer than the known one or delayed from an older one. The receiver resolves
-//! this with a probe, because the response is certain to have been sent after the probe.
+//! incarnation may be either newer than the known one or delayed from an older one. The receiver finds out
+//! which by sending a probe: the response is sent after the probe, so it cannot come from an incarnation
+//! that had already ended.
 
 use anachron_node::Context;
 use anachron_sorted::SortedMap;
@@ -35,7 +36,8 @@ pub(super) struct Links {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Probe {
     id: Nonce,
-    /// The unknown incarnation that triggered the probe, or `None` if this leader's own restart did.
+    /// The unknown incarnation that triggered the probe, or `None` if the probe was triggered by this
+    /// leader's own restart.
     incarnation: Option<Nonce>,
 }
 
@@ -185,8 +187,8 @@ impl<V: Versioning> MultiLeader<V> {
         self.update_status(from, status, probe_id, cx);
     }
 
-    /// Resends outstanding probes and missing updates. This includes other leaders' updates, because their
-    /// origin may be down.
+    /// Resends outstanding probes and missing updates. Updates that originated at other leaders are resent
+    /// too, because their origin may be down.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
         self.links.resend_timer_set = false;
         self.send_probes(None, cx);

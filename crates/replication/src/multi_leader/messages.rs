@@ -61,8 +61,8 @@ impl<V: Versions> Message<V> {
 /// A leader's status: the updates that it has persisted.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Have {
-    /// The ID of the leader's incarnation. The status of an earlier one may no longer be true, because a
-    /// restart may lose the disk.
+    /// The ID of the leader's incarnation. The status of an earlier incarnation may be out of date,
+    /// because a restart may lose the disk.
     pub life: Nonce,
     /// For each origin, the counter up to which the leader has every update.
     pub complete: VersionVector,

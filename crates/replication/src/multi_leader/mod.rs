@@ -64,7 +64,7 @@ pub struct MultiLeader<V: Versioning = LastWriterWins<LamportClock>> {
     log: Log<VersionsOf<V>>,
     inbox: Inbox<VersionsOf<V>>,
     links: Links,
-    /// The responses sent since boot.
+    /// The response to each client's last write since boot.
     sessions: Sessions,
     /// The source of probe IDs.
     nonces: Nonces,
@@ -201,11 +201,12 @@ impl<V: Versioning> MultiLeader<V> {
 
     /// Returns whether a recovered local write depends on an earlier update that was lost in a crash.
     ///
-    /// A crash can lose an unsynced record and keep a later one. Such a write was never acknowledged or sent, so it can be
-    /// discarded. If it were kept, it would never reach the other leaders, or would hold back this leader's later writes.
+    /// A crash can lose an unsynced record and keep a later one. The surviving write was never acknowledged
+    /// or sent, so it can be discarded. If it were kept, it would never reach the other leaders, or would
+    /// hold back this leader's later writes.
     fn is_orphan(&self, update: &Update<VersionsOf<V>>) -> bool {
-        let is_next = update.dot.counter <= self.log.complete().get(update.dot.actor) + 1;
-        !is_next || !self.inbox.applied().covers_all(&update.seen)
+        let has_no_gap = update.dot.counter <= self.log.complete().get(update.dot.actor) + 1;
+        !has_no_gap || !self.inbox.applied().covers_all(&update.seen)
     }
 
     /// Finishes a step: syncs any new journal records and updates the resend timer.

@@ -14,7 +14,8 @@ pub enum Topology {
         /// The central leader.
         hub: NodeId,
     },
-    /// Every leader forwards to the next, and the last to the first. An update stops at its origin.
+    /// Every leader forwards to the next, and the last to the first. An update is not forwarded back to
+    /// its origin.
     Circle,
 }
 

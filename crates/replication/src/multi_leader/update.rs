@@ -19,8 +19,8 @@ pub struct Update<V> {
     pub seen: VersionVector,
 }
 
-/// All of a leader's updates, by origin. The log is never truncated, because a leader that loses its disk
-/// needs all of them.
+/// All the updates that a leader has created or received, by origin. The log is never truncated, because
+/// a leader that loses its disk needs all of them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Log<V> {
     by_origin: SortedMap<Actor, SortedMap<u64, Update<V>>>,

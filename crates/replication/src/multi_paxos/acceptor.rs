@@ -26,7 +26,7 @@ use super::{Ballot, Command, MultiPaxos, Record, Slot};
 pub struct Acceptor {
     /// The highest ballot that this node has promised, or in which it has accepted a value.
     promised: Ballot,
-    /// The journal position after the record that implies `promised`.
+    /// The journal position after the promise or acceptance record that last set `promised`.
     promise_position: Position,
     /// The last accepted value for each slot, with its ballot.
     accepted: SortedMap<Slot, Accepted>,
@@ -75,7 +75,7 @@ impl Acceptor {
     /// Accepts a value, which also promises its ballot.
     ///
     /// Without that promise, n1 could accept A in ballot 2 and then accept a delayed proposal of B in
-    /// ballot 1. Ballot 3 would then learn of B, although A was chosen.
+    /// ballot 1. The proposer of ballot 3 could then adopt B, although A was chosen.
     pub(super) fn accept(&mut self, slot: Slot, accepted: Accepted, bugs: InjectedBugs) {
         if !bugs.contains(InjectedBug::AcceptWithoutPromise) {
             self.promise(accepted.ballot, accepted.position);

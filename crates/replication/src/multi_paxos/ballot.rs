@@ -8,7 +8,7 @@ use anachron_vocabulary::NodeId;
 /// A ballot number, which identifies one node's attempt to lead.
 ///
 /// Ballots are ordered by round and then by node, so two nodes never share one (Lamport 2001, section 2.5).
-/// A node must also never reuse one of its ballots, even after a restart (`persistence.rs`).
+/// A node must also never reuse one of its ballots, even after a restart (see the `persistence` module).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ballot {
     /// The round number. A candidate chooses a higher round than any that it has seen.

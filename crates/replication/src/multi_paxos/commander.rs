@@ -28,7 +28,8 @@ pub(super) struct LeaderState {
     recent_quorums: Vec<(Slot, Quorum)>,
     /// The client requests waiting for their slots to be executed.
     pub(super) waiters: SortedMap<Slot, RequestId>,
-    /// When each node last responded, by the leader's clock. Initially the time at which it became leader.
+    /// When each node last responded, by the leader's clock. Initially the time at which this node became
+    /// leader.
     pub(super) last_response: Vec<VirtualTime>,
 }
 
@@ -91,7 +92,7 @@ impl MultiPaxos {
         leader_state.commanders.insert(slot, Commander { command, accepted, local_position });
     }
 
-    /// Resends each undecided proposal to the nodes that have not accepted it.
+    /// Resends each undecided proposal to the nodes that have not accepted it, and clears `recent_quorums`.
     pub(super) fn resend_proposals(&mut self, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader_state) = &mut self.role else { return };
         leader_state.recent_quorums.clear();
@@ -103,7 +104,8 @@ impl MultiPaxos {
         }
     }
 
-    /// Handles an acceptance. Only acceptances in the current ballot count.
+    /// Handles an acceptance. Only acceptances in the current ballot count. Once a majority has accepted,
+    /// the leader learns the value and broadcasts the decision.
     pub(super) fn on_accepted(
         &mut self,
         acceptor: NodeId,
@@ -132,13 +134,13 @@ impl MultiPaxos {
     pub(super) fn count_local_acceptances(&mut self, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader_state) = &self.role else { return };
         let (me, ballot) = (cx.me(), leader_state.ballot);
-        let durable = |commander: &Commander| {
+        let is_newly_durable = |commander: &Commander| {
             commander.local_position <= self.synced && !commander.accepted.contains(me)
         };
         let slots: Vec<Slot> = leader_state
             .commanders
             .iter()
-            .filter(|(_, commander)| durable(commander))
+            .filter(|(_, commander)| is_newly_durable(commander))
             .map(|(&slot, _)| slot)
             .collect();
         for slot in slots {

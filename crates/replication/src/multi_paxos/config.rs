@@ -82,7 +82,7 @@ impl Config {
     /// Validates the settings. Timeouts that are valid but perform poorly are accepted.
     ///
     /// # Errors
-    /// Returns the first invalid setting and its problem.
+    /// Returns the name of the first invalid setting and a description of the problem.
     pub fn check(&self) -> Result<(), ConfigError> {
         let invalid = |setting, message| Err(ConfigError { setting, message });
         if self.election_timeout_min == VirtualDuration::ZERO {

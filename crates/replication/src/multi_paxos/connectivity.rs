@@ -3,17 +3,17 @@
 //!
 //! The Paxos papers do not specify when a node starts phase 1. A timeout alone can fail in two ways, and a
 //! single failed link is enough for either:
-//! - A node that cannot hear from the leader preempts it and is preempted in turn, indefinitely.
+//! - A node that cannot hear from the leader preempts it, and the two keep preempting each other.
 //! - A leader that can send but not receive is never replaced.
 //!
 //! The `check_quorum` setting therefore enables two rules:
-//! - *Pre-vote*: a node that has lost the leader starts phase 1 only if a majority has lost it too. A
-//!   pre-vote is not a promise.
+//! - *Pre-vote*: a node that has lost contact with the leader starts phase 1 only if a majority has lost
+//!   contact too. A pre-vote is not a promise.
 //! - *Check-quorum*: a leader steps down if no majority has responded within the maximum election timeout.
 //!   Its heartbeats stop, so the other nodes time out.
 //!
 //! Together, they ensure a stable leader as long as some node has two-way connectivity with a majority. Any
-//! such node can lead, because it learns the values that it is missing in phase 1.
+//! such node can lead, because phase 1 gives it the values that it is missing.
 
 use anachron_node::Context;
 use anachron_vocabulary::{NodeId, VirtualTime};
@@ -81,7 +81,8 @@ impl MultiPaxos {
             || self.last_leader_contact.is_some_and(|contact| now < contact + timeout)
     }
 
-    /// Steps down if this node is the leader and no majority has responded recently.
+    /// Steps down if check-quorum is enabled, this node is the leader and no majority has responded
+    /// recently.
     pub(super) fn check_quorum(&mut self, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader_state) = &self.role else { return };
         let (me, now, timeout) = (cx.me(), cx.now(), self.config.election_timeout_max);
