@@ -66,8 +66,8 @@ impl StateMachine {
         }
     }
 
-    /// Reapplies a write on top of the current state, unless the log has since applied it. Returns whether it
-    /// was reapplied.
+    /// Reapplies a truncated write on top of the current state, and returns whether it did so. With `dedup`,
+    /// the write is skipped if the client's session shows that the request is not new.
     pub(super) fn merge(&mut self, request: Request) -> bool {
         let is_duplicate = self.dedup && self.sessions.status(request.id) != RequestStatus::New;
         if !is_duplicate {
@@ -91,8 +91,9 @@ impl StateMachine {
         self.apply_up_to(upto, log);
     }
 
-    /// Returns the truncated writes that took effect and so need to be merged. Rejected requests, duplicates
-    /// and failed compare-and-sets are omitted, and a successful compare-and-set becomes a plain write.
+    /// Returns the writes among the truncated entries (`removed`) that took effect and so need to be merged.
+    /// Rejected requests, duplicates and failed compare-and-sets are omitted, and a successful
+    /// compare-and-set becomes a plain write.
     ///
     /// `log` is the remaining log, and this state must not have applied anything beyond it.
     pub(super) fn effective_writes(&self, log: &Log, removed: &[Entry]) -> Vec<Request> {

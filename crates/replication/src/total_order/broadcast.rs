@@ -81,7 +81,7 @@ pub trait Broadcast: Sized {
         Summary::from_debug(message)
     }
 
-    /// Reports a message's claims to the invariant monitor.
+    /// Reports what an outgoing message asserts (see [`Claim`]) to the invariant monitor.
     fn claims(&self, message: &Self::Message, to: NodeId, claim: &mut dyn FnMut(Claim)) {
         let _ = (message, to, claim);
     }

@@ -60,7 +60,7 @@ impl Config {
     /// Validates the settings.
     ///
     /// # Errors
-    /// Returns a sentence that describes the problem.
+    /// Returns a message that describes the first invalid setting.
     pub fn check(&self) -> Result<(), &'static str> {
         if self.resend_interval == VirtualDuration::ZERO {
             return Err("`resend_interval` must be greater than zero");

@@ -8,8 +8,9 @@
 //! - The leader proposes a submission at most once per term. A later leader may propose it again.
 //! - A node scans the decided log in order and delivers the first occurrence of each message. All nodes scan
 //!   the same log, so they skip the same duplicates.
-//! - An entry is delivered only once the local journal is durable up to the point at which it was decided.
-//!   The recovered log therefore covers everything that the node delivered before a crash.
+//! - An entry is delivered only once the local journal is durable up to the position that it had reached when
+//!   the node learned of the decision. The recovered log therefore covers everything that the node delivered
+//!   before a crash.
 //!
 //! Deduplication uses the set of all delivered IDs rather than each origin's last sequence number, because
 //! submissions can overtake each other. If n1's submission `a` is dropped and its next one, `b`, is
@@ -22,8 +23,9 @@
 //! log's messages are subject to the same durability rule as all others, so the leader syncs before its
 //! followers rather than in parallel with them.
 //!
-//! Bugs cannot be injected into the underlying protocols, which are available as separate strategies.
-//! Compaction is not implemented, and neither is FIFO order per origin, which [`Broadcast`] does not require.
+//! Bugs cannot be injected into the embedded Raft or Multi-Paxos replica. Use their standalone strategies for
+//! that. Compaction is not implemented, and neither is FIFO order per origin, which [`Broadcast`] does not
+//! require.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -84,7 +86,7 @@ pub struct Consensus<L> {
     /// Commit indices whose entries are waiting to be delivered, each with the journal position that must be
     /// durable first.
     decided: VecDeque<(u64, Position)>,
-    /// The last log index scanned for delivery. It is always decided and locally durable.
+    /// The last log index scanned for delivery. It is locally durable and, unless a bug is injected, decided.
     last_scanned: u64,
     /// The IDs of all messages delivered since boot.
     delivered: BTreeSet<MessageId>,
@@ -185,8 +187,8 @@ impl<L: ConsensusLog> Consensus<L> {
     }
 }
 
-/// Translates the consensus replica's effects. It has no clients, and its sync requests are redundant because
-/// every append is synced.
+/// Translates the consensus replica's effects into effects on `out`. The replica has no clients, and its sync
+/// requests are redundant because every append is synced.
 fn apply_effects<L: ConsensusLog>(effects: Vec<Effect<L>>, out: &mut Output<'_, Consensus<L>>) {
     for effect in effects {
         match effect {

@@ -31,7 +31,7 @@ pub(super) struct Service {
     deduplicate: bool,
     /// The messages delivered since boot, in order.
     delivered: Vec<Delivery>,
-    /// The serial number of the latest request for which each of this node's clients is waiting.
+    /// For each client that is waiting for a response from this node, the serial number of its request.
     waiting: SortedMap<ClientId, u64>,
     /// Local reads waiting until the node has recovered its state from before the restart.
     pending_reads: Vec<Request>,

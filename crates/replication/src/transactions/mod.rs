@@ -24,7 +24,8 @@
 //!
 //! [`Snapshots`] selects the source of snapshots. A *latest* snapshot costs a log entry. It includes
 //! everything committed before the request, so a read-only transaction needs no further entry. A *local*
-//! snapshot is the state that the contacted node has applied. It is free and consistent, but may be stale.
+//! snapshot is the state that the contacted node has applied. It needs no log entry and is consistent, but
+//! may be stale.
 //!
 //! A one-shot transaction ([`Operation::Transaction`]) executes at its log index and never aborts. The same
 //! applies to single-register reads and writes. With local snapshots, however, read-only operations are
@@ -129,7 +130,8 @@ impl<L: ConsensusLog> Transactions<L> {
         }
     }
 
-    /// Proposes a request, if this node is the leader and has not already proposed it in this term.
+    /// Proposes a request, unless this node has already proposed it in this term. A request that has already
+    /// been applied gets its cached response instead, and a non-leader rejects new requests.
     fn propose(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         let id = request.id;
         match self.sessions.status(id) {

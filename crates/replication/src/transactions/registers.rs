@@ -19,7 +19,8 @@ pub(super) struct Registers {
     applied: Applied,
 }
 
-/// An unknown register name, or a step that does not apply to the register's value.
+/// The error for an unsupported operation, an unknown register name, or a step that does not apply to the
+/// register's value.
 struct Unsupported;
 
 impl Registers {

@@ -13,7 +13,7 @@ impl Viewstamped {
     }
 
     /// Returns the claim that the sender participates in `view`, and therefore in no earlier one. It is
-    /// encoded as an acceptance for the unused slot 0.
+    /// encoded as a Paxos-style acceptance of operation number 0, which no request uses.
     fn participation_claim(&self, view: ViewNumber) -> Claim {
         Claim::Accepts { ballot: self.ballot(view), place: 0 }
     }

@@ -11,7 +11,8 @@ use super::injected_bugs::InjectedBugs;
 pub enum Reads {
     /// Through the log, like a write.
     ThroughLog,
-    /// Immediately from any node's local state. Not linearizable, because the node may be lagging.
+    /// Immediately from the local state of any node that is not starting or recovering. Not linearizable,
+    /// because the node may be lagging.
     Local,
 }
 
@@ -23,9 +24,9 @@ pub struct Config {
     /// The maximum view change timeout. Each timeout is sampled uniformly from the range, so that view
     /// changes do not keep preempting each other.
     pub view_change_timeout_max: VirtualDuration,
-    /// Enables pre-vote and check-quorum. A node starts a view change only if a majority has also lost the
-    /// primary, and a primary steps down if no majority has responded within the maximum timeout. Without
-    /// this, a single failed link can prevent progress.
+    /// Enables pre-vote and check-quorum. A node starts a view change only if a majority has also lost
+    /// contact with the primary, and a primary steps down if no majority has responded within the maximum
+    /// timeout. Without this, a single failed link can prevent progress.
     pub check_quorum: bool,
     /// How often the primary sends heartbeats and resends unacknowledged requests.
     pub heartbeat_interval: VirtualDuration,

@@ -4,12 +4,13 @@
 //! failed link can then cause endless view changes, and a primary that can send but not receive is never
 //! replaced. The `check_quorum` setting therefore enables two rules from Raft (Ongaro 2014, sections 9.6 and
 //! 6.2):
-//! - *Pre-vote*: a node that has lost the primary starts a view change only if a majority has lost it too.
+//! - *Pre-vote*: a node that has lost contact with the primary starts a view change only if a majority has
+//!   lost contact too.
 //! - *Check-quorum*: if no majority has responded within the maximum timeout, the primary itself starts a
-//!   view change, which every node that hears from it joins.
+//!   view change, and every node that receives the announcement joins in.
 //!
-//! A node that has entered a later view on its own could not take part while the others continue in the old
-//! one. It therefore responds to messages from an earlier view by announcing its own.
+//! A node that has entered a later view on its own cannot take part while the other nodes remain in the old
+//! view. It therefore responds to messages from an earlier view by announcing its current view.
 //!
 //! Together, these rules ensure progress for a fully connected majority, regardless of the other links.
 //! Weaker connectivity is not enough: a view starts only once a majority of nodes have each learned that a
@@ -47,8 +48,8 @@ impl Viewstamped {
         self.maybe_enter_view(cx);
     }
 
-    /// Grants a pre-vote unless this node has a live primary. If it has already reached `view`, it announces
-    /// its current view instead.
+    /// Grants a pre-vote unless this node is the primary or has recently heard from the primary. If this node
+    /// has already reached `view`, it announces its current view instead.
     pub(super) fn on_request_pre_vote(&self, from: NodeId, view: ViewNumber, cx: &mut Context<'_, Self>) {
         if view <= self.view {
             return self.send(from, Message::StartViewChange { view: self.view }, cx);
@@ -87,14 +88,16 @@ impl Viewstamped {
         self.reset_view_change_timer(cx);
     }
 
-    /// Announces the current view to a node that has sent a message in an earlier one.
+    /// Announces the current view to a node that has sent a message in an earlier one, if `check_quorum` is
+    /// enabled.
     pub(super) fn notify_stale_sender(&self, from: NodeId, view: ViewNumber, cx: &mut Context<'_, Self>) {
         if self.config.check_quorum && view < self.view {
             self.send(from, Message::StartViewChange { view: self.view }, cx);
         }
     }
 
-    /// Starts a view change if no majority has responded to this primary recently.
+    /// Starts a view change if `check_quorum` is enabled and no majority has responded to this primary
+    /// recently.
     pub(super) fn check_quorum(&mut self, cx: &mut Context<'_, Self>) {
         let (now, timeout) = (cx.now(), self.config.view_change_timeout_max);
         let is_responsive =

@@ -1,10 +1,10 @@
 //! Viewstamped Replication (Oki and Liskov 1988; Liskov and Cowling 2012, "Viewstamped Replication
 //! Revisited").
 //!
-//! **Safety.** Unless reads are local, every operation is linearizable despite clock drift and dropped, delayed, duplicated or
-//! reordered messages, provided that at most a minority of nodes is down or recovering at any time. The log
-//! is kept only in memory, and a crashed node recovers it from the others. If a majority crashes, the cluster
-//! therefore stops permanently, whereas Raft and Paxos would recover from disk.
+//! **Safety.** Unless reads are local, every operation is linearizable despite clock drift and dropped,
+//! delayed, duplicated or reordered messages, provided that at most a minority of nodes is down or recovering
+//! at any time. The log is kept only in memory, and a crashed node recovers it from the others. If a majority
+//! crashes, the cluster therefore stops permanently, whereas Raft and Paxos would recover from disk.
 //!
 //! **Liveness.** The cluster makes progress while a majority of nodes can all exchange timely messages,
 //! regardless of the other links.
@@ -30,8 +30,8 @@
 //! responds with *unknown* to requests that it has logged but not committed. The client table (section 4.1)
 //! is part of the state machine.
 //!
-//! Reconfiguration (section 7), checkpoints (5.1), sending log suffixes in view changes (5.3), lease reads
-//! and reads at backups (6.3), witnesses and batching are not implemented. A node that loses its disk must
+//! Reconfiguration (section 7), checkpoints (5.1), sending log suffixes in view changes (5.3), the read
+//! optimizations of section 6.3, witnesses and batching are not implemented. A node that loses its disk must
 //! not rejoin under the same ID, because it would not know that it has to recover.
 
 mod audit;

@@ -3,7 +3,8 @@
 //! ones.
 //!
 //! Backups learn the commit number from the next `Prepare` or from a periodic `Commit` message, which is also
-//! the primary's heartbeat. Unacknowledged requests are resent with each heartbeat.
+//! the primary's heartbeat. With each heartbeat, uncommitted requests are resent to the backups that have not
+//! acknowledged them.
 
 use anachron_node::{Context, Refusal, Request};
 use anachron_vocabulary::NodeId;
@@ -127,7 +128,8 @@ impl Viewstamped {
         self.commit_up_to(commit, cx);
     }
 
-    /// Checks the quorum, resends unacknowledged requests and sends heartbeats.
+    /// Checks the quorum, resends uncommitted requests to the backups that have not acknowledged them, and
+    /// sends heartbeats.
     pub(super) fn on_heartbeat_timer(&mut self, cx: &mut Context<'_, Self>) {
         if self.is_primary() {
             self.check_quorum(cx);

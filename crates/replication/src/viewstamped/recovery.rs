@@ -5,8 +5,9 @@
 //! before the crash. A nonce, here the boot count, distinguishes these responses from those to an earlier
 //! recovery.
 //!
-//! The latest view must not be earlier than the one that this node had entered (`mod.rs` explains why). A
-//! node that receives a recovery request from a later view enters that view first.
+//! The latest view among the responses must not be earlier than the view that the recovering node had entered
+//! (`mod.rs` explains why). A node that receives a recovery request from a later view therefore enters that
+//! view instead of responding.
 
 use anachron_node::Context;
 use anachron_sorted::SortedMap;

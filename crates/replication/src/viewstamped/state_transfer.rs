@@ -4,9 +4,9 @@
 //! Within its view, the node requests the rest of the log. For a later view, it requests everything after its
 //! commit number, because its uncommitted operations may not have survived the view change.
 //!
-//! It enters that view and replaces its log only when the response arrives. Otherwise, a backup could learn
-//! of view 1, truncate its log and record view 1 as its last normal view. If the primary of view 1 then
-//! failed, view 2 would prefer that truncated log to one that contains committed operations.
+//! The node enters the later view and replaces its log only when the response arrives. Otherwise, a backup
+//! could learn of view 1, truncate its log and record view 1 as its last normal view. If the primary of view
+//! 1 then failed, view 2 would prefer that truncated log to one that contains committed operations.
 
 use anachron_node::Context;
 use anachron_vocabulary::NodeId;
@@ -16,7 +16,7 @@ use super::{ViewNumber, Viewstamped};
 
 impl Viewstamped {
     /// Handles a message from the primary of a view in which this node is not a backup, possibly because it
-    /// missed the view change.
+    /// missed the view change. Requests that view's log, unless the view is outdated.
     pub(super) fn catch_up_with_view(
         &mut self,
         primary: NodeId,

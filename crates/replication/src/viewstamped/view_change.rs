@@ -3,8 +3,8 @@
 //! A node enters the new view and announces it, and from then on participates in no earlier view. Once a
 //! majority has entered, each node sends its log to the new primary. Among the logs of a majority, the
 //! primary selects the one from the latest *normal* view, breaking ties by length. That log contains every
-//! committed operation: a majority stored the operation, so one of the senders did, and any node that was
-//! normal in a later view received it from that view's primary.
+//! committed operation: a majority stored the operation, so at least one of the senders has it, and any node
+//! that was normal in a later view received the operation from that view's primary.
 //!
 //! Simply selecting the longest log is unsafe:
 //! 1. n1, the primary of view 0, logs A and B, which no other node receives.

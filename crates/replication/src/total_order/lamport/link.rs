@@ -79,7 +79,8 @@ impl<P> Peer<P> {
     }
 
     /// Records an acknowledgement: every request after the peer's first `sent` has a counter greater than
-    /// `clock`.
+    /// `clock`. The watermark advances only once those `sent` requests have arrived, unless `fifo` is false
+    /// (an injected bug).
     pub(super) fn record_ack(&mut self, sent: u64, clock: u64, fifo: bool) {
         if sent <= self.received || !fifo {
             self.watermark = self.watermark.max(clock);

@@ -6,9 +6,9 @@
 //! - Rule 1: A node timestamps its request, queues it, and sends it to every other node.
 //! - Rule 2: A node that receives a request queues it and acknowledges it. Here the acknowledgement goes to
 //!   all nodes, because all of them deliver the request.
-//! - Rule 5: A node delivers a request when (i) it is first in the queue by the total order `⇒`, and (ii) the
-//!   node has received a message with a later timestamp from every other node. Their future requests have
-//!   even later timestamps, so none can precede it.
+//! - Rule 5: A node delivers a request when (i) it is first in the queue in timestamp order (the paper's
+//!   `⇒`), and (ii) the node has received a message with a later timestamp from every other node. Those
+//!   nodes' future requests have even later timestamps, so none can precede it.
 //!
 //! Rules 3 and 4, which release the resource, are unnecessary because delivery removes a request from the
 //! queue.
@@ -71,9 +71,9 @@ pub struct Lamport1978 {
     peers: SortedMap<NodeId, Peer<Request>>,
     /// The number of requests that this node has broadcast.
     sent: u64,
-    /// The suffix of those requests that some peer may not have received.
+    /// This node's most recent requests, starting with the first that some peer has not acknowledged.
     outgoing: VecDeque<TimestampedRequest<Request>>,
-    /// The undelivered requests, in the order `⇒`.
+    /// The undelivered requests, in timestamp order (the paper's `⇒`).
     queue: SortedMap<LamportTimestamp, Queued>,
     /// The number of queued requests that originated at this node.
     local_queued: usize,
@@ -110,8 +110,8 @@ impl Lamport1978 {
     /// Rule 5: delivers requests from the front of the queue.
     fn deliver(&mut self, out: &mut Output<'_, Self>) {
         while let Some((&timestamp, first)) = self.queue.first_key_value() {
-            // Rule 5 (ii). A peer's future requests have counters above its watermark, so equality is
-            // sufficient.
+            // Rule 5 (ii). A peer's future requests have counters above its watermark, so a watermark equal
+            // to this request's counter is sufficient.
             let acks = 1 + self.peers.values().filter(|peer| peer.watermark() >= timestamp.counter).count();
             if acks < self.acks_needed || first.position > self.synced {
                 break;
@@ -211,7 +211,7 @@ impl Lamport1978 {
         }
     }
 
-    /// Resends unacknowledged requests, and requests the acknowledgements that are missing.
+    /// Resends unacknowledged requests, and sends `Ask` to the peers whose acknowledgements are missing.
     fn on_resend_timer(&mut self, out: &mut Output<'_, Self>) {
         self.resend_timer_set = false;
         let last_counter = self.queue.last_key_value().map_or(0, |(timestamp, _)| timestamp.counter);

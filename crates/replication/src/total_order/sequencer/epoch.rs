@@ -2,7 +2,7 @@
 //!
 //! 1. Once a majority suspects the sequencer (`suspicion`), a node starts the next epoch. It durably promises
 //!    to reject earlier epochs, and announces the new one. Any node that learns of a later epoch makes the
-//!    same promise.
+//!    same promise. Without `check_quorum`, one node's suspicion is enough.
 //! 2. Each promise is sent to the new sequencer, with the node's log and the epoch that produced it.
 //! 3. With promises from a majority, the sequencer adopts the log from the latest epoch, breaking ties by
 //!    length. That log contains every entry that was ever stable.
@@ -17,8 +17,8 @@
 //!
 //! Adopting the longest log regardless of its epoch is unsafe. Suppose that n1 orders `a` and `b` in epoch 0
 //! while it is isolated. In epoch 1, n2 orders `c`, which becomes stable with n3 and is acknowledged to a
-//! client. Then n1 reconnects and n3 fails. In n1's next epoch, the two logs are `a b` and `c`, and the
-//! shorter one has been delivered.
+//! client. Then n1 reconnects and n3 fails. When n1 next becomes sequencer, the two logs are `a b` and `c`,
+//! and the shorter one has been delivered.
 
 use std::sync::Arc;
 

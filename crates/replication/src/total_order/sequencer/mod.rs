@@ -11,13 +11,13 @@
 //!   durable prefix.
 //! - An entry that is durable on a majority is *stable*. A node delivers entries that are stable and locally
 //!   durable.
-//! - If the sequencer stops responding, the next epoch's sequencer takes over (`epoch`).
+//! - If the sequencer stops responding, the next epoch's sequencer takes over (see `epoch.rs`).
 //!
 //! Waiting for a majority makes delivery uniform. Otherwise, a node could deliver a message, and respond to a
 //! client, although no other node ever receives that message (`tob-deliver-before-stable`).
 //!
 //! The safety properties of [`Broadcast`] always hold. Liveness requires a live, connected majority. Without
-//! a suspicion timeout there is no failover, so it also requires the first sequencer. An epoch never has two
+//! a suspicion timeout there is no failover, so the first sequencer must also be up. An epoch never has two
 //! sequencers, because it belongs to a fixed node. A restarted node resumes its epoch, which is safe because
 //! it persisted everything that it sent.
 //!
@@ -25,8 +25,9 @@
 //! the origin is the sequencer.
 //!
 //! An idle cluster sends no messages. Only a node that is waiting can suspect the sequencer, so a failure is
-//! detected when the sequencer is next needed. One node's suspicion does not depose it (`suspicion`), so a
-//! fully connected majority makes progress regardless of the other links.
+//! detected when the sequencer is next needed. With `check_quorum`, one node's suspicion does not depose the
+//! sequencer (see `suspicion.rs`), so a fully connected majority makes progress regardless of the other
+//! links.
 //!
 //! Compaction, batching and moving sequencers are not implemented. A new sequencer sends its entire log.
 
@@ -83,7 +84,7 @@ pub struct Sequencer {
     out_of_order: SortedMap<u64, Entry<Request>>,
     /// The highest index known to be durable on a majority.
     stable: u64,
-    /// The highest index delivered. At most `stable`, and always locally durable.
+    /// The highest index delivered. Unless a bug is injected, it is at most `stable` and locally durable.
     delivered: u64,
     /// The highest index that this node may have delivered before it restarted.
     recovery_target: u64,
@@ -105,7 +106,7 @@ impl Sequencer {
         self.bugs.contains(bug)
     }
 
-    /// Returns whether no injected bug can cause a delivered entry to be lost.
+    /// Returns whether delivered entries always survive an epoch change. Some injected bugs can lose them.
     fn preserves_delivered(&self) -> bool {
         use InjectedBug::{DeliverBeforeStable, LongestOrder, NoTransfer};
         ![DeliverBeforeStable, LongestOrder, NoTransfer].into_iter().any(|bug| self.has_bug(bug))
@@ -264,7 +265,8 @@ impl Sequencer {
         }
     }
 
-    /// Returns whether this node is waiting for a message from another node.
+    /// Returns whether this node has unfinished work: an epoch change, entries that are not yet acknowledged
+    /// or delivered, or an unresolved suspicion of the sequencer.
     fn is_waiting(&self) -> bool {
         let awaits_peer = match &self.role {
             Role::Follower => self.log_epoch < self.epoch,
@@ -502,7 +504,8 @@ impl Broadcast for Sequencer {
         state.set("stable", self.stable);
     }
 
-    /// Claims that each message ID identifies one payload, and each index within an epoch one message.
+    /// Claims that each message ID identifies one payload, and that each log index identifies one message
+    /// within an epoch.
     fn claims(&self, message: &Self::Message, _: NodeId, claim: &mut dyn FnMut(Claim)) {
         match &message.body {
             Body::Submit { first, payloads } => {

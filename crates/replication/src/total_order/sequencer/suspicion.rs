@@ -1,8 +1,8 @@
 //! Failure detection: the sequencer is replaced when a majority suspects it.
 //!
 //! 1. A node that has waited for the sequencer for the suspicion timeout suspects it and announces that.
-//! 2. Each receiver asks the sequencer to confirm that it can reach a majority, and starts waiting too. The
-//!    sequencer pings all nodes, and confirms once a majority has responded.
+//! 2. Each receiver asks the sequencer to confirm that it can reach a majority, and starts its own suspicion
+//!    timer. The sequencer pings all nodes, and confirms once a majority has responded.
 //! 3. A node starts the next epoch (see `epoch.rs`) once a majority that includes itself suspects the
 //!    sequencer. Without the `check_quorum` option, its own suspicion is enough.
 //!
