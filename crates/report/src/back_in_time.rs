@@ -6,7 +6,8 @@
 //! ```
 //!
 //! A counterexample ends at the first anomalous result, which is often a stale read that its client could not have noticed. A client
-//! does notice when its reads return to an earlier value, so the explanation of a run adds that.
+//! does notice when its reads return to an earlier value, so the explanation of a run also reports such
+//! reads.
 //!
 //! A value counts as older than another only if all of its writes returned before any write of the other started. Returning to a value
 //! counts only if that value was set once. The search takes O(n log n) time.
@@ -25,10 +26,11 @@ use crate::{ReportInput, Style};
 /// Names and values are truncated to this many columns.
 const MAX_COLUMNS: usize = 40;
 
-/// The value that a deletion or a resignation writes.
+/// The value that a `Delete` or `Resign` operation writes.
 static NULL: Value = Value::Null;
 
-/// The writes that may have set one value. The initial value counts as a write before all others.
+/// A summary of the writes that may have set one value. The initial value counts as a write before all
+/// others.
 #[derive(Clone, Copy)]
 struct Writes {
     count: usize,
@@ -139,7 +141,7 @@ impl<'a> ReportInput<'a> {
     }
 
     /// Returns the reads sorted by client, key and call time, or `None` if the objects are not registers or
-    /// the history has appends.
+    /// the history has an append that may have taken effect.
     fn register_reads(&self) -> Option<Vec<Read<'a>>> {
         let is_register = matches!(
             self.options.model,
@@ -180,7 +182,7 @@ impl<'a> ReportInput<'a> {
     }
 }
 
-/// Finds the first read that goes back in time among one client's reads of one key.
+/// Finds the first regression among one client's reads of one key, which must be sorted by call time.
 fn first_regression<'a>(reads: &[Read<'a>]) -> Option<Regression<'a>> {
     let mut last_seen: BTreeMap<&Value, usize> = BTreeMap::new();
     let mut newest = *reads.first()?;

@@ -31,7 +31,7 @@ pub(crate) fn fill_caption(segments: &[CaptionSegment], input: &TimelineInput<'_
             }
         }
         CaptionSegment::Blank(Placeholder::Holds { node, at }) => stored_values(input, &trace, *node, *at),
-        CaptionSegment::Blank(Placeholder::Leader { at }) => leader(input, &trace, *at),
+        CaptionSegment::Blank(Placeholder::Leader { at }) => leader_name(input, &trace, *at),
     };
     segments.iter().map(render).collect()
 }
@@ -80,8 +80,8 @@ fn describe_fact(
     }
 }
 
-/// Describes an operation's result, in a form that can follow "gets" for a read or dequeue, and "is"
-/// otherwise.
+/// Describes an operation's result, for use in a caption. For a read or dequeue, the text completes "the
+/// client gets ...". For other operations, it completes "the request is ...".
 fn describe_result(input: &TimelineInput<'_>, id: OperationId) -> String {
     let record = input.history.record(id);
     let is_query = record.operation.is_read() || record.operation == Operation::Dequeue;
@@ -151,8 +151,8 @@ fn stored_values(input: &TimelineInput<'_>, trace: &TraceIndex<'_>, node: NodeId
     if texts.is_empty() { "nothing".to_owned() } else { texts.join(", ") }
 }
 
-/// Returns the name of the active leader with the highest term.
-fn leader(input: &TimelineInput<'_>, trace: &TraceIndex<'_>, at: VirtualTime) -> String {
+/// Returns the name of the active leader with the highest term, or "no node" if there is none.
+fn leader_name(input: &TimelineInput<'_>, trace: &TraceIndex<'_>, at: VirtualTime) -> String {
     let statuses = trace.nodes().map(|node| (trace.status(node, at), node));
     let newest = statuses
         .filter(|(status, _)| status.is_active_leader())

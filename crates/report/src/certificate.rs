@@ -4,7 +4,8 @@
 //! checker; [`anachron_checker::certificate`] does the verification.
 //!
 //! A 128-bit hash of the operations, written as native JSON Lines, ties the certificate to its history in any file format. The
-//! hash catches mistakes and is not cryptographic. It need not be, since all evidence is verified against the given history.
+//! hash catches mistakes and is not cryptographic. That is sufficient, since all evidence is verified against
+//! the given history.
 //!
 //! A certificate omits what cannot be verified: the algorithm, the explanation, and whether a counterexample is minimal.
 
@@ -105,7 +106,7 @@ impl Certificate {
     /// Writes the certificate as one JSON object, with each entry of `objects` on its own line.
     ///
     /// # Errors
-    /// Fails if `out` does.
+    /// Fails if writing to `out` fails.
     pub fn write(&self, out: &mut impl Write) -> io::Result<()> {
         let mut head = json!({
             "v": VERSION,
@@ -197,8 +198,8 @@ const KEPT_NAMES: [(OperationForm, &str); 3] = [
     (OperationForm::AsWrite, "as-write"),
     (OperationForm::AsUnknown, "as-unknown"),
 ];
-/// The names of the starting states. The first name of each is written, and all are accepted: `amid` is an
-/// alias that appears in certificates from the first release.
+/// The names of the starting states. The first name listed for a state is the one that is written, and every
+/// name is accepted when reading: `amid` is an alias that appears in certificates from the first release.
 const START_NAMES: [(Start, &str); 4] = [
     (Start::Initial, "initial"),
     (Start::Any, "any"),

@@ -55,7 +55,7 @@ pub struct ReportContent {
     pub moments: Walkthrough,
     /// The trace events that led to a violation, or that prevented one.
     pub causes: Vec<CauseLine>,
-    /// The sentences that explain why no linearization exists.
+    /// The explanation: the sentences that show why no linearization exists. Empty without a violation.
     pub proof: Vec<String>,
     /// The number and time range of the anomalous results, if there is more than one.
     pub extent: Option<String>,
@@ -93,8 +93,8 @@ fn headline(input: &ReportInput<'_>, style: Style) -> Vec<Span> {
     }
 }
 
-/// Removes the anomaly's name and the word "client" before a client's name from a headline, and highlights
-/// `values`: `C read X=5 after X=10 had been written`.
+/// Shortens a headline by removing the anomaly's name and a leading "client" (unless the client's name starts
+/// with a digit), then highlights `values` in it: `C read X=5 after X=10 had been written`.
 fn violation_headline(headline: &str, values: &[(String, Tone); 2]) -> Vec<Span> {
     let sentence = headline.split_once(": ").map_or(headline, |(_title, summary)| summary);
     let sentence = sentence

@@ -35,7 +35,7 @@ impl Tone {
     }
 }
 
-/// The roles of the operations in a counterexample.
+/// The anomalous operation of a counterexample and the operation that it contradicts, with their values.
 #[derive(Clone, Debug)]
 pub struct Contradiction<'a> {
     /// The operations of the counterexample, or of a linearization.
@@ -48,8 +48,9 @@ pub struct Contradiction<'a> {
     pub missed: Option<OperationId>,
     /// The expected value, which the missed operation read or wrote.
     pub due: Option<&'a Value>,
-    /// Set if each of two values would have to precede the other. For each order, it holds the first and last
-    /// operations that show it. Neither value is then the expected one, and both results are anomalous.
+    /// The two opposing orders, if each of two values would have to precede the other. Each order is given as
+    /// the first and last of the operations that imply it. In this case neither value is the expected one,
+    /// and both results are anomalous.
     pub parted: Option<[[OperationId; 2]; 2]>,
 }
 
@@ -112,7 +113,7 @@ fn missed_operation(input: &ReportInput<'_>, anomalous: OperationId) -> Option<O
     })
 }
 
-/// Returns the value that an operation returned or wrote, or `None` if it failed.
+/// Returns the value that an operation returned or wrote, or `None` if it failed or has no such value.
 pub fn operation_value(history: &History, id: OperationId) -> Option<&Value> {
     let record = history.record(id);
     match &record.outcome {
@@ -137,8 +138,8 @@ pub(crate) fn written_value(operation: &Operation) -> Option<&Value> {
     }
 }
 
-/// If each of two values would have to precede the other, returns the first and last operations that show
-/// each order.
+/// Returns the two opposing orders if each of two values would have to precede the other. Each order is given
+/// as the first and last of the operations that imply it.
 fn opposing_orders(explanation: &Explanation) -> Option<[[OperationId; 2]; 2]> {
     let facts = || explanation.sentences.iter().flat_map(|sentence| &sentence.facts);
     let orders: Vec<[OperationId; 2]> = facts()

@@ -21,7 +21,8 @@ use crate::{ReportInput, Style};
 const MAX_COLUMNS: usize = 20;
 
 impl ReportInput<'_> {
-    /// Returns the counterexample as a table if the only failure is a read of an overwritten value.
+    /// Returns the counterexample as a table if it is a simple stale read: two sequential writes, followed by
+    /// a read of the first value. All other objects must be linearizable.
     ///
     /// Any other counterexample needs the full explanation; see [`verdict::violation`](crate::verdict::violation).
     pub fn counterexample_table(&self, style: Style) -> Option<String> {
@@ -88,7 +89,8 @@ impl ReportInput<'_> {
     }
 }
 
-/// Aligns actions and times, followed by the long or else the short form of each reason. If neither fits, reasons get their own lines.
+/// Lays out the table with aligned actions and times. Each reason has a long and a short form, and the long
+/// forms are used if they fit. If the short forms do not fit either, each long form goes on its own lines.
 fn layout(rows: &[[String; 2]], reasons: &[[String; 2]], style: Style) -> Vec<String> {
     let widest =
         |table: &[[String; 2]], column: usize| table.iter().map(|row| width(&row[column])).max().unwrap_or(0);

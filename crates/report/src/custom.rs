@@ -7,9 +7,9 @@
 //! assert_eq!(custom::label(&operation).unwrap().to_string(), "Withdraw(80)");
 //! ```
 //!
-//! [`Operation`] is a closed set, so a label is stored in a list and tagged with an empty literal, which no
-//! history file can express. Such operations are for display only and must not be checked against a built-in
-//! model.
+//! [`Operation`] is a closed set, so a custom operation is encoded as a built-in one whose argument is a list
+//! of an empty literal and the label. No history file can express an empty literal. Such operations are for
+//! display only and must not be checked against a built-in model.
 
 use anachron_vocabulary::{Operation, Value};
 

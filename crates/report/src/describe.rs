@@ -47,11 +47,11 @@ fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String 
     let custom = crate::custom::label(&record.operation);
     // A custom label includes the name of the operation, so it needs more room than a value.
     let columns = if custom.is_some() { 2 * columns } else { columns };
-    let show = |v: &Value| truncate(&format_value(v, style), columns, style);
+    let show = |value: &Value| truncate(&format_value(value, style), columns, style);
     let name = |text: &str| truncate(&escape(text, style), columns, style);
     let key = name(key);
     let object = |prefix: &str| if key.is_empty() { String::new() } else { format!("{prefix}{key}") };
-    let assigned = |v: &Value| if key.is_empty() { show(v) } else { format!("{key}={}", show(v)) };
+    let assigned = |value: &Value| if key.is_empty() { show(value) } else { format!("{key}={}", show(value)) };
     let arrow = style.glyphs().arrow;
     let result = match &record.outcome {
         Outcome::Ok(Reply::Value(value)) => format!(" {arrow} {}", show(value)),
@@ -109,7 +109,7 @@ fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String 
     }
 }
 
-/// Joins the first few items with commas and counts the rest, which are never formatted.
+/// Joins the first few items with commas, and appends the number of omitted items: `a, b, c, d and 3 more`.
 fn abbreviated(items: impl ExactSizeIterator<Item = String>) -> String {
     let omitted = items.len().saturating_sub(MAX_LISTED_ITEMS);
     let text = items.take(MAX_LISTED_ITEMS).collect::<Vec<_>>().join(", ");

@@ -160,7 +160,7 @@ impl<'a> ReportInput<'a> {
         fill_caption(segments, &self.timeline_input(Window::Whole, style))
     }
 
-    /// Returns a one-line description of the violation.
+    /// Returns a one-line description of the violation, or a generic one if there is no explanation.
     pub fn headline(&self) -> &'a str {
         self.explanation
             .map_or("these operations have no linearization", |explanation| explanation.headline.as_str())

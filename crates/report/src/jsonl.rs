@@ -59,7 +59,7 @@ fn escape_unprintable(json: &str) -> String {
     out
 }
 
-/// The record that is written before a command runs.
+/// The contents of a `start` record, which is written before a command runs.
 #[derive(Clone, Copy, Debug)]
 pub struct Start<'a> {
     /// The command, such as `run`, `check` or `sweep`.
@@ -290,7 +290,7 @@ pub struct VerificationRecord<'a> {
     pub why: Option<&'a str>,
 }
 
-/// Formats a `certified` record.
+/// Formats a `certified` record, which reports the result of verifying a certificate.
 pub fn certified(record: &VerificationRecord<'_>) -> String {
     line(
         "certified",

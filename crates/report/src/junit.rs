@@ -185,7 +185,8 @@ line 2 ]]&gt; &amp;</failure>
         );
     }
 
-    /// The Jenkins schema: each element with its allowed attributes (`!` marks required ones) and children.
+    /// The relevant part of the Jenkins schema: each element with its allowed attributes (`!` marks required
+    /// ones) and children.
     const SCHEMA: [(&str, &str, &str); 6] = [
         ("testsuites", "name time tests failures errors", "testsuite"),
         (

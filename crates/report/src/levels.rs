@@ -88,7 +88,7 @@ pub fn format_levels(rows: &[LevelRow<'_>], style: Style) -> String {
             pad(status.symbol(style), symbol_width),
             pad(&sanitize(row.title, style), title_width)
         );
-        // If the reason does not fit beside the status, it goes below.
+        // If fewer than 24 columns remain beside the status, the reason goes below it.
         let reason_column =
             Some(width(&prefix) + 2).filter(|reason_column| reason_column + 24 <= style.columns());
         let indent = reason_column.unwrap_or(8);

@@ -175,22 +175,22 @@ impl Drawing<'_> {
             matrix.groups.iter().map(|group| GROUP_HEIGHT + ROW_HEIGHT * group.lines.len()).sum::<usize>();
         let width = 2 * MARGIN + NAME_WIDTH + COLUMN_WIDTH * matrix.columns.len();
         let height = header_bottom + rows_height + MARGIN;
-        let (w, h) = (width.to_string(), height.to_string());
+        let (width_text, height_text) = (width.to_string(), height.to_string());
         let view = format!("0 0 {width} {height}");
         let root: Attributes<'_> = &[
             ("xmlns", "http://www.w3.org/2000/svg"),
-            ("width", &w),
-            ("height", &h),
+            ("width", &width_text),
+            ("height", &height_text),
             ("viewBox", &view),
             ("role", "graphics-document"),
             ("aria-labelledby", "title desc"),
         ];
-        self.element("svg", root, |d| {
-            d.text("title", &[("id", "title")], &matrix.title)?;
-            d.text("desc", &[("id", "desc")], &matrix.description)?;
-            d.text("style", &[], STYLE)?;
+        self.element("svg", root, |drawing| {
+            drawing.text("title", &[("id", "title")], &matrix.title)?;
+            drawing.text("desc", &[("id", "desc")], &matrix.description)?;
+            drawing.text("style", &[], STYLE)?;
             let (page_width, page_height) = ((width - 1).to_string(), (height - 1).to_string());
-            d.empty(
+            drawing.empty(
                 "rect",
                 &[
                     ("class", "page"),
@@ -201,22 +201,22 @@ impl Drawing<'_> {
                     ("rx", "8"),
                 ],
             )?;
-            d.label(MARGIN, MARGIN + 14, "ink title", "start", &matrix.title)?;
+            drawing.label(MARGIN, MARGIN + 14, "ink title", "start", &matrix.title)?;
             for (index, line) in description.iter().enumerate() {
-                d.label(MARGIN, MARGIN + 34 + LINE_HEIGHT * index, "soft", "start", line)?;
+                drawing.label(MARGIN, MARGIN + 34 + LINE_HEIGHT * index, "soft", "start", line)?;
             }
-            d.legend(MARGIN + 34 + LINE_HEIGHT * description.len() + 12)?;
-            d.headers(&titles, table_top + 10, header_bottom)?;
-            d.rows(header_bottom)
+            drawing.legend(MARGIN + 34 + LINE_HEIGHT * description.len() + 12)?;
+            drawing.headers(&titles, table_top + 10, header_bottom)?;
+            drawing.rows(header_bottom)
         })
     }
 
     fn legend(&mut self, y: usize) -> io::Result<()> {
         let mut x = MARGIN;
         for (mark, text) in &self.matrix.legend {
-            self.element("g", &[("class", mark.class())], |d| {
-                d.rect("box", x, y - 11, 20, 16)?;
-                d.shape(*mark, x + 10, y - 3)
+            self.element("g", &[("class", mark.class())], |drawing| {
+                drawing.rect("box", x, y - 11, 20, 16)?;
+                drawing.shape(*mark, x + 10, y - 3)
             })?;
             self.label(x + 26, y + 1, "soft", "start", text)?;
             x += 26 + 7 * text.chars().count() + 18;
@@ -260,22 +260,22 @@ impl Drawing<'_> {
     }
 
     fn row(&mut self, row: &Row, y: usize) -> io::Result<()> {
-        self.element("a", &[("href", &row.link)], |d| {
-            d.label(MARGIN + 8, y + 17, "ink", "start", &row.name)
+        self.element("a", &[("href", &row.link)], |drawing| {
+            drawing.label(MARGIN + 8, y + 17, "ink", "start", &row.name)
         })?;
         for (index, cell) in row.cells.iter().enumerate() {
             let x = MARGIN + NAME_WIDTH + COLUMN_WIDTH * index;
-            self.element("a", &[("href", &row.link), ("class", cell.mark.class())], |d| {
-                d.text("title", &[], &cell.hint)?;
-                d.rect("box", x + 2, y + 2, COLUMN_WIDTH - 4, ROW_HEIGHT - 4)?;
+            self.element("a", &[("href", &row.link), ("class", cell.mark.class())], |drawing| {
+                drawing.text("title", &[], &cell.hint)?;
+                drawing.rect("box", x + 2, y + 2, COLUMN_WIDTH - 4, ROW_HEIGHT - 4)?;
                 if cell.is_promised {
-                    d.rect("promised", x + 3, y + 3, COLUMN_WIDTH - 6, ROW_HEIGHT - 6)?;
+                    drawing.rect("promised", x + 3, y + 3, COLUMN_WIDTH - 6, ROW_HEIGHT - 6)?;
                 }
                 if cell.said.is_empty() {
-                    return d.shape(cell.mark, x + COLUMN_WIDTH / 2, y + ROW_HEIGHT / 2);
+                    return drawing.shape(cell.mark, x + COLUMN_WIDTH / 2, y + ROW_HEIGHT / 2);
                 }
-                d.shape(cell.mark, x + 14, y + ROW_HEIGHT / 2)?;
-                d.label(x + 25, y + 17, "said", "start", &cell.said)
+                drawing.shape(cell.mark, x + 14, y + ROW_HEIGHT / 2)?;
+                drawing.label(x + 25, y + 17, "said", "start", &cell.said)
             })?;
         }
         Ok(())

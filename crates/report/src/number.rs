@@ -25,8 +25,8 @@ pub fn count(number: u64, noun: &str) -> String {
     format!("{} {noun}{}", thousands(number), if number == 1 { "" } else { "s" })
 }
 
-/// Formats a number with up to three significant digits, but never drops integer digits: `0.0123`, `4.1`,
-/// `1,204`.
+/// Formats a number with up to three significant digits and at most six decimals, but never drops integer
+/// digits: `0.0123`, `4.1`, `1,204`.
 pub fn significant_digits(number: f64) -> String {
     let magnitude = number.abs();
     if (1000.0..1e18).contains(&magnitude) {

@@ -13,7 +13,7 @@ use crate::text::{escape, truncate};
 use crate::timeline::TimelineInput;
 use crate::trace_index::{RoleChange, TraceIndex};
 
-/// The lines of a cause under construction, each with its priority.
+/// A builder for the lines that explain a verdict's cause. Each line has a priority.
 pub(super) struct Chain<'a> {
     pub(super) input: &'a TimelineInput<'a>,
     pub(super) trace: &'a TraceIndex<'a>,
@@ -26,6 +26,7 @@ impl Chain<'_> {
         self.lines.push((priority, CauseLine { at, text }));
     }
 
+    /// Keeps the most important lines, up to the limit for the level of detail, and sorts them by time.
     pub(super) fn finish(mut self) -> Vec<CauseLine> {
         self.lines.retain(|(priority, _)| self.detail == Detail::Full || *priority != Priority::Background);
         self.lines.sort_by_key(|(priority, line)| (*priority, line.at));
@@ -50,8 +51,8 @@ impl Chain<'_> {
         Some(self.input.style.mark(position + 1))
     }
 
-    /// Returns `op2 (write x=2)`, or only `op2` with [`Detail::Brief`]. An unnumbered operation is named by
-    /// its client instead.
+    /// Returns `op2 (write x=2)`, or only `op2` with [`Detail::Brief`]. An operation without a number is
+    /// identified by its client and its description instead.
     pub(super) fn operation(&self, id: OperationId) -> String {
         let history = self.input.history;
         let phrase = phrase(history, id, self.input.style);
@@ -81,7 +82,8 @@ impl Chain<'_> {
         }
     }
 
-    /// Adds the last time that each of these nodes became leader, unless that was the run's first leadership.
+    /// Adds a line for the last time that each of these nodes became leader. The run's first leader change is
+    /// omitted.
     pub(super) fn add_leader_changes(&mut self, nodes: &[NodeId]) {
         let leaders = &self.trace.leaders;
         for &node in nodes {
@@ -147,7 +149,8 @@ impl Chain<'_> {
         }
     }
 
-    /// Adds the faults other than crashes that affected these nodes from `since` on.
+    /// Adds the faults, other than crashes, that had not ended before `since` and that targeted one of these
+    /// nodes, isolated any node or had no specific target.
     pub(super) fn add_faults(&mut self, nodes: &[NodeId], since: VirtualTime) {
         for fault in &self.trace.faults {
             let affects = fault.nodes.is_empty()

@@ -4,7 +4,8 @@
 //! the nodes did. For a [`violation`], it works backwards from the anomalous result. For a correct run, it
 //! lists the [`rejections`].
 //!
-//! Every line describes an event that occurred in the trace, but its link to the result is not verified.
+//! Every line describes an event that occurred in the trace, but nothing verifies that the event caused the
+//! result.
 
 mod chain;
 mod rejections;
@@ -24,8 +25,8 @@ const BRIEF_LINES: usize = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Detail {
-    /// Omits what the timeline already shows: faults other than crashes, roles, and what each numbered
-    /// operation does.
+    /// Keeps fewer lines, and omits background lines and what the timeline already shows, such as roles and
+    /// what each numbered operation does.
     Brief,
     Full,
 }
@@ -54,7 +55,7 @@ enum Priority {
     Discarded,
     Crash,
     Fault,
-    /// A response that involved another node.
+    /// A read that was redirected to another node, or whose result came from another node.
     Forwarding,
     Background,
 }
@@ -66,9 +67,9 @@ pub struct Involved {
     pub wrong: OperationId,
     /// The node that responded to it.
     pub node: NodeId,
-    /// The operation that it should have observed, and the node that acknowledged that operation.
+    /// The operation that `wrong` should have observed, and the node that acknowledged that operation.
     pub missed: Option<(OperationId, NodeId)>,
-    /// The write whose value it returned, and the node that received that write.
+    /// The write whose value the anomalous operation returned, and the node that received that write.
     pub origin: Option<(OperationId, NodeId)>,
 }
 
@@ -83,7 +84,8 @@ pub fn cause(input: &TimelineInput<'_>) -> Vec<CauseLine> {
     cause_lines(input, VerdictKind::NotLinearizable, Detail::Full)
 }
 
-/// Returns the cause of a violation, or the requests that a linearizable run rejected or delayed, in order of time.
+/// Returns the cause of a violation, or what the nodes did to keep a run linearizable, in order of time.
+/// Empty for an undecided verdict.
 pub(crate) fn cause_lines(input: &TimelineInput<'_>, verdict: VerdictKind, detail: Detail) -> Vec<CauseLine> {
     match verdict {
         VerdictKind::NotLinearizable => violation::lines(input, detail).unwrap_or_default(),

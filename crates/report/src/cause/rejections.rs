@@ -1,4 +1,5 @@
-//! Lists what the nodes did to keep a run correct: rejected and unanswered requests, forwarded reads and discarded log entries.
+//! Lists what the nodes did to keep a run correct: rejected and unanswered requests, forwarded reads and
+//! discarded log entries. Lost responses, late writes and leader changes are listed too.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -13,7 +14,7 @@ use crate::text::format_value;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Delivery, Message, ServedBy, TraceIndex, virtual_time};
 
-/// The largest history in which individual operations are described.
+/// The maximum number of operations in a history for which any lines are produced.
 const MAX_OPERATIONS: usize = 40;
 
 /// Returns the lines for a linearizable run, in order of time.
@@ -39,7 +40,8 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Vec<CauseLine>
 }
 
 impl Chain<'_> {
-    /// Adds the nodes that received a request but gave no result, and the node that finally did.
+    /// Adds lines for the attempts at operation `id` that were rejected, redirected or unanswered or whose
+    /// response was lost, and for the node that finally responded.
     fn add_rejections(&mut self, id: OperationId) {
         let (history, messages) = (self.trace.history, &self.trace.messages);
         let record = history.record(id);
@@ -148,7 +150,7 @@ impl Chain<'_> {
             .then(|| format!(": it carried token {token}, but {resource} had already seen token {seen}"))
     }
 
-    /// Adds a read whose result the responding node learned from another node.
+    /// Adds a line if `id` is a read whose result the responding node learned from another node.
     fn add_remote_read(&mut self, id: OperationId) {
         let trace = self.trace;
         let record = trace.history.record(id);

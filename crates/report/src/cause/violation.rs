@@ -21,7 +21,8 @@ pub(super) struct Anomaly {
     served: ServedBy,
     responded_at: VirtualTime,
     missed: Option<(OperationId, ServedBy)>,
-    /// The read whose value needs explaining: the anomalous one, or an earlier one that it contradicts.
+    /// The read whose value needs explaining: the anomalous one, or an earlier read that the anomalous one
+    /// contradicts.
     suspect_read: (OperationId, ServedBy),
     origin: Option<(OperationId, ServedBy)>,
 }
@@ -97,8 +98,8 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Option<Vec<Cau
     Some(chain.finish())
 }
 
-/// Returns the operation that `anomalous` should have observed: the last numbered write of another value that
-/// completed before it or, failing that, the last such read.
+/// Returns the operation that `anomalous` should have observed: the last numbered write of another value to
+/// the same key that completed before `anomalous` was called or, failing that, the last such read.
 fn missed_operation(input: &TimelineInput<'_>, anomalous: OperationId) -> Option<OperationId> {
     let history = input.history;
     let record = history.record(anomalous);
@@ -183,7 +184,7 @@ impl Chain<'_> {
             text = format!("{text} with the value from {}", self.name(source));
         }
         if let Some(write) = missed.and_then(|id| trace.write_of(id))
-            && let Some(expected) = written_value(self.input, write).map(|expected| self.value(expected))
+            && let Some(expected) = written_value(self.input, write).map(|expected| self.format_truncated(expected))
             && trace.value(source, trace.history.record(write).key, at).is_some()
         {
             let subject = if source == node { "it".to_owned() } else { self.name(source) };
@@ -210,7 +211,7 @@ impl Chain<'_> {
         }
     }
 
-    fn value(&self, raw: &Value) -> String {
+    fn format_truncated(&self, raw: &Value) -> String {
         truncate(&format_value(raw, self.input.style), 40, self.input.style)
     }
 
@@ -225,13 +226,14 @@ impl Chain<'_> {
     fn add_acknowledgement(&mut self, id: OperationId, served: ServedBy) {
         let at = served.responded_at.expect("a missed operation has a response");
         let (verb, role) = (self.verb(id), self.role(served.node, at));
-        let kept = self.kept_instead(id, served.node, at);
+        let kept = self.kept_value_clause(id, served.node, at);
         let text = format!("{} {verb} {}{role}{kept}", self.name(served.node), self.operation(id));
         self.push(Priority::Acknowledgement, at, text);
     }
 
-    /// Describes the value with a greater timestamp that a node kept although it acknowledged a write.
-    fn kept_instead(&self, id: OperationId, node: NodeId, at: VirtualTime) -> String {
+    /// Returns a clause for a node that acknowledged write `id` but kept another value with a greater
+    /// timestamp. Returns an empty string in any other case.
+    fn kept_value_clause(&self, id: OperationId, node: NodeId, at: VirtualTime) -> String {
         let (events, record) = (self.input.events, self.input.history.record(id));
         let Operation::Write(written) = &record.operation else { return String::new() };
         let values = self.trace.value(node, record.key, at).map(Datum::values).unwrap_or_default();
@@ -243,9 +245,9 @@ impl Chain<'_> {
         }
         format!(
             " but kept {}, whose timestamp {} is greater than {}",
-            self.value(other),
-            self.clock(greater),
-            self.clock(lesser)
+            self.format_truncated(other),
+            self.format_clock(greater),
+            self.format_clock(lesser)
         )
     }
 
@@ -320,10 +322,10 @@ impl Chain<'_> {
             let Some(values) = stored.map(Datum::values) else { continue };
             if had_expected && values.contains(&result) && !values.contains(&expected) {
                 let clocks = (clock_of(events, key, result), clock_of(events, key, expected));
-                let show = |raw: &Value| self.value(raw);
+                let show = |raw: &Value| self.format_truncated(raw);
                 let reason = match clocks {
                     (Some(greater), Some(lesser)) if is_greater(greater, lesser) => {
-                        let (greater, lesser) = (self.clock(greater), self.clock(lesser));
+                        let (greater, lesser) = (self.format_clock(greater), self.format_clock(lesser));
                         format!(", whose timestamp {greater} is greater than {lesser}")
                     }
                     _ => ", which arrived later".to_owned(),
@@ -337,12 +339,13 @@ impl Chain<'_> {
         }
     }
 
-    fn clock(&self, clock: &Clock) -> String {
+    fn format_clock(&self, clock: &Clock) -> String {
         let name = |node: NodeId| self.input.nodes.get(node.index()).map(|node| &*node.name);
         sanitize(&describe::clock(clock, &Names::new(self.input.history, name)), self.input.style)
     }
 
-    /// Adds the write that a read returned, if it was never acknowledged or went to another node.
+    /// Adds the write that a read returned, if the write was never acknowledged or was served by a different
+    /// node than the read.
     fn add_origin(&mut self, id: OperationId, write: ServedBy, read: ServedBy) {
         let is_unknown = self.input.history.record(id).outcome == Outcome::Unknown;
         if write.node == read.node && !is_unknown {
@@ -359,8 +362,8 @@ impl Chain<'_> {
         self.push(priority, at, text);
     }
 
-    /// Adds the writes to the anomalous operation's key that were logged twice, and the lost responses that
-    /// caused the retries.
+    /// Adds the writes to the anomalous operation's key that were logged more than once, and the lost
+    /// responses that caused the retries.
     fn add_retries(&mut self, anomalous: OperationId) {
         let trace = self.trace;
         let key = trace.history.record(anomalous).key;

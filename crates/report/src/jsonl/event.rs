@@ -14,22 +14,22 @@
 //! | `crashed` | `node`, `lost_records` |
 //! | `booted` | `node`, `boot` |
 //! | `paused`, `resumed` | `node` |
-//! | `role` | `node`, `role`, `term`, `commit`, `leads` (true for a role, such as leader, that at most one
-//! node may have in a term) | | `applied` | `node`, `changes` (the number of replicated updates applied),
-//! `digest` | | `facts` | `node`, `changed` (other state as text, by name; `log` is the last new entry, and
-//! `null` marks a removed property), `state` (the same changes as structured data) | | `note` | `node`,
-//! `text` | | `broken` | `node`, `invariant` (the violated invariant), `text` (what the node observed) | |
-//! `fault-begins` | `fault` (its index in the schedule), `label`, `nodes`, `separates`, `cuts` | |
-//! `fault-ends` | `fault` |
+//! | `role` | `node`, `role`, `term`, `commit`, `leads` (true for a role, such as leader, that at most one node may have in a term) |
+//! | `applied` | `node`, `changes` (the number of replicated updates applied), `digest` |
+//! | `facts` | `node`, `changed` (other state as text, by name; `log` is the last new entry, and `null` marks a removed property), `state` (the same changes as structured data) |
+//! | `note` | `node`, `text` |
+//! | `broken` | `node`, `invariant` (the violated invariant), `text` (what the node observed) |
+//! | `fault-begins` | `fault` (its index in the schedule), `label`, `nodes`, `separates`, `cuts` |
+//! | `fault-ends` | `fault` |
 //!
 //! Structured data is a list of objects. Each has a `property` (`value`, `entry`, `voted for`, …), a `key`,
 //! `index` or `of` if the property needs one, and either `is` (a value or an object) or `"gone":true`. For
 //! example, a stored value is `{"property":"value","key":"x","is":5}` or, with timestamps or siblings,
 //! `"is":[{"value":5,"at":"3@n1"}]`.
 //!
-//! Nodes and clients have the names from the scenario. Times are true (simulator) time in nanoseconds, and
-//! `step` counts the events taken from the queue. The liveness probes at the end of a run have indices after
-//! the last operation of the history.
+//! Nodes and clients have the names from the scenario. Times are in nanoseconds of virtual time, not of a
+//! node's local clock, and `step` counts the events taken from the queue. The liveness probes at the end of a
+//! run have indices after the last operation of the history.
 
 use std::borrow::Cow;
 

@@ -120,8 +120,9 @@ fn draw_column(drawing: &mut Drawing, values: &[Measured], styles: &[usize], ran
 
 /// Returns the values that the axis must include.
 ///
-/// The upper confidence bound of a zero value, such as the rate of an event that never occurred, can dwarf
-/// all other values. Such a bound is left out unless no value is positive.
+/// These are the values and their upper confidence bounds. The upper bound of a zero value, such as the rate
+/// of an event that never occurred, can dwarf all other values. Such a bound is left out unless no value is
+/// positive.
 fn axis_values(values: &[Measured]) -> impl Iterator<Item = f64> {
     let any_positive = values.iter().flatten().any(|(value, _)| *value > 0.0);
     values.iter().flatten().flat_map(move |(value, interval)| {

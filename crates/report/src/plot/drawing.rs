@@ -85,7 +85,8 @@ impl Drawing {
         self.empty_element("line", &[("class", class), ("x1", &x1), ("y1", &y1), ("x2", &x2), ("y2", &y2)]);
     }
 
-    /// Draws a polyline, unless it has fewer than two points. `end` is appended to the path data.
+    /// Draws a polyline, unless it has fewer than two points. `end` is appended to the path data: pass `"Z"`
+    /// to close the path.
     pub(super) fn path(&mut self, class: &str, points: &[[f64; 2]], end: &str) {
         if points.len() < 2 {
             return;

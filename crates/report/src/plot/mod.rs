@@ -57,7 +57,8 @@ pub enum Chart {
     Curves {
         /// The parameter's name.
         over: String,
-        /// The label of each parameter value, and the value itself if all are numeric.
+        /// The label of each parameter value, and its number if it has one. Unless all have a number, the
+        /// ticks are evenly spaced.
         ticks: Vec<(String, Option<f64>)>,
         /// The curves.
         curves: Vec<Curve>,
@@ -80,7 +81,8 @@ pub enum Chart {
     },
 }
 
-/// An optional value with an optional confidence interval. An unknown upper bound is infinite.
+/// A measurement, if there is one: the value and its optional confidence interval `(low, high)`. An unknown
+/// upper bound is infinite.
 pub type Measured = Option<(f64, Option<(f64, f64)>)>;
 
 /// A named value in a dot chart.
@@ -157,11 +159,11 @@ pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
         plot.panels.chunks(per_row).map(|row| row.iter().map(Panel::height).fold(0.0, f64::max)).collect();
     let height = top + row_heights.iter().map(|height| height + GAP).sum::<f64>();
     let mut drawing = Drawing::default();
-    let (w, h, view) = (width.to_string(), height.to_string(), format!("0 0 {width} {height}"));
+    let (width_text, height_text, view) = (width.to_string(), height.to_string(), format!("0 0 {width} {height}"));
     let root: Attributes<'_> = &[
         ("xmlns", "http://www.w3.org/2000/svg"),
-        ("width", &w),
-        ("height", &h),
+        ("width", &width_text),
+        ("height", &height_text),
         ("viewBox", &view),
         ("role", "img"),
         ("aria-labelledby", "title"),

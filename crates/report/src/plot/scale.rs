@@ -33,7 +33,8 @@ impl Scale {
         Self { domain, range, is_logarithmic: false }
     }
 
-    /// Returns a scale that just spans the values. It is logarithmic if they are positive and far apart.
+    /// Returns a scale that just spans the values. It is logarithmic if they are all positive and the largest
+    /// is at least 20 times the smallest.
     pub(super) fn spanning(values: impl Iterator<Item = f64>, range: (f64, f64)) -> Self {
         let finite = values.filter(|value| value.is_finite());
         let (low, high) = finite
