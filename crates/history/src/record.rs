@@ -13,7 +13,7 @@ pub struct Timestamp(pub i64);
 pub enum TimeUnit {
     /// Nanoseconds, as in simulated histories.
     Nanoseconds,
-    /// An event's position in its file, for formats that record the order of events but no times.
+    /// An event's position in the order of events, for formats that record the order of events but no times.
     EventIndex,
     /// The file does not specify a unit.
     #[default]
@@ -39,7 +39,8 @@ pub struct Record {
 }
 
 impl Record {
-    /// Returns the time at which the operation returned, or `None` if it stays pending forever.
+    /// Returns the time at which the operation returned, or `None` if its outcome is unknown or it has no end
+    /// time.
     pub fn returned(&self) -> Option<Timestamp> {
         match self.outcome {
             Outcome::Ok(_) | Outcome::Failed => self.end,
@@ -167,7 +168,8 @@ impl History {
     /// Returns whether a single pass shows that the history is well-formed. This requires each client's
     /// operations to be sorted by call time, as they are in nearly every file, so `false` is inconclusive.
     fn is_well_formed_in_order(&self) -> bool {
-        // Unnamed clients can have arbitrarily large IDs. Leave those to the slow path, to bound memory use.
+        // A client that has no entry in `clients` can have an arbitrarily large ID. Leave such histories to
+        // the slow path, to bound memory use.
         let client_limit = self.records.len() + self.clients.len() + 1_000;
         let mut order = ClientOrder::default();
         self.records.iter().enumerate().all(|(index, record)| {
@@ -203,7 +205,7 @@ impl History {
     }
 }
 
-/// Tracks each client's latest operation, to detect overlaps in a single pass.
+/// Each client's latest operation, which is tracked to detect overlaps in a single pass.
 #[derive(Default)]
 pub(crate) struct ClientOrder {
     latest: Vec<Option<Latest>>,

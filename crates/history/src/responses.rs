@@ -1,4 +1,5 @@
-//! Counts the operations that returned a result, and detects when results stopped arriving.
+//! Counts the operations that returned a result, detects when results stopped arriving, and finds the clients
+//! that never received one.
 //!
 //! A data store that crashes after three operations still has a linearizable history, so runs report these
 //! statistics alongside the verdict.
@@ -12,8 +13,8 @@ use crate::{Record, Timestamp};
 pub struct ResponseStats {
     /// The number of operations that were called.
     pub called: usize,
-    /// The number of operations that returned a result, including lock acquisitions that failed because the
-    /// lock was held.
+    /// The number of operations that returned a result, including failed lock acquisitions, which are assumed
+    /// to have found the lock held.
     pub answered: usize,
     /// The time of the last result, if responses stopped while clients were still sending requests. It is
     /// zero if no operation ever returned a result.

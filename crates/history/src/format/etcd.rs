@@ -77,13 +77,13 @@ enum Observation {
 /// An operation's access to one key.
 #[derive(Debug, Default)]
 struct Access {
-    /// What the transaction's condition revealed.
+    /// What the transaction's condition implies about the key.
     condition: Option<Observation>,
     /// What a read returned.
     observed: Option<Observation>,
     /// The value written, which is `null` for a delete.
     written: Option<Value>,
-    /// The value that would have been written if the condition had held.
+    /// The value that the branch that did not run would have written.
     attempted: Option<Value>,
     /// The value that the failure branch writes, if it is unknown which branch ran.
     written_on_failure: Option<Value>,
@@ -112,7 +112,8 @@ struct FullRange {
 }
 
 impl FullRange {
-    fn shows(&self, key: Key, name: &str) -> bool {
+    /// Returns whether the read reveals the state that `key`, named `name`, had before the transaction.
+    fn reveals(&self, key: Key, name: &str) -> bool {
         *name >= *self.start && (*name < *self.end || self.end == "\0") && !self.written.contains(&key)
     }
 }
@@ -307,7 +308,8 @@ impl Reader {
                     0 => Some(Value::Null),
                     revision => self.values.get(&(key, revision)).cloned(),
                 };
-                // The value that the key had, and a value that it did not have.
+                // Converts an observation to the value that the key had and a value that it did not have,
+                // where these are known.
                 let resolve = |observation: Option<&Observation>| match observation {
                     Some(Observation::Value(value)) => (Some(value.clone()), None),
                     Some(Observation::Revision(revision)) => (value_at(*revision), None),
@@ -377,8 +379,9 @@ impl Reader {
     }
 }
 
-/// Returns the operation that represents a condition, if the value that the same transaction read contradicts
-/// it. The condition showed that the key had the value `required`, or did not have the value `mismatched`.
+/// Returns an operation that represents a transaction's condition, if the value that the transaction read
+/// contradicts the condition. The condition showed that the key had the value `required`, or did not have the
+/// value `mismatched`.
 fn contradicted_condition(
     read: &Value,
     required: Option<Value>,
@@ -412,13 +415,14 @@ fn find_revision_regression(mut operations: Vec<[i64; 3]>) -> Option<Note> {
 }
 
 impl Request {
-    /// Records each key that a range covers but did not return as absent. `names` lists all keys.
+    /// Records as absent each key that a range covers but did not return. `names` lists all keys. Does
+    /// nothing if the outcome is unknown or there are more than [`MAX_RANGE_KEYS`] keys.
     fn observe_absent_keys(&mut self, names: &[String]) {
         if self.ranges.is_empty() || self.is_unknown || names.len() > MAX_RANGE_KEYS {
             return;
         }
         for (key, name) in (0..).map(Key).zip(names) {
-            if self.ranges.iter().any(|range| range.shows(key, name)) {
+            if self.ranges.iter().any(|range| range.reveals(key, name)) {
                 self.accesses.entry(key).or_default().observed.get_or_insert(Observation::Value(Value::Null));
             }
         }

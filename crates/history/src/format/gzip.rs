@@ -1,8 +1,8 @@
 //! Decompresses gzip input, which is recognized by its first two bytes, and passes other input through.
 //!
 //! A truncated file, such as one left by a killed test, yields the data before the truncation. The output
-//! size is bounded by [`max_output_size`]: histories expand by a factor of 5 to 50, and a decompression bomb
-//! by about 1,000.
+//! size is bounded by [`max_output_size`]: histories expand by a factor of 5 to 50, whereas a decompression
+//! bomb expands by a factor of about 1,000.
 
 use std::io::Write as _;
 

@@ -23,7 +23,8 @@
 //!
 //! Lines from other loggers are used only to find the boundaries between test runs and the start of a report
 //! that repeats the history. A line that has an `:invoke`, `:ok`, `:fail` or `:info` column, or that starts
-//! like an event, is never skipped silently: it is either an event or an error.
+//! like an event, is either an event or an error, unless it is a message about the nemesis or follows the end
+//! of a run.
 
 pub(super) mod json;
 mod line;
@@ -159,7 +160,8 @@ fn parse_event<'a>(text: &'a str, at: usize, names: &Naming) -> ParseResult<Even
             return Err(RawError::expected(after, "the end of the line or a tab"));
         }
     } else if verb == Verb::Transaction {
-        // Without invocations, only the completion says what a failed or indeterminate transaction tried to do.
+        // In a log without invocations, only the completion has the steps of a failed or indeterminate
+        // transaction.
         event.value = Edn::new(text, value_at).value().ok();
     }
     // A failed compare-and-set needs its value too, because the meaning of its `:fail` depends on it.

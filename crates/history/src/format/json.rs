@@ -314,7 +314,7 @@ impl<'a> Json<'a> {
         self.nested_value(0)
     }
 
-    /// Reads a value that is nested in `depth` arrays.
+    /// Reads a value that is nested `depth` levels deep.
     #[inline]
     pub(super) fn nested_value(&mut self, depth: usize) -> ParseResult<Value> {
         let at = self.at;

@@ -44,7 +44,8 @@ pub(super) fn parse_operation(
             let (new, expected) = if let Some(version) = fields.versions[0] {
                 (argument()?.value()?, Json::new(text, version).value()?)
             } else {
-                // An array has the value first, unlike that of a compare-and-set. An object names its members.
+                // The array form is `[new,version]`, the reverse of a compare-and-set's `[expected,new]`. For
+                // the object form, `parse_pair` always returns the expected version first.
                 let is_object = argument()?.peek() == Some(b'{');
                 let (first, second) = parse_pair(argument()?)?;
                 if is_object { (second, first) } else { (first, second) }
@@ -197,7 +198,8 @@ fn parse_pair(mut json: Json<'_>) -> ParseResult<(Value, Value)> {
     Ok((first, second))
 }
 
-/// Parses the argument of a compare-and-set from an object such as `{"old":1,"new":2}`.
+/// Parses the argument of a compare-and-set from an object such as `{"old":1,"new":2}`. Returns the expected
+/// value and the new value, or `None` if either is missing.
 fn parse_named_pair(mut json: Json<'_>) -> ParseResult<Option<(Value, Value)>> {
     let (mut expected, mut new, object) = (None, None, json.clone());
     for_each_member(&mut json, |_, name, at| {

@@ -85,8 +85,9 @@ pub(super) fn is_event(text: &str, mut json: Json<'_>, naming: &Naming) -> Optio
     (parser.has_call_or_return || has(EventField::Process) || has(EventField::F)).then_some(is_event)
 }
 
-/// Returns whether this object is a complete operation, which has an argument or result field, rather than an
-/// event, which has a `value`.
+/// Returns whether this object is a complete operation rather than an event: it has an operation name and an
+/// argument or result field such as `arg` or `ret` (an event uses `value`), and is not marked as an `invoke`
+/// or `info` event.
 fn is_completed_operation(text: &str, mut json: Json<'_>, naming: &Naming) -> bool {
     let (mut has_operation, mut has_operand, mut is_event) = (false, false, false);
     let result = for_each_member(&mut json, |_, name, at| {
@@ -113,11 +114,11 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
         }
     })?;
     let mut paired = events.finish(options)?;
-    paired.notes.extend(parser.notes());
+    paired.notes.extend(parser.unread_fields_note());
     Ok(JsonFile { paired, servers: Servers::default(), truncated })
 }
 
-/// Parses events, and caches the classification of the file's field names.
+/// An event parser, which caches the classification of the file's field names.
 #[derive(Default)]
 struct EventParser {
     naming: Naming,
@@ -139,7 +140,8 @@ impl EventParser {
         Self { naming, ..Self::default() }
     }
 
-    fn notes(&self) -> Option<Note> {
+    /// Returns a note that lists the field names that match no event field, if there are any.
+    fn unread_fields_note(&self) -> Option<Note> {
         let names = self.names.iter().zip(&self.ranks).filter(|(_, ranks)| ranks.iter().all(Option::is_none));
         let names: Vec<String> = names.map(|(name, _)| name.to_owned()).collect();
         (!names.is_empty()).then_some(Note::NotRead(names))
@@ -216,7 +218,7 @@ impl EventParser {
         Ok(offsets)
     }
 
-    /// Returns the type of the completion at `start`, as its status and error fields state it.
+    /// Derives the type of the completion at `start` from its status and error fields. The default is `Ok`.
     fn completion_type(&self, text: &str, start: usize, offsets: &FieldOffsets) -> ParseResult<EventType> {
         let hint = |name: &str, at: usize| {
             parse_outcome_hint(name, Json::new(text, at), |word| {
@@ -306,7 +308,7 @@ impl EventParser {
         let kind = parse_event_type(text, type_at, &self.naming)
             .ok_or_else(|| RawError::expected(type_at, "an event type (`invoke`, `ok`, `fail` or `info`)"))?;
         let is_nemesis = |process: &str| process.trim_start_matches(':').eq_ignore_ascii_case("nemesis");
-        // A type such as `return` does not state the outcome, so other fields may.
+        // A type such as `return` does not state the outcome, so look for the outcome in other fields.
         let is_neutral = kind == EventType::Ok
             && process.as_deref().is_some_and(|process| !is_nemesis(process))
             && parse_name(text, type_at)?.is_some_and(|word| {

@@ -102,8 +102,8 @@ impl Field {
     }
 }
 
-/// An outcome as reported in a file. Variants are ordered by precedence: if two fields both indicate that an
-/// operation did not succeed, the later variant applies.
+/// An outcome as reported in a file. Variants are in order of increasing precedence: if two fields both
+/// indicate that an operation did not succeed, the variant that is declared later applies.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum ReportedOutcome {
     /// `"ok":true`
@@ -122,7 +122,7 @@ pub(super) enum ReportedOutcome {
     Maybe,
 }
 
-/// The offset of each field's value in the text.
+/// The offset of each field's value in the text, and other information gathered while reading an object.
 #[derive(Default)]
 pub(super) struct Fields {
     offsets: [Option<usize>; Field::COUNT],
@@ -226,7 +226,8 @@ impl Fields {
     }
 }
 
-/// The name of the field that holds the format version. It must be the first field of a line.
+/// The name of the field that holds the format version. It is recognized as such only if it is the first
+/// field of an object.
 const VERSION: &str = "v";
 
 /// Rejects a line in an unsupported format version, because its fields may have other meanings.
@@ -260,7 +261,8 @@ pub(super) fn for_each_member<'a>(
     )
 }
 
-/// Reads an object by calling `member` with each name and the parser at its value, which it must consume.
+/// Reads an object by calling `member` with each name and the parser positioned at its value. `member` must
+/// consume the value.
 pub(super) fn read_members<'a>(
     json: &mut Json<'a>,
     mut member: impl FnMut(&str, &mut Json<'a>) -> ParseResult<()>,
@@ -268,8 +270,8 @@ pub(super) fn read_members<'a>(
     read_members_with(json, |json| json.string(EXPECTED_NAME), |_, name, json| member(&name, json))
 }
 
-/// Reads an object with a custom parser for names. `member` receives the position of each name and must
-/// consume its value.
+/// Reads an object with a custom parser for names. `member` receives the offset of each name, the parsed name
+/// and the parser positioned at the value, which it must consume.
 #[inline]
 fn read_members_with<'a, N>(
     json: &mut Json<'a>,

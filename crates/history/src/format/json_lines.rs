@@ -29,9 +29,9 @@
 //!
 //! If no operation has `call` or `return`, the history has no clock: see [`clockless`].
 //!
-//! Blank lines and unknown fields are ignored. Duplicate fields are errors. So is a missing `return`, unless
-//! the line states that the operation did not succeed. Otherwise a misspelled `return` would make the outcome
-//! unknown and could turn a violation into a pass.
+//! Blank lines and unknown fields are ignored. Duplicate fields are errors. A missing `return` is also an
+//! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
+//! `return` would make the outcome unknown and could turn a violation into a pass.
 //!
 //! The reader makes one pass and allocates only for the text of values. It records the offsets of a line's
 //! fields before parsing them, because `f` determines the meaning of `arg` and may come last.
@@ -55,8 +55,8 @@ use super::{Note, ReadOptions, clockless};
 use crate::record::{ClientOrder, OrderCheck};
 use crate::{History, Malformed, Names, Record, Servers, TimeUnit, Timestamp};
 
-/// The approximate length of the shortest timestamped operation. It keeps the preallocated memory
-/// proportional to the file size.
+/// The approximate length in bytes of the shortest line that holds a timestamped operation. It keeps the
+/// preallocated memory proportional to the file size.
 const MIN_LINE_LENGTH: usize = 45;
 
 /// The contents of a JSON file.
@@ -101,7 +101,8 @@ struct Reader<'a> {
     text: &'a str,
     history: History,
     dialect: Dialect,
-    /// The check for overlapping operations of a client. It identifies them by their offsets in the text.
+    /// The incremental check that no client has overlapping operations. It identifies operations by their
+    /// offsets in the text.
     order: ClientOrder,
     /// Whether the incremental order check was inconclusive, so that the entire history must be validated at
     /// the end.
@@ -262,8 +263,7 @@ impl<'a> Reader<'a> {
         if converted.is_some()
             && let Some(ignored) = notes.iter().find(|note| matches!(note, Note::NotRead(_)))
         {
-            // It is far more likely that the ignored fields are the timestamps than that a register test has
-            // none.
+            // Register tests almost always have timestamps, so the ignored fields probably contain them.
             return Err(RawError::expected(self.line_starts[0], MISSING).found("neither").note(format!(
                 "{ignored}; if these are the timestamps, pass `--names call=FIELD,return=FIELD`"
             )));
@@ -316,7 +316,8 @@ impl<'a> Reader<'a> {
 }
 
 /// Returns whether the history looks like Porcupine's key-value data, in which every key is initially `""`.
-/// Every operation must be a read, write or append on a named key, and every value must be a string.
+/// Every operation must be a read, write or append on a named key, and every value written or read must be a
+/// string.
 pub(super) fn is_key_value(history: &History) -> bool {
     let is_text = |value: &Value| matches!(value, Value::Text(_));
     history.records.iter().all(|record| {

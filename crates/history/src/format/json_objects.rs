@@ -165,14 +165,15 @@ impl<'a> Objects<'a> {
         Ok(true)
     }
 
-    /// Returns whether the file ends inside the object at `start`, or before the enclosing array is closed.
+    /// Returns whether `error` is due to truncation: the file ends inside the object at `start`, or before
+    /// the enclosing array is closed.
     fn is_truncated(&self, start: usize, error: &RawError) -> bool {
         let rest = self.text[start..].trim();
         if self.layout == Layout::Lines && (rest.contains('\n') || !rest.starts_with('{')) {
             return false;
         }
-        // An object that is left unclosed earlier in the file also reaches the end, but there are more
-        // objects after its error.
+        // An object that lacks its closing brace in the middle of the file also appears to extend to the end.
+        // In that case, more objects follow the position of the error.
         let unread = self.text.get(error.at()..).unwrap_or_default();
         let is_open_string = unread.starts_with('"') && Json::new(unread, 0).string("a string").is_err();
         let has_more = self.layout != Layout::Lines && !is_open_string && unread.contains(['{', '}']);

@@ -1,4 +1,4 @@
-//! Parses an operation, a call or a return from a JSON object.
+//! Parses an operation, a call, a return or a fault from a JSON object.
 //!
 //! For example, `{"client":0,"key":"x","f":"write","arg":1,"ret":null,"call":120,"return":180}` is a complete
 //! operation. See [`json_lines`](super::json_lines) for the fields.
@@ -288,8 +288,8 @@ impl Completion {
         if dialect.timing == Timing::Clockless
             && let Some(arg) = self.fields.at(Field::Arg)
         {
-            // Require one style per file, so that an accidentally missing `ret` does not turn the
-            // placeholders in `arg` into reads of null.
+            // A file must have its read results either always in `ret` or always in the steps, so that an
+            // accidentally missing `ret` does not turn the placeholders in `arg` into reads of null.
             let is_inline = self.fields.at(Field::Ret).is_none();
             let has_reads = steps.iter().any(|step| matches!(step, Step::Read(_)));
             if has_reads && *dialect.has_inline_results.get_or_insert(is_inline) != is_inline {

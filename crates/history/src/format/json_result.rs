@@ -70,8 +70,8 @@ pub(super) fn parse_outcome(
                 return ok(Reply::Answer(flag));
             }
             let result = value(offset)?;
-            // Some clients echo the argument. An integer is kept, because it may be the number of elements
-            // added to a set or the new value of a counter.
+            // Some clients echo the argument. An integer is never treated as an echo, because it may be the
+            // number of elements added to a set or the new value of a counter.
             if operation.arguments().contains(&result) && !matches!(result, Value::Integer(_)) {
                 return ok(Reply::Done);
             }
@@ -103,7 +103,8 @@ pub(super) fn parse_outcome(
     }
 }
 
-/// Interprets the result, at `offset`, of an operation that normally returns only an acknowledgement.
+/// Interprets the result of an operation that normally returns only an acknowledgement. `offset` is the
+/// position of the result, for error messages.
 fn parse_ack(
     result: Value,
     offset: usize,

@@ -11,7 +11,7 @@ use super::registers::Registers;
 /// The description of valid steps in error messages.
 const STEPS: &str = "transaction steps such as `[[\"r\",\"x\",null],[\"w\",\"y\",1],[\"append\",\"z\",2]]`";
 
-/// Parses transactions with shared register names and reused buffers.
+/// A parser for transactions, which interns register names and reuses its buffers.
 #[derive(Default, Debug)]
 pub(super) struct StepReader {
     registers: Registers,
@@ -55,7 +55,8 @@ impl StepReader {
         Ok(self.values.drain(..).collect())
     }
 
-    /// Reads a step and its result, which is `null` for a write and `None` for a read without a value.
+    /// Reads a step and its result, which is `null` for a write or an append and `None` for a read without a
+    /// value.
     #[inline]
     fn step(&mut self, json: &mut Json<'_>) -> ParseResult<(Step, Option<Value>)> {
         let start = json.at;

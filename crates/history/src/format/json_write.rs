@@ -4,8 +4,8 @@
 //! nanoseconds, names that no operation uses, or IDs that are not in order of first appearance. An empty
 //! history becomes an empty file, which the reader rejects.
 //!
-//! A literal that is canonical JSON is written verbatim. Any other, such as the EDN keyword `:a`, is written
-//! as `{"literal":":a"}`.
+//! A literal that is canonical JSON is written verbatim. Any other literal, such as the EDN keyword `:a`, is
+//! written as `{"literal":":a"}`.
 
 use std::io;
 
@@ -39,8 +39,9 @@ pub fn write_json_lines(history: &History, out: impl io::Write) -> io::Result<()
     write(history, header, explicit_grants, out)
 }
 
-/// Like [`write_json_lines`], but writes only the operations. Equal operations produce equal output,
-/// regardless of the time unit.
+/// Like [`write_json_lines`], but omits the format version and the time unit, and always writes `null` as the
+/// result of a lock that was granted without a token. Equal operations produce equal output, regardless of
+/// the time unit.
 ///
 /// # Errors
 /// If writing to `out` fails.

@@ -13,12 +13,12 @@
 //! | Invocation | Evidence |
 //! |---|---|
 //! | `:read [7 nil]`, and likewise any operation without an argument; `:cas [7 1 2]`; `:increment [7 1]`; `:txn [7 [[:r 1 nil]]]` | keys |
-//! | `:cas [7 [1 2]]` | keys, unless another invocation has none, since a register may change from `7` to `[1 2]` |
+//! | `:cas [7 [1 2]]` | keys, unless another invocation has no key (it could also mean a change from `7` to `[1 2]`) |
 //! | `:write [7 3]` | ambiguous |
 //! | `:read nil`, `:write 3`, `:cas [1 2]`, an event with a `:key` | no keys |
 //!
 //! If every invocation is ambiguous, the choice matters only if some result depends on the object's state.
-//! The user must then specify it.
+//! In that case, the user must pass `--keys`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -132,9 +132,9 @@ pub(super) fn uses_key_tuples(events: &[ClientEvent], choice: Keys) -> ParseResu
     }
 }
 
-/// Returns whether the verdict is the same whether `[1 2]` is one value or the value 2 of key 1, provided
-/// that no other operation observes the object. For example, the elements of a set are independent of each
-/// other.
+/// Returns whether reading this verb's argument `[1 2]` as one value gives the same verdict as reading it as
+/// the value 2 of key 1, provided that no other operation observes the object. This holds for set operations,
+/// for example, because the elements of a set are independent of each other.
 fn is_key_agnostic(verb: Verb) -> bool {
     verb.result_shape() == ResultShape::Ack
         || matches!(verb, Verb::Add | Verb::Remove | Verb::Contains)

@@ -14,13 +14,13 @@
 //! | `r(key,value,session,transaction)` lines | `plume` |
 //! | dbcop's JSON | `dbcop` |
 //!
-//! For any bytes, the result is a history that passes [`History::validate`] or an error with a line and
-//! column. Time and memory grow with the length of the input, and the stack depth is bounded. Nothing that
-//! looks like an operation is skipped silently. A file without operations is an error, except for EDN that is
-//! explicitly empty (`[]`) or has only nemesis events.
+//! For any input, the result is either a history that passes [`History::validate`] or an error with a line
+//! and column. Time and memory grow with the length of the input, and the stack depth is bounded. Nothing
+//! that looks like an operation is skipped silently. A file without operations is an error, except for EDN
+//! that is explicitly empty (`[]`) or has only nemesis events.
 //!
-//! A history without a clock has `call = end = 0` in every record, lists each client's records in session
-//! order, and comes with [`Note::NoClock`].
+//! A history without timestamps has a call time and a return time of 0 in every record, lists each client's
+//! records in session order, and comes with [`Note::NoClock`].
 //!
 //! [`LineReader`] reads an unbounded stream of native JSON Lines.
 
@@ -206,8 +206,8 @@ pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseEr
     let decoded = encoding::decode_file(bytes)?;
     let mut parsed = parse_text(&decoded.text, options)?;
     if decoded.truncated {
-        // Sessions are stored one after another, so the surviving reads may have observed writes that were
-        // lost in the truncation.
+        // A Plume file stores its sessions one after another, so the surviving reads may have observed writes
+        // that were lost in the truncation.
         if parsed.notes.contains(&Note::Plume) {
             let error = RawError::expected(decoded.text.len(), "the rest of the compressed file");
             return Err(error

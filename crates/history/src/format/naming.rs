@@ -108,7 +108,9 @@ impl FromStr for Naming {
                         "`{custom}` is mapped to both `{other}` and `{standard}`"
                     )));
                 }
-                // Keep a name such as `add-and-get`, which is more specific than `increment`.
+                // If the file's word is itself a known counter operation with the same sign, keep its
+                // meaning. For example, `increment=add-and-get` maps to `add-and-get`, which is more
+                // specific.
                 let specific =
                     Verb::from_name(standard).zip(Verb::from_alias(custom)).filter(|(standard, custom)| {
                         !standard.always_returns_count()

@@ -136,7 +136,7 @@ pub(super) struct PendingFault {
     pub(super) value: Value,
 }
 
-/// An index that positions nemesis events among the client events of one test run.
+/// A lookup table for placing nemesis events among the client events of one test run.
 pub(super) struct EventPositions<'a> {
     order: &'a Order,
     /// The number of client events in earlier runs.

@@ -8,7 +8,7 @@ use super::error::quoted;
 use super::verb::Verb;
 use crate::History;
 
-/// Something that was inferred, ignored or rewritten while reading a history.
+/// Something that was inferred, ignored, rewritten or detected while reading a history.
 ///
 /// `Display` formats it as one sentence without a full stop.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -61,7 +61,8 @@ pub enum Note {
     Refused(usize),
     /// Lock results 1 and 0 were interpreted as success and failure.
     OneAndZero,
-    /// This result was interpreted as "the collection is empty", because it was never inserted.
+    /// An operation returned this value, which was never inserted, so it was interpreted as "the collection
+    /// is empty".
     Empty(String),
     /// These compare-and-sets failed without a reason. They count as having no effect, although they may have
     /// observed a different value.
@@ -185,7 +186,7 @@ fn format_list(names: &[String]) -> String {
     if names.len() > MAX_SHOWN { format!("{shown} and {} more", names.len() - MAX_SHOWN) } else { shown }
 }
 
-/// Counts the results that no model checks, by operation.
+/// The number of results that no model checks, by operation.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UncheckedResults {
     /// The verb, the number of results and the first result.

@@ -9,9 +9,10 @@
 //! point, and was appended directly after its predecessor.
 //!
 //! A poll need not return all entries. It shows only that its last entry was appended before the poll
-//! returned, so it becomes a read that may take effect at any earlier time. A poll that returns a conflicting
-//! entry for an offset becomes a read of a list of entries, which the register never stores. A poll that
-//! skips entries or goes backwards (see [`polls`]) becomes a read of the anomaly's name.
+//! returned, so it becomes a read that may take effect at any time between the start of the history and that
+//! return. A poll that returns a conflicting entry for an offset becomes a read of a list of entries, which
+//! the register never stores. A poll that skips entries or goes backwards (see [`polls`]) becomes a read of a
+//! string that describes the anomaly, which the register never stores either.
 //!
 //! A send that returned no offset is assigned the offset at which a poll returned its message. If no poll
 //! did, the send is ignored.
@@ -20,7 +21,8 @@
 //! list.
 //!
 //! Committed offsets form a separate register. Some stores ignore a commit that is lower than an earlier one,
-//! so such a commit has an unknown outcome, unless a read returns an offset that only it committed.
+//! so such a commit has an unknown outcome, unless a read returns its offset and no other commit has the same
+//! offset.
 
 mod polls;
 
@@ -91,7 +93,8 @@ impl Log {
 /// Rewrites the log operations of a history.
 ///
 /// `operations` lists their record indices and verbs. Except for polls and reads, the parser has stored each
-/// as an append of its raw argument, with its raw result.
+/// operation as an append of its raw argument, with its raw result. `consumers` holds the state of the
+/// consumer at each call, by record index. Returns notes for the user.
 pub(super) fn rewrite_logs(
     history: &mut History,
     operations: &[(usize, Verb)],
@@ -152,7 +155,8 @@ pub(super) fn rewrite_logs(
                 let observed =
                     jumps.get(&position).map(|jump| jump.value()).or_else(|| log.observed_value(&polled));
                 let Some(observed) = observed.filter(|_| is_ok) else { continue };
-                // The read is called at the start of the history, so it needs a separate client.
+                // The read's call time is the start of the history, so it overlaps the client's earlier
+                // operations and needs a separate client.
                 client_name = format!("{client_name}, poll {}", position + 1);
                 (key, start, Operation::Read, Outcome::Ok(Reply::Value(observed)))
             }
@@ -276,8 +280,8 @@ fn reconstruct_logs(accesses: &[(usize, String, LogAccess)]) -> SortedMap<String
     logs
 }
 
-/// Assigns polled offsets to the sends that returned none. Among sends of the same message, those that may
-/// have taken effect come first, in call order.
+/// Assigns polled offsets to the sends that returned none. If several sends have the same message, offsets
+/// are assigned in call order, first to the sends that may have taken effect and then to those that failed.
 fn assign_polled_offsets(
     history: &History,
     accesses: &mut [(usize, String, LogAccess)],
@@ -398,7 +402,8 @@ fn operation_accesses(
     }
 }
 
-/// Returns whether all steps are sends or polls, as in `[[:send "k" 71] [:poll]]`.
+/// Returns whether there is at least one step and all steps are sends or polls, as in
+/// `[[:send "k" 71] [:poll]]`.
 pub(super) fn is_log_transaction(steps: &[Value]) -> bool {
     !steps.is_empty() && steps.iter().all(|step| matches!(step_name(step), Some("send" | "poll")))
 }

@@ -5,10 +5,11 @@
 //! {:index 0, :process 0, …}    yet process 0 came first
 //! ```
 //!
-//! Events are ordered by `:index` if they have one. Otherwise file order is used, unless it contradicts
-//! `:time`. Workers read the clock before they log an event, so nearby events may be swapped without a
-//! contradiction. Two orders contradict each other if one operation precedes another in one order and follows
-//! it in the other, or if a process's events are reordered.
+//! Events are ordered by `:index` if they have one. Otherwise file order is used, or `:time` order if the two
+//! contradict each other. Workers read the clock before they log an event, so nearby events may appear out of
+//! time order, which alone is not a contradiction. Two orders contradict each other if an operation completes
+//! before another begins in one order but begins after that operation completes in the other, or if they
+//! order the events of a process differently.
 
 use anachron_vocabulary::ClientId;
 
@@ -120,7 +121,7 @@ fn find_contradiction<'a>(
 /// The time of an event and its byte offset.
 type TimedEvent = (i64, usize);
 
-/// Compares timestamps with the order in which events are visited.
+/// The state for comparing timestamps with the order in which events are visited.
 #[derive(Default)]
 struct TimeTracker {
     processes: Vec<ProcessTimes>,

@@ -11,7 +11,7 @@
 //! Pairing follows Jepsen's rules (<https://github.com/jepsen-io/history>). A process has at most one pending
 //! operation. `:ok` means that it took effect, `:fail` that it certainly did not, and `:info` or a missing
 //! completion that the outcome is unknown. Jepsen retires a process after `:info`, but a file may reuse its
-//! number: the old operation stays unknown and the process may invoke another.
+//! number: the outcome of the old operation stays unknown and the process may invoke another operation.
 //!
 //! Timestamps are event ranks: the first client event is at time 0, the next at 1, and so on. See
 //! [`order`](super::order) for how events are ordered, and [`keys`](super::keys) and
@@ -132,12 +132,12 @@ pub(super) struct Event<'a> {
     pub(super) extras: Extras,
 }
 
-/// Uncommon fields of an event.
+/// Rarely used fields of an event: Kafka's rebalance log, and conditions on a write.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Extras {
     /// Whether a consumer group was rebalanced during the operation.
     was_rebalanced: bool,
-    /// Fields that may change the meaning of a write, with their names, values and positions.
+    /// Fields that may change the meaning of a write, with their names, values and byte offsets.
     conditions: Vec<(Condition, String, Value, usize)>,
 }
 
@@ -210,7 +210,7 @@ pub(super) struct PairedHistory {
     pub(super) initial_hint: Option<Value>,
 }
 
-/// Collects the events of a file, and pairs them once all have been read.
+/// A collector for the events of a file, which pairs them once all have been read.
 #[derive(Default)]
 pub(super) struct EventCollector {
     keys: Names,
@@ -275,7 +275,8 @@ impl EventCollector {
         let parsed_verb = Verb::from_alias(&event.f);
         self.has_invocations |= event.kind == EventType::Invoke && event.process != Process::Nemesis;
         let process = match event.process {
-            // Without a process, this is an annotation, such as a fault or a marker for a test phase.
+            // An event with no process and no recognizable operation is an annotation, such as a fault or a
+            // marker for a test phase.
             Process::Unspecified
                 if event.f.is_empty() || parsed_verb.is_none() && event.kind == EventType::Info =>
             {
@@ -337,7 +338,8 @@ impl EventCollector {
         if event.kind == EventType::Invoke {
             *last_invoked = Some(verb);
         }
-        // On a completion, a version or an old value is part of the result.
+        // Reject unsupported conditions on a write. A completion is exempt if the file has invocations,
+        // because a version or an old value on a completion is part of the result.
         if event.kind == EventType::Invoke || !self.has_invocations {
             let mut conditions = event.extras.conditions.iter();
             if let Some((condition, name, _, at)) =
@@ -366,8 +368,9 @@ impl EventCollector {
 
     /// Returns whether the file deliberately records only completions.
     ///
-    /// A lone completion is more likely a fragment of a history, unless it is a transaction or a read in the
-    /// bank workload. Pairing then reports its missing invocation.
+    /// A file with a single completion is more likely a fragment of a history, so it does not count, and
+    /// pairing reports the missing invocation. The exceptions are a transaction and a read in the bank
+    /// workload.
     fn is_clockless(&self) -> bool {
         let has_steps =
             |event: &ClientEvent| matches!(&event.value, Some(Value::List(steps)) if is_transaction(steps));
@@ -390,7 +393,8 @@ impl EventCollector {
         }
         let is_clockless = self.is_clockless();
         if self.first_without_process.is_some() && is_clockless {
-            // A single process would impose a session order that the file does not claim.
+            // Give each event its own client, because a single process would impose a session order that the
+            // file does not state.
             for (number, event) in self.client_events.iter_mut().enumerate() {
                 event.client = ClientId(self.clients.intern(&number.to_string()));
             }

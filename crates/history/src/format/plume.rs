@@ -129,7 +129,7 @@ impl<'a> Cursor<'a> {
         number
     }
 
-    /// Reads any field, with optional spaces around it, and the `end` that follows it.
+    /// Reads any field, with optional spaces around it, and the delimiter `end` that follows it.
     fn field<T>(
         &mut self,
         end: u8,
@@ -153,7 +153,7 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// Maps the transaction IDs of one session to record indices.
+/// A map from the transaction IDs of one session to record indices.
 #[derive(Default)]
 struct Session {
     /// The IDs that first appeared in ascending order, as nearly all do.
@@ -162,7 +162,7 @@ struct Session {
 }
 
 impl Session {
-    /// Returns the record of a known transaction, or assigns `next` to a new one.
+    /// Returns the record index of transaction `id`. A new transaction is assigned the index `next`.
     #[inline]
     fn find_or_insert(&mut self, id: i64, next: usize) -> usize {
         if self.ascending.last().is_none_or(|&(last, _)| last < id) {
@@ -198,7 +198,8 @@ impl Reader {
         }
         self.flush();
         if transaction == ABORTED {
-            // A read of 0 is explained by the initial state, whatever an aborted transaction wrote.
+            // Keep only the writes of an aborted transaction. Skip a write of 0, because a read of 0 is
+            // always explained by the initial state.
             if is_write && value != INITIAL {
                 let client = self.client(session);
                 self.builder.push(is_write, register, value);

@@ -23,7 +23,8 @@ pub(super) fn is_event(json: &Json<'_>) -> bool {
     parse_event(json).is_ok_and(|event| event.is_some())
 }
 
-/// Returns whether the event is a return, its operation ID and the offset of its value.
+/// Parses an event into a flag that is set for a return, the operation ID and the offset of the value.
+/// Returns `None` if the object is not a Porcupine event.
 fn parse_event(json: &Json<'_>) -> ParseResult<Option<(bool, i64, usize)>> {
     let locate = |name| find(json.clone(), name);
     let (Some(kind), Some(value), Some(id)) = (locate("Kind")?, locate("Value")?, locate("Id")?) else {

@@ -17,6 +17,7 @@ impl IntegerIds {
         *self.0.get(usize::try_from(name).ok()?)?
     }
 
+    /// Stores the ID of `name`. Does nothing if `name` is negative or not below [`Self::LIMIT`].
     pub(super) fn insert(&mut self, name: i64, id: u32) {
         let Some(name) = usize::try_from(name).ok().filter(|name| *name < Self::LIMIT) else { return };
         if name >= self.0.len() {

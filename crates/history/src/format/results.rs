@@ -6,8 +6,8 @@
 //! acquire → 33, "b7c9-4f"          the lock was granted, with a token
 //! ```
 //!
-//! The meaning of a result can depend on the rest of the file. Such results are resolved after the entire
-//! file has been read.
+//! The meaning of a result can depend on the rest of the file. Such results are resolved later, by
+//! [`disambiguate`](super::disambiguate).
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
@@ -57,7 +57,7 @@ pub(super) fn parse_lock(
             None => Some(Outcome::Ok(Reply::Value(result.clone()))),
             Some(_) => parse_bool(result, lookup),
         },
-        // The meaning of a repeated argument depends on the other results.
+        // Keep a result that echoes the argument, because its meaning depends on the other results.
         result if operation.arguments() == std::slice::from_ref(result) => {
             Some(Outcome::Ok(Reply::Value(result.clone())))
         }
@@ -114,13 +114,15 @@ fn parse_lock_map(map: &Value, operation: &Operation, lookup: OutcomeLookup<'_>)
                 }
                 _ => word(),
             },
-            // These names have other common meanings.
+            // `result` and `type` often hold something other than an outcome, so an unrecognized value counts
+            // as success.
             "result" | "type" if !matches!(value, Value::Integer(_)) && !is_word(&["held", "taken"]) => {
                 word().or_else(|| Some(success.clone()))
             }
             _ => continue,
         });
     }
+    // If the fields disagree, the order of precedence is: unknown, rejected, unrecognized, success.
     [Some(Outcome::Unknown), Some(Outcome::Ok(Reply::Answer(false))), None]
         .into_iter()
         .find(|outcome| stated.contains(outcome))

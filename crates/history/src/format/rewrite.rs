@@ -6,7 +6,7 @@
 //! send a → 0, append a → 0         see `offsets`
 //! ```
 //!
-//! This requires the entire history. The existing models then provide checking, explanations and
+//! Rewriting requires the entire history. The existing models then provide checking, explanations and
 //! certificates.
 
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use super::verb::Verb;
 use super::{offsets, versions};
 use crate::{History, Record};
 
-/// Collects the operations to rewrite while a history is read.
+/// The operations to rewrite, which are collected while a history is read.
 #[derive(Default)]
 pub(super) struct Rewriter {
     /// The record indices of operations that generate an ID.
@@ -31,7 +31,7 @@ pub(super) struct Rewriter {
     versions: Vec<(usize, i64)>,
     /// The file offset of the first write without an expected version.
     unversioned_write_at: Option<usize>,
-    /// The record index and verb of each operation on a log with offsets. Plain polls are added in
+    /// The record index and verb of each operation on a log with offsets. Polls without steps are added in
     /// [`Self::finish`], because they are parsed as dequeues.
     log_operations: Vec<(usize, Verb)>,
     /// The state of the consumer for each operation that may poll, if the file records it.

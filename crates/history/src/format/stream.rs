@@ -3,9 +3,9 @@
 //! Operations are parsed as in a file, but their meaning cannot depend on later lines. Jepsen's events and
 //! JSON arrays need the entire file, so they cannot be streamed.
 //!
-//! Only operations that have been called and have not returned are stored, so memory use is proportional to
-//! the number of concurrent operations. Overlapping operations of one client are therefore detected only if
-//! calls and returns are on separate lines: the general check would need state for every client ever seen.
+//! Only pending operations are stored, so memory use is proportional to the number of concurrent operations.
+//! Overlapping operations of one client are therefore detected only if calls and returns are on separate
+//! lines: the general check would need state for every client ever seen.
 
 mod flat;
 
@@ -197,8 +197,9 @@ impl LineReader {
             Line::Call { client, invocation } => {
                 require_streamable(invocation.verb, start)?;
                 let Invocation { key, verb, operation, call, .. } = invocation;
-                // An element can be removed before its insertion returns, so an inserted empty marker must be
-                // recorded at the call.
+                // An element can be removed before its insertion returns, so record the insertion at the
+                // call. Otherwise, the removal of a value such as `-1` would be interpreted as "the
+                // collection is empty".
                 self.resolve_outcome(verb, &operation, Outcome::Unknown, start)?;
                 self.record_call(client.into_owned(), key.into_owned(), verb, operation, call)
             }
@@ -227,7 +228,8 @@ impl LineReader {
         }
     }
 
-    /// Interprets an outcome based on the earlier lines.
+    /// Interprets an outcome based on the earlier lines, and records what later lines may depend on. Fails if
+    /// the operation contradicts an earlier interpretation.
     fn resolve_outcome(
         &mut self,
         verb: Verb,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! client,op,value,start,end
-//! 0,write,7,10,20                {"client":0,"op":"write","value":7,"start":10,"end":20}
+//! 0,write,7,10,20    becomes    {"client":0,"op":"write","value":7,"start":10,"end":20}
 //! ```
 //!
 //! Each row is translated to a JSON object, so a column may have any name that a field may have. Errors in
@@ -124,7 +124,8 @@ impl<'a> Table<'a> {
 }
 
 impl Header {
-    /// Finds the header, which may be a comment or follow a title or Excel's `sep=;` line.
+    /// Finds the header. It may be written as a comment, and may be preceded by title lines or by Excel's
+    /// `sep=;` line.
     fn find(text: &str) -> ParseResult<Option<Self>> {
         let mut separators = Separator::ALL.to_vec();
         let (mut start, mut title_lines) = (0, 0);
@@ -140,7 +141,7 @@ impl Header {
             {
                 separators = vec![Separator(separator)];
             } else if !content.trim_matches([' ', '\t', ',', ';', '|']).is_empty() {
-                let comment = comment(content);
+                let comment = comment_text(content);
                 for &separator in &separators {
                     let Ok((cells, _)) = separator.row(comment.unwrap_or(content), 0) else { continue };
                     if is_header_row(&cells) {
@@ -168,7 +169,7 @@ impl Header {
         let mut start = self.body;
         while start < text.len() {
             let content = line(text, start);
-            if let Some(comment) = comment(content) {
+            if let Some(comment) = comment_text(content) {
                 // A row whose first cell starts like a comment, such as `//a`, must not be skipped silently.
                 if self.columns.first().is_some_and(|column| column.is_value || column.is_key)
                     && !comment.starts_with([' ', '\t'])
@@ -267,7 +268,7 @@ impl Column {
 }
 
 /// Returns the text of a comment line. A Markdown code fence counts as a comment.
-fn comment(line: &str) -> Option<&str> {
+fn comment_text(line: &str) -> Option<&str> {
     ["# ", "#\t", "//", "--", "```"].iter().find_map(|mark| line.trim_start().strip_prefix(mark))
 }
 

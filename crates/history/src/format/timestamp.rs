@@ -6,8 +6,8 @@
 //! | decimal | `1700000000.25` | a fixed-point integer with 9, 6, 3 or 0 decimal places, as 64 bits allow |
 //! | date | `"2024-05-01T12:00:00.25Z"` | nanoseconds since the Unix epoch |
 //!
-//! Further decimal places are truncated. This never reverses two timestamps; at worst they become equal, and
-//! therefore concurrent.
+//! Further decimal places are truncated. This never reverses the order of two timestamps; at worst they
+//! become equal, which makes their operations concurrent.
 
 use super::error::{ParseResult, RawError};
 use super::json::Json;

@@ -258,7 +258,8 @@ impl Verb {
         matches!(self, Self::GetAndAdd | Self::GetAndSubtract)
     }
 
-    /// Returns whether the operation can be checked only after the entire history has been read.
+    /// Returns whether the operation must be rewritten, which is possible only after the entire history has
+    /// been read.
     pub(super) fn needs_full_history(self) -> bool {
         matches!(
             self,

@@ -8,10 +8,11 @@
 //! A put succeeds if the key has the expected version, which is initially 0, and increments the version.
 //! Versions therefore never repeat, and the value at each version is one that a read returned or a put wrote.
 //!
-//! A client that retries a put may learn only that it either took effect or found another version. In both
-//! cases the key no longer has the expected version when the put returns. Such a put becomes two concurrent
-//! compare-and-sets: one with an unknown outcome, which may also take effect later, and one that returned
-//! `false`. If a read returns a value that only this put can have stored, the put counts as successful instead.
+//! A client that retries a put may receive the result "maybe": the put either took effect or found another
+//! version. In both cases the key no longer has the expected version when the put returns. Such a put becomes
+//! two concurrent compare-and-sets: one with an unknown outcome, which may also take effect later, and one
+//! that returned `false`. If a read returns a value that only this put can have stored, the put counts as
+//! successful instead.
 
 use std::collections::BTreeMap;
 
@@ -100,8 +101,8 @@ pub(super) fn rewrite_versions(history: &mut History, puts: &[usize]) -> Vec<Not
                     }
                 }
                 *expected = state(key, version);
-                // If no client confirmed the value at the next version, all candidate puts use the same
-                // value.
+                // If no client confirmed the value at the next version, give every put that may have created
+                // it the same value, so that later puts can expect that value whichever one took effect.
                 let value = if confirmed.contains_key(&next_version) {
                     Some(&*new)
                 } else {
@@ -131,7 +132,8 @@ pub(super) fn rewrite_versions(history: &mut History, puts: &[usize]) -> Vec<Not
     std::iter::once(Note::PutIfVersion).chain(left_out).collect()
 }
 
-/// Adds the failed halves of "maybe" puts. Each overlaps its other half, so it needs a separate client.
+/// Adds the compare-and-sets that returned `false`, one for each put whose result was "maybe". Each is
+/// concurrent with the put that it came from, so it needs a separate client.
 fn push_mismatches(history: &mut History, mismatches: Vec<Record>) {
     for mismatch in mismatches {
         let name = format!("{}, answer", history.client_name(mismatch.client));
@@ -149,7 +151,7 @@ fn candidate_versions(
 ) -> Vec<i64> {
     let known = confirmed.iter().filter(|((other_key, _), stored)| *other_key == key && *stored == value);
     let mut versions: Vec<i64> = known.map(|(&(_, version), _)| version).collect();
-    // A read of `null` is explained by the initial state.
+    // A read of `null` is explained by the initial state, so do not attribute it to an unconfirmed put.
     if *value != Value::Null {
         let attempted = written.get(&(key, value.clone())).into_iter().flatten();
         versions.extend(attempted.filter(|version| !confirmed.contains_key(&(key, **version))));

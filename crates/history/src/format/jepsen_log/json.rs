@@ -1,7 +1,8 @@
 //! Unwraps a log whose lines are JSON objects, as written by log shippers.
 //!
 //! ```text
-//! {"logger_name":"jepsen.print","message":"0\t:invoke\t:write\t1"}      jepsen.print: 0   :invoke   :write   1
+//! input:   {"logger_name":"jepsen.print","message":"0\t:invoke\t:write\t1"}
+//! output:  jepsen.print: 0   :invoke   :write   1
 //! ```
 
 use std::borrow::Cow;
@@ -42,7 +43,7 @@ pub(in super::super) fn unwrap_log(text: &str) -> Option<(String, Option<Note>)>
     })
 }
 
-/// Returns the message of a JSON log record, prefixed with the name of its logger.
+/// Returns the message of a JSON log record, prefixed with the name of its logger if it has one.
 fn extract_message(line: &str) -> Option<String> {
     let mut json = Json::new(line, 0);
     json.skip_space();

@@ -42,7 +42,8 @@ pub(super) fn classify(line: &str) -> Line {
     if rest.starts_with(":nemesis") {
         return event;
     }
-    // The line has the columns of an event but is not one. Report it, unless it is about the nemesis.
+    // The line has a type column but does not start with a process. Report it, unless it is about the
+    // nemesis.
     if rest.split_whitespace().take_while(|word| !is_type(word)).any(|word| word == ":nemesis") {
         return Line::Other;
     }
@@ -63,7 +64,7 @@ fn skip_time(text: &str) -> &str {
 
 /// Returns the message of a log line: the text after `jepsen.util - `, `jepsen.util: ` or `jepsen.util `.
 fn after_logger<'a>(line: &'a str, logger: &str) -> Option<&'a str> {
-    // After an event's columns, the name is part of a value or an error message.
+    // If the logger's name appears after an event's columns, it is part of a value or an error message.
     let (_, rest) = line.split_once(logger).filter(|(before, _)| !has_type_column(before))?;
     if rest.starts_with(|c: char| c.is_alphanumeric() || c == '.' || c == '$') {
         return None;

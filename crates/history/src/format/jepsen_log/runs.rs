@@ -50,8 +50,8 @@ impl RunTracker {
         self.is_over
     }
 
-    /// Processes an event, whose text starts at the process column. Returns whether it is the first event of
-    /// a new run.
+    /// Processes an event, whose text starts at the process column. Returns whether it is the first event
+    /// after a boundary between two runs.
     pub(super) fn on_event(&mut self, line: &str) -> bool {
         if self.is_over {
             *self = Self { new_run_pending: true, ..Self::default() };

@@ -151,7 +151,8 @@ fn expand_integer(text: &str) -> Option<String> {
     if significant.is_empty() {
         return Some("0".to_owned());
     }
-    // Count the zeros after the last non-zero digit.
+    // Count the zeros that follow the significant digits once the exponent is applied. A negative count means
+    // that the number is not an integer.
     let exponent: i64 = exponent.parse().ok()?;
     let dropped = digits.len() - significant.len();
     let zeros = exponent.checked_add(i64::try_from(dropped).ok()? - i64::try_from(fraction.len()).ok()?)?;

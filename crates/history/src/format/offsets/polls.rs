@@ -3,8 +3,8 @@
 //! | anomaly | meaning |
 //! |---|---|
 //! | `poll-skip` | a consumer's poll starts beyond the message that follows its previous poll |
-//! | `nonmonotonic-poll` | it starts at or before the end of the previous poll |
-//! | `int-poll-skip`, `int-nonmonotonic-poll` | the same within one operation |
+//! | `nonmonotonic-poll` | a consumer's poll starts at or before the last message of its previous poll |
+//! | `int-poll-skip`, `int-nonmonotonic-poll` | a consumer skips messages or goes backwards within one operation |
 //!
 //! Offsets may be sparse, so only an offset that was acknowledged or polled counts as skipped. A consumer's
 //! position is unknown after an assign, subscribe, crash or rebalance, and after a poll or transaction that
@@ -32,13 +32,15 @@ pub(in crate::format) struct Consumer {
     pub(in crate::format) was_rebalanced: bool,
 }
 
-/// Two messages that a consumer received in succession, although they are not adjacent in the log.
+/// Two messages that a consumer received in succession, although the second does not directly follow the
+/// first in the log.
 #[derive(Clone, Copy)]
 pub(super) struct Jump {
     from: i64,
     to: i64,
     /// The first offset that was skipped, or `None` if the consumer went backwards.
     skipped: Option<i64>,
+    /// Whether one operation received both messages.
     is_internal: bool,
 }
 
@@ -72,7 +74,7 @@ impl Jump {
     }
 }
 
-/// The last offset that a consumer received from each log, and the record of that poll.
+/// The last offset that a consumer received from each log, and the record index of the poll that returned it.
 #[derive(Default)]
 struct Positions<'a> {
     epoch: u32,

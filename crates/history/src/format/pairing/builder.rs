@@ -16,7 +16,7 @@ use crate::format::verb::Verb;
 use crate::format::{Note, clockless};
 use crate::{History, Names, Record, TimeUnit, Timestamp};
 
-/// Generates the object names of a test run.
+/// The mapping from keys to the object names of one test run.
 pub(super) struct ObjectNames<'a> {
     pub(super) names: &'a Names,
     /// The run's number, if there are several.
@@ -53,8 +53,8 @@ pub(super) struct HistoryBuilder {
     spans: Vec<Span>,
     /// Whether the file records how consumers are assigned to logs.
     has_consumers: bool,
-    /// Whether events were reordered by `:index`. This invalidates the consumer states, which were tracked in
-    /// file order.
+    /// Whether a file with consumers had its events reordered by `:index`. This invalidates the consumer
+    /// states, which were tracked in file order.
     is_reordered: bool,
     processes: Vec<ProcessState>,
     pub(super) workload: Workload,
@@ -73,8 +73,9 @@ impl HistoryBuilder {
         Self { history, has_consumers, failed_cas, ..Self::default() }
     }
 
-    /// Applies the rewrites that need the entire history, and moves it into `paired`. For the bank workload,
-    /// `bank` holds the transfers and whether balances may be negative.
+    /// Moves the history into `paired`, applies the rewrites that need the entire history, and adds the
+    /// resulting notes. For the bank workload, `bank` holds the transfers and whether balances may be
+    /// negative.
     pub(super) fn finish(
         mut self,
         paired: &mut PairedHistory,
@@ -88,7 +89,8 @@ impl HistoryBuilder {
             notes.push(Note::FailedCas(self.cas_failures_without_reason));
         }
         notes.extend(self.unchecked.notes());
-        // The bank workload's invariant does not depend on the order of reads.
+        // A bank history that consists only of reads needs no conversion, because its invariant does not
+        // depend on their order.
         if is_clockless
             && (bank.is_none() || history.records.iter().any(|record| record.operation != Operation::Read))
         {

@@ -9,7 +9,8 @@ impl<'a> Fields<'a> {
     /// Parses the object at the start of `text`, and returns it with the remaining text, which starts at the
     /// line break.
     ///
-    /// Returns `None` for malformed JSON, an unknown or duplicate field, or a value that is not a [`Scalar`].
+    /// Returns `None` for malformed JSON, an empty object, an unknown or duplicate field, a value that is not
+    /// a [`Scalar`], a string with escapes, or further text on the line.
     #[inline]
     pub(crate) fn parse(text: &'a str) -> Option<(Self, &'a str)> {
         let mut json = Json::new(text, 0);

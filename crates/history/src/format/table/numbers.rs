@@ -42,7 +42,7 @@ impl DecimalMark {
 pub(super) struct Evidence {
     /// The mark of the first timestamp that has only one interpretation.
     certain: Option<DecimalMark>,
-    /// The position and punctuation of the first timestamp that has two interpretations.
+    /// The position of the first timestamp that has two interpretations, and the mark that it contains.
     ambiguous: Option<(usize, DecimalMark)>,
     /// Whether some timestamp has neither a point nor a comma.
     has_integers: bool,
@@ -84,7 +84,8 @@ impl Evidence {
         match (self.certain, self.ambiguous) {
             (Some(mark), _) => Ok(mark),
             (None, None) => Ok(default_mark),
-            // Without integers, the other mark would scale all timestamps alike.
+            // If no timestamp is a plain integer, reading the mark as a thousands separator would scale all
+            // timestamps by the same factor, so their order is the same either way.
             (None, Some((_, mark))) if mark == default_mark || !self.has_integers => Ok(mark),
             (None, Some((at, _))) => Err(RawError::expected(at, "an unambiguous timestamp")
                 .found("a number whose punctuation may mark either decimals or thousands")
