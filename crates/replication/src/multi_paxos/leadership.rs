@@ -76,7 +76,8 @@ impl MultiPaxos {
     ) {
         let promised = self.acceptor.promised();
         if ballot < promised {
-            // This node will reject the sender's proposals, so notify it now.
+            // This node will reject the sender's proposals, so tell the sender immediately that it has been
+            // preempted.
             return cx.send(leader, Message::Preempted { ballot: promised });
         }
         self.follow_leader(leader, ballot, cx);
@@ -114,7 +115,8 @@ impl MultiPaxos {
         self.observe_ballot(ballot, None, cx);
     }
 
-    /// Records `ballot` as seen, and steps down if this node is a candidate or leader with a lower one.
+    /// Records `ballot` as seen, and steps down if this node is a candidate or leader with a lower ballot.
+    /// `leader` is the new leader, if known.
     pub(super) fn observe_ballot(
         &mut self,
         ballot: Ballot,
@@ -137,7 +139,7 @@ impl MultiPaxos {
     }
 
     /// Becomes a follower. A leader responds with *unknown* to its pending requests, because they may still
-    /// be chosen.
+    /// be chosen, and records `leader` as its successor.
     pub(super) fn step_down(&mut self, leader: Option<NodeId>, cx: &mut Context<'_, Self>) {
         if let Role::Leader(leader_state) = std::mem::replace(&mut self.role, Role::Follower) {
             let response = if self.has_bug(InjectedBug::UnknownReportedAsFail) {

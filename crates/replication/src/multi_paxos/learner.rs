@@ -58,7 +58,7 @@ impl MultiPaxos {
                 && let Some(waiter) = leader_state.waiters.remove(&self.executed)
             {
                 // If a different value was chosen for this slot, the client's request may still be chosen for
-                // another.
+                // another slot.
                 let response = if id == Some(waiter) { response } else { Some(Answer::Unknown) };
                 if let Some(response) = response {
                     cx.reply(waiter, response);
@@ -78,7 +78,7 @@ impl MultiPaxos {
         }
     }
 
-    /// Sends a node the decisions that it has requested.
+    /// Sends `node` the known decisions starting at slot `from`, up to `decisions_per_message` of them.
     pub(super) fn on_missing(&self, node: NodeId, from: Slot, cx: &mut Context<'_, Self>) {
         let mut chosen = self.chosen_from(from);
         chosen.truncate(self.config.decisions_per_message);
@@ -96,11 +96,11 @@ impl MultiPaxos {
         up_to: Slot,
         cx: &mut Context<'_, Self>,
     ) {
-        let previous_gap = self.log.first_unchosen();
+        let previous_first_unchosen = self.log.first_unchosen();
         for Chosen { slot, command } in chosen {
             self.learn(*slot, command.clone(), cx);
         }
-        if self.log.first_unchosen() > previous_gap {
+        if self.log.first_unchosen() > previous_first_unchosen {
             self.request_missing(node, up_to, cx);
         }
     }

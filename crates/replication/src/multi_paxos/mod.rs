@@ -2,8 +2,8 @@
 //! Altinbuken 2015, "Paxos Made Moderately Complex").
 //!
 //! **Safety.** Every operation is linearizable despite crashes, restarts, clock drift, and dropped, delayed,
-//! duplicated or reordered messages, provided that disks do not lose synced data. At most one value is chosen
-//! for each slot of the log, and it never changes.
+//! duplicated or reordered messages, provided that disks do not lose synced data. The only exception is
+//! [`Reads::Local`]. At most one value is chosen for each slot of the log, and it never changes.
 //!
 //! **Liveness.** The cluster makes progress while some node can exchange timely messages with a majority,
 //! regardless of the other links.
@@ -23,9 +23,10 @@
 //! - `audit`: the claims reported to the invariant monitor.
 //! - `injected_bugs`: bugs that can be injected to violate these rules.
 //!
-//! A node that is not the leader rejects requests without proposing them. A preempted leader responds with
-//! *unknown* to requests that it has proposed but does not know to be chosen. The response to a chosen
-//! request comes from the state machine, which may reject it (for example, if a lock is held).
+//! A node that is not the leader rejects requests, other than local reads, without proposing them. A
+//! preempted leader responds with *unknown* to requests that it has proposed but does not know to be chosen.
+//! The response to a chosen request comes from the state machine, which may reject it (for example, if a lock
+//! is held).
 //!
 //! Membership changes (and with them the paper's window of slots), snapshots, flow control and leases are not
 //! implemented. A node that loses its disk must not rejoin under the same ID, because it has lost its

@@ -72,7 +72,7 @@ impl MultiPaxos {
         }
     }
 
-    /// Requests a sync if this step appended a record that needs one.
+    /// Requests a sync if any record that must be durable is not covered by an earlier request.
     pub(super) fn sync_journal(&mut self, cx: &mut Context<'_, Self>) {
         if self.sync_target > self.sync_requested {
             cx.sync();

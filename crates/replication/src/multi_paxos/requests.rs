@@ -2,7 +2,8 @@
 //!
 //! The leader immediately proposes each request for the next free slot, without waiting for earlier slots
 //! (Lamport 2001, section 3). A read takes a slot like any other command, which places it in the total order.
-//! A node that is not the leader rejects requests without proposing them.
+//! A node that is not the leader rejects requests without proposing them. The exception to both rules is
+//! `Reads::Local`, under which any node serves reads from its local state.
 
 use anachron_node::{Context, Refusal, Request};
 

@@ -1,17 +1,18 @@
 //! Phase 1 (Lamport 2001, section 2.2; the *scout* in "Paxos Made Moderately Complex", section 3.3). A
-//! candidate collects promises for all slots from a majority, and learns which values they have accepted.
+//! candidate collects promises for all slots from a majority, and learns which values those acceptors have
+//! accepted.
 //!
-//! For each slot, it must then propose the reported value with the highest ballot. If a value has been
-//! chosen, some acceptor in this majority has accepted it, and every later ballot has proposed it too. Any
-//! other choice is unsafe:
+//! For each slot, the candidate must then propose the reported value with the highest ballot. If a value has
+//! been chosen, some acceptor in this majority has accepted it, and every later ballot has proposed it too.
+//! Any other choice is unsafe:
 //! 1. In ballot 1, only n1 accepts A.
 //! 2. Ballot 2 does not learn of A, and n2 and n3 choose B.
 //! 3. Ballot 3 learns of A from n1 and of B from n2, and proposes A because it arrived first.
 //! 4. n1 and n2 accept, so A is also chosen.
 //!
-//! A slot with no reported value below a slot that has one is a gap, left by a leader that failed before its
-//! proposal was accepted. Gaps are filled with no-ops so that later slots can be executed (Lamport 2001,
-//! section 3).
+//! A gap is a slot that has no reported value although a later slot does. It is left by a leader that failed
+//! before a majority accepted its proposal. Gaps are filled with no-ops so that later slots can be executed
+//! (Lamport 2001, section 3).
 
 use anachron_node::Context;
 use anachron_sorted::SortedMap;

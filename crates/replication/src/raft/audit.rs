@@ -1,5 +1,5 @@
-//! The state that a Raft node exposes to the invariant monitor: its log, and the claims that its messages
-//! make.
+//! The state that a Raft node exposes to the invariant monitor: its log, voters, replication progress and
+//! lease, and the claims that its messages make.
 
 use anachron_node::{AuditedLog, Claim, LogOutline, Voters};
 use anachron_vocabulary::{NodeId, VirtualTime};

@@ -30,8 +30,8 @@ impl Raft {
         self.config.leader_stickiness_enabled() && self.has_recent_leader_contact(cx)
     }
 
-    /// Restores leader stickiness after a restart, because this node may have acknowledged a lease just
-    /// before it crashed.
+    /// Restores leader stickiness after a restart, because this node may have extended the leader's lease by
+    /// acknowledging a message just before it crashed.
     pub(super) fn restore_leader_stickiness(&mut self, cx: &Context<'_, Self>) {
         if self.config.leader_stickiness_enabled() && !self.has_bug(InjectedBug::RestartedVoterIgnoresLease) {
             self.last_leader_contact = Some(cx.now());

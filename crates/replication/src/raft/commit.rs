@@ -11,7 +11,8 @@
 //!
 //! A quorum is a majority of the voters in the current configuration, or of both voter sets during joint
 //! consensus (`membership.rs`). The leader counts itself only for entries that are durable on its own disk. A
-//! follower advances its commit index only over the prefix that the leader's message has verified.
+//! follower advances its commit index only over the prefix that the leader's message shows to match the
+//! leader's log.
 
 use anachron_node::{Answer, Context, RequestId};
 use anachron_vocabulary::{NodeId, Reply};
@@ -100,8 +101,9 @@ impl Raft {
         }
     }
 
-    /// Responds to the client that is waiting for the entry at `index`. That entry is the client's own
-    /// request, because a leader drops its waiters when it steps down.
+    /// Responds to the client, if any, that is waiting for the entry at `index`. `id` is the ID of the
+    /// request in that entry. Unless a bug is injected, it is the waiting client's request, because a leader
+    /// drops its waiters when it steps down.
     fn respond_to_waiters(
         &mut self,
         index: Index,
@@ -109,7 +111,7 @@ impl Raft {
         response: Option<&Answer>,
         cx: &mut Context<'_, Self>,
     ) {
-        // Waiters are in index order, unless the injected bug has kept some from an earlier term.
+        // Waiters are in index order, unless `OldWaiterAckedInNewTerm` has kept some from an earlier term.
         let is_in_order = !self.has_bug(InjectedBug::OldWaiterAckedInNewTerm);
         let scan_limit = if is_in_order { 1 } else { self.waiters.len() };
         while let Some(position) =
@@ -128,7 +130,7 @@ impl Raft {
 
     /// Rebuilds the state machine after the log has been truncated to `keep`. Only `raft-apply-on-append`
     /// needs this, because committed entries are never truncated.
-    pub(super) fn roll_back(&mut self, keep: Index) {
+    pub(super) fn roll_back_state_machine(&mut self, keep: Index) {
         if self.has_bug(InjectedBug::ApplyOnAppend) && self.last_applied > keep {
             self.restore_state_machine();
             for entry in self.log.entries() {

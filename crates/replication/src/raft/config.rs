@@ -51,7 +51,7 @@ pub struct Config {
     /// The assumed bound on clock drift, in parts per million. Leases are shortened accordingly.
     pub clock_drift_bound_ppm: u32,
     /// The number of entries that a node applies before it takes a snapshot and compacts its log
-    /// (dissertation, chapter 5).
+    /// (dissertation, chapter 5). `None` disables snapshots.
     pub snapshot_after: Option<u64>,
     /// The voters of the initial configuration. If empty, every node that is not a learner is a voter.
     pub initial_voters: Vec<NodeId>,

@@ -74,7 +74,8 @@ impl Raft {
             || change_pending && self.configurations.previous().is_some_and(|old| old.is_voter(me))
     }
 
-    /// Increments the term, votes for this node and requests votes from the other voters.
+    /// Increments the term, votes for this node and requests votes from the other voters. `request` is the
+    /// message variant to send.
     pub(super) fn start_election(&mut self, request: fn(Candidate) -> Message, cx: &mut Context<'_, Self>) {
         self.term = self.term.next();
         self.voted_for = Some(cx.me());
@@ -151,11 +152,11 @@ impl Raft {
 
     /// Counts a candidate's vote for itself once that vote is durable.
     pub(super) fn count_self_vote(&mut self, cx: &mut Context<'_, Self>) {
-        let counted = match &self.role {
+        let skip = match &self.role {
             Role::Candidate { votes } => votes.contains(&cx.me()),
             Role::Follower | Role::PreCandidate { .. } | Role::Leader(_) => true,
         };
-        if !counted && self.vote_position <= self.synced {
+        if !skip && self.vote_position <= self.synced {
             self.count_vote(cx.me(), cx);
         }
     }
@@ -213,7 +214,7 @@ impl Raft {
     /// nothing on other nodes.
     ///
     /// The next leader may still commit the appended requests, so their outcome is *unknown*. Pending reads
-    /// have no effect and are rejected.
+    /// have no side effects, so they are rejected.
     pub(super) fn stop_leading(&mut self, successor: Option<NodeId>, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader_state) = &self.role else { return };
         if self.config.weakenings.contains(InjectedBug::MatchIndexKept) {
@@ -261,12 +262,13 @@ mod tests {
         })
     }
 
-    /// Syncs the node's journal and returns whether its single vote response was granted.
-    fn granted(node: &mut TestNode) -> bool {
+    /// Syncs the node's journal and returns whether it granted its vote. Panics unless the vote response is
+    /// the only message sent.
+    fn sync_and_take_vote(node: &mut TestNode) -> bool {
         node.sync();
         match node.take_sent().as_slice() {
             [(_, Message::Vote { granted, .. })] => *granted,
-            other => panic!("one vote was expected, not {other:?}"),
+            other => panic!("expected one vote response, got {other:?}"),
         }
     }
 
@@ -275,23 +277,23 @@ mod tests {
         let mut node = TestNode::new(3, Config::original(), vec![]);
         node.receive(1, request_vote(1, (0, 0)));
         assert_eq!(node.take_sent(), [], "no response before the sync");
-        assert!(granted(&mut node));
+        assert!(sync_and_take_vote(&mut node));
         node.restart(node.journal.len());
         node.take_sent();
         node.receive(2, request_vote(1, (0, 0)));
-        assert!(!granted(&mut node), "the node has already voted in term 1");
+        assert!(!sync_and_take_vote(&mut node), "the node has already voted in term 1");
         node.receive(1, request_vote(1, (0, 0)));
-        assert!(granted(&mut node), "a vote can be repeated for the same candidate");
+        assert!(sync_and_take_vote(&mut node), "a vote can be repeated for the same candidate");
     }
 
     #[test]
     fn vote_not_persisted_bug_allows_double_vote() {
         let mut node = TestNode::new(3, config_with_bug(InjectedBug::VoteNotPersisted), vec![]);
         node.receive(1, request_vote(1, (0, 0)));
-        assert!(granted(&mut node));
+        assert!(sync_and_take_vote(&mut node));
         node.restart(node.journal.len());
         node.receive(2, request_vote(1, (0, 0)));
-        assert!(granted(&mut node));
+        assert!(sync_and_take_vote(&mut node));
     }
 
     #[test]
@@ -299,7 +301,7 @@ mod tests {
         let grants_vote = |config: Config, last| {
             let mut node = TestNode::new(3, config, journal(3, &[1, 2, 2]));
             node.receive(1, request_vote(4, last));
-            granted(&mut node)
+            sync_and_take_vote(&mut node)
         };
         let grants_without_bugs = |last| grants_vote(Config::original(), last);
         assert!(grants_without_bugs((3, 1)), "a later last term, though shorter");
@@ -381,13 +383,13 @@ mod tests {
         let grants_second_vote = |config: Config| {
             let mut node = TestNode::new(3, config, journal(1, &[1]));
             node.receive(1, request_vote(2, (1, 3)));
-            assert!(granted(&mut node));
+            assert!(sync_and_take_vote(&mut node));
             // n2 leads term 2. Its entries fail the consistency check and are rejected.
             node.receive(1, append(2, (3, 1), &[2], 0));
             node.sync();
             node.take_sent();
             node.receive(2, request_vote(2, (1, 3)));
-            granted(&mut node)
+            sync_and_take_vote(&mut node)
         };
         assert!(!grants_second_vote(Config::original()));
         assert!(grants_second_vote(config_with_bug(InjectedBug::VoteClearedOnStepdown)));

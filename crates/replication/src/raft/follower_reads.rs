@@ -31,7 +31,8 @@ pub(super) struct FollowerRead {
 }
 
 impl Raft {
-    /// Requests a read index from the leader for a read received by a non-leader.
+    /// Requests a read index from the leader for a read received by a non-leader. Rejects the read if no
+    /// leader is known.
     pub(super) fn request_read_index(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         let Some(leader) = self.leader else {
             return cx.refuse(request.id, Refusal::NotLeader { leader: None });

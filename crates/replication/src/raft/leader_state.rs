@@ -1,5 +1,5 @@
-//! A leader's volatile state: follower progress, pending requests, the lease and changes in progress (Raft,
-//! Figure 2, "volatile state on leaders").
+//! A leader's volatile state: follower progress, pending requests, the lease, and any leadership transfer or
+//! membership change in progress (Raft, Figure 2, "volatile state on leaders").
 
 use std::collections::VecDeque;
 
@@ -31,7 +31,7 @@ pub(super) struct LeaderState {
     pub(super) lease: Lease,
     /// The leadership transfer in progress.
     pub(super) transfer: Option<Transfer>,
-    /// The learner that is catching up to become a voter.
+    /// The promotion in progress, in which a learner catches up to become a voter.
     pub(super) promotion: Option<Promotion>,
     /// Whether the leader may have to act once the latest configuration commits, by leaving joint consensus
     /// or by stepping down if it has been removed.
@@ -77,7 +77,8 @@ pub(super) struct Waiter {
 }
 
 impl LeaderState {
-    /// Creates the state of a new leader, which first probes each follower at the end of its own log.
+    /// Creates the state of a new leader. Each follower's next index starts just after the leader's last
+    /// entry.
     pub(super) fn new(nodes: usize, term_start: Index, now: VirtualTime) -> Self {
         let last = term_start.previous();
         let (next_index, match_index, round) = (term_start, Index::ZERO, Round(0));
@@ -107,7 +108,8 @@ impl LeaderState {
         }
     }
 
-    /// Returns whether there are reads or changes to advance at the end of a step.
+    /// Returns whether there is a read, leadership transfer, promotion or configuration change to advance at
+    /// the end of a step.
     pub(super) fn has_pending_work(&self) -> bool {
         let is_changing = self.transfer.is_some() || self.promotion.is_some() || self.config_change_pending;
         is_changing || !self.reads.is_empty()

@@ -5,10 +5,11 @@
 //! for E, by the followers' clocks, after that heartbeat was *sent*. During that time the leader can serve
 //! reads immediately.
 //!
-//! If each clock's rate is within ρ of real time, a fast follower measures E in E / (1 + ρ), and a slow
-//! leader takes L / (1 - ρ) to measure L. The lease therefore lasts L = E (1 - ρ) / (1 + ρ) on the leader's
-//! monotonic clock. Without this margin, a partitioned leader with a slow clock could serve a stale read
-//! after a node with a fast clock had timed out, been elected and acknowledged a write.
+//! If each clock's rate is within ρ of real time, a fast follower's timeout E expires after E / (1 + ρ) of
+//! real time, and a slow leader's lease of length L expires after L / (1 - ρ). The lease therefore lasts L =
+//! E (1 - ρ) / (1 + ρ) on the leader's monotonic clock. Without this margin, a partitioned leader with a slow
+//! clock could serve a stale read after a node with a fast clock had timed out, been elected and acknowledged
+//! a write.
 //!
 //! Other pitfalls, each of which has an injected bug:
 //! - A lease starts when the heartbeat is sent, not when it is acknowledged.
@@ -31,7 +32,7 @@ use super::leader_state::LeaderState;
 use super::messages::Round;
 use super::{Config, Raft, Role};
 
-/// A leader's lease. Times are in nanoseconds on the lease clock.
+/// A leader's lease. Times are in nanoseconds on the clock that `Raft::lease_clock` reads.
 #[derive(Debug, Default)]
 pub(super) struct Lease {
     /// The start time of each round that a majority has not yet acknowledged.
@@ -60,12 +61,14 @@ fn lease_duration(config: &Config) -> i64 {
 }
 
 impl Raft {
-    /// Reads the lease clock, which is monotonic unless `raft-lease-wall-clock` is injected.
+    /// Reads the clock that measures leases (the *lease clock*), which is monotonic unless
+    /// `raft-lease-wall-clock` is injected.
     fn lease_clock(&self, cx: &Context<'_, Self>) -> i64 {
         if self.has_bug(InjectedBug::LeaseWallClock) { cx.wall_clock() } else { monotonic_nanos(cx.now()) }
     }
 
     /// Starts a new heartbeat round, so that later acknowledgements can be distinguished from earlier ones.
+    /// If `lease_clock` is given, it is recorded as the start time of the round, for lease renewal.
     pub(super) fn begin_round(leader_state: &mut LeaderState, lease_clock: Option<i64>) -> Round {
         leader_state.round = leader_state.round.next();
         if let Some(now) = lease_clock {
@@ -80,6 +83,7 @@ impl Raft {
     }
 
     /// Starts a round whose acknowledgements will renew the lease. Called before the leader sends heartbeats.
+    /// Does nothing unless lease reads are enabled.
     pub(super) fn begin_lease_renewal(&mut self, cx: &Context<'_, Self>) {
         if let Some(now) = self.lease_clock_if_enabled(cx)
             && let Role::Leader(leader_state) = &mut self.role
@@ -128,7 +132,8 @@ impl Raft {
         })
     }
 
-    /// Returns when the lease expires on the lease clock, if there is one, for display.
+    /// Returns the lease's expiry time on the lease clock, or `None` if there is no lease or it has been
+    /// revoked. Used for display.
     pub(super) fn lease_expiry(&self) -> Option<i64> {
         let Role::Leader(leader_state) = &self.role else { return None };
         let start = leader_state.lease.start.filter(|_| !leader_state.lease.revoked)?;

@@ -6,7 +6,7 @@
 //!
 //! After compaction (section 7; dissertation, chapter 5), a snapshot replaces all entries up to the log's
 //! *base* index (`snapshot.rs`). The term of the base entry is kept for the consistency check on the next
-//! entry. All access is by [`Index`], so the offset is private to this module.
+//! entry. Callers identify entries by [`Index`] and never see their offsets in the compacted vector.
 
 use std::fmt;
 use std::ops::Deref;
@@ -264,7 +264,8 @@ impl Log {
         Entries::new(&tail[..tail.len().min(limit)])
     }
 
-    /// Returns the first stored index that has the same term as `index`.
+    /// Returns the index of the first stored entry that has the same term as the entry at `index`, or `index`
+    /// itself if that entry is not stored.
     pub(super) fn first_of_term_at(&self, index: Index) -> Index {
         let Some(term) = self.term_at(index) else { return index };
         let mut first = index;
@@ -280,7 +281,8 @@ impl Log {
         self.base.plus(head.partition_point(|entry| entry.term <= term))
     }
 
-    /// Returns the journal position at which everything up to `index` is durable.
+    /// Returns the journal position that must be synced for everything up to `index` to be durable, or zero
+    /// if `index` is past the end of the log.
     pub(super) fn position_of(&self, index: Index) -> Position {
         if index == Index::ZERO {
             return Position::default();

@@ -13,8 +13,9 @@
 //! *Learners* (non-voting members; dissertation, section 4.2.1) receive the log but do not count towards
 //! quorums.
 //!
-//! This module only computes quorums. The rules for proposing changes are in `reconfiguration.rs`. Every node
-//! gets the initial configuration from its settings, and treats it as entry 0.
+//! This module tracks the configurations in the log and computes their quorums. The rules for proposing
+//! changes are in `reconfiguration.rs`. Every node gets the initial configuration from its settings, and
+//! treats it as entry 0.
 
 use std::fmt;
 use std::sync::Arc;
@@ -92,7 +93,8 @@ impl Configuration {
         is_required.then_some(&self.outgoing)
     }
 
-    /// Returns whether `votes` form a quorum. Duplicates count twice, so the caller must remove them.
+    /// Returns whether `votes` form a quorum. Duplicates are counted each time they occur, so the caller must
+    /// remove them.
     fn is_quorum(&self, votes: &[NodeId], bugs: InjectedBugs) -> bool {
         let has_majority = |voters: &[NodeId]| {
             let granted = votes.iter().filter(|vote| voters.binary_search(vote).is_ok()).count();
@@ -271,8 +273,8 @@ impl Configurations {
 
     /// Returns the configuration that is in effect at `index`.
     pub(super) fn at(&self, index: Index) -> &Arc<Configuration> {
-        let later = self.entries.partition_point(|&(entry_index, _)| entry_index <= index);
-        &self.entries[later.saturating_sub(1)].1
+        let first_later = self.entries.partition_point(|&(entry_index, _)| entry_index <= index);
+        &self.entries[first_later.saturating_sub(1)].1
     }
 
     /// Records the configuration entry at `index`.
@@ -303,8 +305,8 @@ impl Configurations {
 
     /// Discards the configurations that a snapshot at `index` makes obsolete.
     pub(super) fn compact(&mut self, index: Index) {
-        let later = self.entries.partition_point(|&(entry_index, _)| entry_index <= index);
-        self.entries.drain(..later.saturating_sub(1));
+        let first_later = self.entries.partition_point(|&(entry_index, _)| entry_index <= index);
+        self.entries.drain(..first_later.saturating_sub(1));
     }
 }
 

@@ -1,9 +1,10 @@
-//! Raft's messages: the two RPCs of Figure 2 and their replies, `InstallSnapshot` (section 7), and three from
-//! the dissertation: pre-vote (section 9.6), `TimeoutNow` (section 3.10) and `ReadIndex` for follower reads
-//! (section 6.4).
+//! Raft's messages: the two RPCs of Figure 2 and their replies, `InstallSnapshot` (section 7), and three
+//! extensions from the dissertation: pre-vote (section 9.6), `TimeoutNow` (section 3.10) and `ReadIndex` for
+//! follower reads (section 6.4).
 //!
-//! Only entries and snapshots are on the heap, and they are shared. A snapshot is sent as a single message.
-//! Chunking, which matters only on links with limited bandwidth, is not implemented.
+//! Entries and snapshots are the only heap-allocated parts of a message, and they are reference-counted. A
+//! snapshot is sent as a single message. Chunking, which matters only on links with limited bandwidth, is not
+//! implemented.
 
 use std::fmt;
 use std::sync::Arc;
@@ -46,7 +47,7 @@ pub enum Message {
     },
     /// A leader's log entries or heartbeat.
     AppendEntries(AppendEntries),
-    /// The response to `AppendEntries`.
+    /// The response to `AppendEntries` or `InstallSnapshot`.
     AppendReply {
         /// The follower's term.
         term: Term,
@@ -162,8 +163,8 @@ impl Message {
         }
     }
 
-    /// Returns the sender's term. A pre-vote request has term 0, because the sender has not entered the
-    /// proposed term.
+    /// Returns the sender's term. Returns term 0 for a pre-vote request, which carries only a proposed term
+    /// that the receiver must not adopt.
     pub fn term(&self) -> Term {
         match self {
             Self::RequestVote(candidate) | Self::RequestVoteInTransfer(candidate) => candidate.term,
@@ -250,7 +251,7 @@ impl fmt::Debug for Message {
     }
 }
 
-/// The result of an `AppendEntries` request.
+/// The result of an `AppendEntries` or `InstallSnapshot` request.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum AppendOutcome {
     /// The follower's log durably matches the leader's up to and including `index`.

@@ -3,13 +3,13 @@
 //!
 //! **Safety.** Every operation is linearizable despite crashes, restarts, clock drift, and dropped, delayed,
 //! duplicated or reordered messages, provided that disks do not lose synced data. Lease reads also require
-//! bounded clock drift.
+//! bounded clock drift. [`Reads::LeaderMemory`] and [`Reads::Local`] are deliberately not linearizable.
 //!
 //! **Liveness.** The cluster makes progress while a majority of voters can all exchange timely messages,
 //! regardless of the other links. This requires pre-vote and check-quorum, which are enabled by default. If
 //! there is no such majority but one node can still reach a majority, Raft makes progress only if that node's
-//! log is at least as up to date as theirs. Unlike a Multi-Paxos leader, it cannot fetch the entries that it
-//! is missing ("constrained election" in Ng, Haridi and Carbone 2023, "Omni-Paxos").
+//! log is at least as up to date as the logs of that majority. Unlike a Multi-Paxos leader, it cannot fetch
+//! the entries that it is missing ("constrained election" in Ng, Haridi and Carbone 2023, "Omni-Paxos").
 //!
 //! Each rule has its own module:
 //! - `election`: leader election (section 5.2) and the election restriction (section 5.4.1).
@@ -30,9 +30,10 @@
 //! - `audit`: the state exposed to the invariant monitor.
 //! - `injected_bugs`: bugs that can be injected to violate these rules.
 //!
-//! A node that is not the leader rejects requests without appending them. A leader that steps down responds
-//! with *unknown* to requests that it has appended but not committed. The response to a committed request
-//! comes from the state machine, which may reject it (for example, if a lock is held).
+//! A node that is not the leader rejects requests without appending them, except for reads that the read mode
+//! lets it serve. A leader that steps down responds with *unknown* to requests that it has appended but not
+//! committed. The response to a committed request comes from the state machine, which may reject it (for
+//! example, if a lock is held).
 //!
 //! Flow control, chunked snapshots and session expiry are not implemented. A node that loses its disk must
 //! not rejoin under the same ID, because Raft does not tolerate that.
@@ -154,7 +155,7 @@ pub struct Raft {
     store: Store,
     sessions: Sessions,
     /// Client requests waiting for their entries to be applied, oldest first. Empty unless this node is the
-    /// leader.
+    /// leader or `raft-old-waiter-acked-in-new-term` is injected.
     waiters: VecDeque<Waiter>,
     /// Follower reads for which a read index has been requested.
     follower_reads: Vec<FollowerRead>,
@@ -199,7 +200,8 @@ impl Raft {
         self.configurations.current()
     }
 
-    /// Returns the index of the latest configuration entry, or zero for the initial configuration.
+    /// Returns the index of the latest configuration entry, or zero for the initial configuration. For a
+    /// configuration that was restored from a snapshot, returns the snapshot's last index.
     pub fn configuration_index(&self) -> Index {
         self.configurations.latest_index()
     }
@@ -214,7 +216,8 @@ impl Raft {
     }
 
     /// Handles a write, or a read through the log. The leader appends it and starts replicating it
-    /// immediately.
+    /// immediately, unless it is a retry of an applied request or a leadership transfer is in progress. Other
+    /// nodes reject it.
     fn propose(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         if !self.is_leader() {
             return cx.refuse(request.id, Refusal::NotLeader { leader: self.leader });

@@ -45,8 +45,8 @@ pub enum Record {
         /// The last index that is kept.
         keep: Index,
     },
-    /// A snapshot that replaces the entries up to its last index. If the log does not contain its last entry,
-    /// it replaces the entire log.
+    /// A snapshot that replaces the entries up to its last index. If the log does not contain the snapshot's
+    /// last entry, the snapshot replaces the entire log.
     Snapshot(Arc<Snapshot>),
 }
 
@@ -132,7 +132,8 @@ impl Raft {
             || is_self_vote && self.has_bug(InjectedBug::OwnVoteNotPersisted);
         let voted_for = if omit_vote { None } else { self.voted_for };
         if voted_for.is_some() && self.has_bug(InjectedBug::VoteWrittenApart) {
-            // The vote becomes durable with the next sync, but nothing waits for that.
+            // The injected bug syncs only the term. The vote becomes durable with a later sync, but the
+            // response does not wait for it.
             self.vote_position = cx.append(Record::Vote { term: self.term, voted_for: None });
             cx.sync();
             self.sync_requested = cx.append(Record::Vote { term: self.term, voted_for });
@@ -160,7 +161,8 @@ impl Raft {
         index
     }
 
-    /// Removes every entry after `keep` from the log, and records that in the journal.
+    /// Removes every entry after `keep` from the log, and records that in the journal. Reverts any
+    /// configuration in the removed entries, and reports an invariant violation if any of them was committed.
     pub(super) fn truncate_log(&mut self, keep: Index, cx: &mut Context<'_, Self>) {
         let last = self.log.last_index();
         assert!(keep < last, "a truncation must remove at least one entry");
@@ -185,7 +187,7 @@ impl Raft {
             let configuration = Arc::clone(self.configurations.current());
             cx.note(|| format!("reverts to the configuration {configuration}"));
         }
-        self.roll_back(keep);
+        self.roll_back_state_machine(keep);
     }
 
     /// Sends `message` once the term, the vote and the entries up to `index` are durable.
@@ -205,7 +207,8 @@ impl Raft {
         }
     }
 
-    /// Requests a sync if the step appended any records.
+    /// Appends the term and vote if they have changed, then requests a sync if any record is not covered by
+    /// an earlier request.
     #[inline(never)]
     pub(super) fn sync_journal(&mut self, cx: &mut Context<'_, Self>) {
         self.save_vote(cx);

@@ -1,10 +1,12 @@
-//! Pipelining (dissertation, section 10.2.2): the leader sends new entries without waiting for earlier ones to be acknowledged.
+//! Pipelining (dissertation, section 10.2.2): the leader sends new entries without waiting for earlier ones
+//! to be acknowledged.
 //!
-//! Without it, a lost request or response stalls a follower for a heartbeat interval. With it, the next response also
-//! acknowledges the earlier entries, and the next request reveals a gap.
+//! Without pipelining, a lost request or response stalls a follower for a heartbeat interval. With
+//! pipelining, the next response also acknowledges the earlier entries, and the next request reveals a gap.
 //!
-//! The leader pipelines only to a follower whose log is known to match its own. After a rejection, it resends from the match
-//! index and waits for a response before it pipelines again, so that one gap causes one retransmission.
+//! The leader pipelines only to a follower whose log is known to match its own. After a rejection, it resends
+//! from the match index and waits for a response before it pipelines again, so that one gap causes one
+//! retransmission.
 
 use anachron_node::{
     Applied, AuditedLog, Claim, Context, Disk, Effect, OperatorCommand, Position, Replica, Request, State,
@@ -22,7 +24,8 @@ use crate::common::nested;
 const MAX_BATCHES_IN_FLIGHT: usize = 16;
 
 impl Progress {
-    /// Returns whether the follower has accepted everything before the entries in flight.
+    /// Returns whether the follower has accepted everything before the entries in flight, and the leader is
+    /// not probing it after a rejection.
     fn is_replicating(&self) -> bool {
         !self.is_probing && self.match_index.next() == self.next_index
     }
@@ -46,7 +49,8 @@ impl Raft {
         // The entry may have been compacted.
         let Some(previous_term) = self.log.term_at(previous_index) else { return };
         let entries = self.log.batch(previous_index.next(), limit);
-        // `sent_at` keeps the time of the oldest request, so that new entries do not postpone its retransmission.
+        // `sent_at` keeps the time of the oldest request, so that new entries do not postpone its
+        // retransmission.
         (progress.sent, progress.last_message) = (previous_index.plus(entries.len()), cx.now());
         let (term, commit, round) = (self.term, self.commit_index, leader_state.round);
         cx.send(
@@ -167,11 +171,11 @@ mod tests {
     }
 
     /// Returns the previous index and the number of entries of each request to `peer`.
-    fn requests(node: &mut TestNode, peer: u16) -> Vec<(u64, usize)> {
+    fn take_requests(node: &mut TestNode, peer: u16) -> Vec<(u64, usize)> {
         let sent = node.take_sent().into_iter().filter(|(to, _)| *to == NodeId(peer));
         sent.map(|(_, message)| match message {
             Message::AppendEntries(append) => (append.previous_index.0, append.entries.len()),
-            other => panic!("not an append: {other:?}"),
+            other => panic!("expected AppendEntries, got {other:?}"),
         })
         .collect()
     }
@@ -190,9 +194,9 @@ mod tests {
     fn entries_are_sent_while_others_are_in_flight() {
         let mut node = leader();
         write(&mut node, 1..=3);
-        assert_eq!(requests(&mut node, 1), [(1, 1), (2, 1), (3, 1)]);
+        assert_eq!(take_requests(&mut node, 1), [(1, 1), (2, 1), (3, 1)]);
         node.receive(1, matched(1, 2));
-        assert_eq!(requests(&mut node, 1), [], "acknowledging a prefix resends nothing");
+        assert_eq!(take_requests(&mut node, 1), [], "acknowledging a prefix resends nothing");
     }
 
     #[test]
@@ -203,9 +207,9 @@ mod tests {
         node.receive(1, rejection(2));
         node.receive(1, rejection(3));
         write(&mut node, 4..=4);
-        assert_eq!(requests(&mut node, 1), [(1, 3)]);
+        assert_eq!(take_requests(&mut node, 1), [(1, 3)]);
         node.receive(1, matched(1, 4));
         write(&mut node, 5..=5);
-        assert_eq!(requests(&mut node, 1), [(4, 1), (5, 1)]);
+        assert_eq!(take_requests(&mut node, 1), [(4, 1), (5, 1)]);
     }
 }

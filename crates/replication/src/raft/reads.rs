@@ -1,4 +1,4 @@
-//! Reads that bypass the log.
+//! Client reads, and the read modes that bypass the log.
 //!
 //! For a *read-index* read (dissertation, section 6.4), the leader records its commit index, confirms its
 //! leadership with a round of heartbeats, waits until that index is applied, and reads its state machine.
@@ -11,8 +11,9 @@
 //! *Lease reads* skip the heartbeat round (`lease.rs`). *Follower reads* get a read index from the leader and
 //! are served locally (`follower_reads.rs`).
 //!
-//! Two non-linearizable modes exist for comparison. With *leader memory*, the leader skips the round, so a
-//! partitioned and deposed leader serves stale reads. With *local* reads, any lagging node does.
+//! Two non-linearizable modes exist for comparison. With `Reads::LeaderMemory`, the leader skips the round,
+//! so a partitioned and deposed leader serves stale reads. With `Reads::Local`, any lagging node can serve
+//! stale reads.
 
 use anachron_node::{Context, Refusal, Request};
 use anachron_vocabulary::NodeId;
@@ -98,8 +99,10 @@ impl Raft {
         self.broadcast_append(cx);
     }
 
-    /// Serves the reads whose round is confirmed and whose index is applied. Rounds and indices never
-    /// decrease, so reads become ready in order. Called at the end of a step.
+    /// Serves this node's ready follower reads and, on the leader, the pending reads whose round is
+    /// confirmed. A client's read also waits for its index to be applied, whereas another node is sent its
+    /// read index as soon as the round is confirmed. Rounds and indices never decrease, so reads become ready
+    /// in order. Called at the end of a step.
     #[inline(never)]
     pub(super) fn serve_ready_reads(&mut self, cx: &mut Context<'_, Self>) {
         self.serve_follower_reads(cx);

@@ -15,8 +15,8 @@
 //! none of ten rounds is that fast, it remains a learner.
 //!
 //! [`SetVoters`](OperatorCommand::SetVoters) makes an arbitrary change using joint consensus. Once the joint
-//! configuration is committed, the current leader appends the new one. Nodes added this way should first
-//! catch up as learners, or the cluster may stall until they do.
+//! configuration is committed, the current leader appends a configuration with only the new voters. Nodes
+//! added this way should first catch up as learners, or the cluster may stall until they do.
 //!
 //! A leader that removes itself keeps leading, without counting itself, until the change is committed. It
 //! then sends `TimeoutNow` to the most up-to-date voter and steps down (section 4.2.2).
@@ -148,7 +148,9 @@ impl Raft {
         Ok(())
     }
 
-    /// Ends the current catch-up round if `from` is being promoted and has reached the round's target.
+    /// Ends the current catch-up round if `from` is being promoted and has reached the round's target. If the
+    /// round was fast enough, the learner is ready. Otherwise another round starts, or the promotion is
+    /// abandoned after the last round.
     pub(super) fn check_catch_up(&mut self, from: NodeId, cx: &mut Context<'_, Self>) {
         let (timeout, last_index) = (self.config.election_timeout_min, self.log.last_index());
         let Role::Leader(leader_state) = &mut self.role else { return };
@@ -203,8 +205,8 @@ impl Raft {
         }
     }
 
-    /// Acts on a newly committed configuration: leaves joint consensus, or steps down if the leader is no
-    /// longer a voter.
+    /// Acts on a newly committed configuration. If it is joint, leaves joint consensus. Otherwise notifies
+    /// the removed nodes and, if the leader is not a voter in it, hands over leadership and steps down.
     fn finish_config_change(&mut self, cx: &mut Context<'_, Self>) {
         let current = Arc::clone(self.configurations.current());
         if current.is_joint() {
@@ -224,8 +226,8 @@ impl Raft {
         }
     }
 
-    /// Sends the commit index to removed nodes one last time. A node that does not know that its removal is
-    /// committed keeps requesting votes.
+    /// Sends removed nodes a final `AppendEntries`, which carries the commit index. A node that does not know
+    /// that its removal is committed keeps requesting votes.
     fn notify_removed_nodes(&mut self, current: &Configuration, cx: &mut Context<'_, Self>) {
         let Some(previous) = self.configurations.previous().cloned() else { return };
         let me = cx.me();

@@ -12,8 +12,8 @@
 //! (`snapshot.rs`).
 //!
 //! A follower responds to the leader of its term even if they are not in each other's configuration
-//! (dissertation, section 4.1). Configurations affect only quorums. Byte-based flow control is not
-//! implemented.
+//! (dissertation, section 4.1). Configurations determine quorums and recipients, not which messages are
+//! accepted. Byte-based flow control is not implemented.
 
 use anachron_node::Context;
 use anachron_vocabulary::NodeId;
@@ -45,8 +45,9 @@ impl Raft {
         }
     }
 
-    /// Sends a heartbeat to each follower that has been idle for a heartbeat interval, and sets the timer for
-    /// the next such deadline.
+    /// Checks the quorum and aborts an expired leadership transfer. If this node is still the leader, starts
+    /// a lease renewal, sends `AppendEntries` to each follower that has been sent nothing for a heartbeat
+    /// interval, and sets the timer for the next such deadline.
     pub(super) fn on_heartbeat_timer(&mut self, cx: &mut Context<'_, Self>) {
         self.check_quorum(cx);
         self.abort_expired_transfer(cx);
@@ -188,7 +189,7 @@ impl Raft {
         self.vote_is_saved = false;
     }
 
-    /// Runs the consistency check and, if it passes, appends the entries.
+    /// Runs the consistency check and, if it passes, appends the entries and advances the commit index.
     fn check_and_append(&mut self, append: &AppendEntries, cx: &mut Context<'_, Self>) -> AppendOutcome {
         let base = self.log.base();
         if append.previous_index < base {
@@ -317,9 +318,9 @@ impl Raft {
                 if previous_index == progress.next_index.previous() && previous_index > Index::ZERO {
                     // If the leader also has entries from the follower's conflicting term, resume after the
                     // last of them. Otherwise skip that entire term.
-                    let shared = self.log.last_with_term_at_most(term, previous_index);
-                    let knows_term = term > Term(0) && self.log.term_at(shared) == Some(term);
-                    let hint = if knows_term { shared.next() } else { first };
+                    let last_of_term = self.log.last_with_term_at_most(term, previous_index);
+                    let has_term = term > Term(0) && self.log.term_at(last_of_term) == Some(term);
+                    let hint = if has_term { last_of_term.next() } else { first };
                     progress.next_index = hint.min(previous_index).max(Index(1));
                     progress.sent = progress.next_index.previous();
                     self.send_append(from, cx);
@@ -439,14 +440,14 @@ mod tests {
         assert_eq!((node.terms(), node.raft.commit_index()), (vec![1], Index::ZERO));
     }
 
-    /// Returns the number of entries in each message sent to node 1.
+    /// Takes the sent messages, and returns the number of entries in each one addressed to `NodeId(1)`.
     fn batch_sizes(node: &mut TestNode) -> Vec<usize> {
         let sent = node.take_sent();
         let to_follower = sent.iter().filter(|(to, _)| *to == NodeId(1));
         to_follower
             .map(|(_, message)| match message {
                 Message::AppendEntries(append) => append.entries.len(),
-                other => panic!("not an append: {other:?}"),
+                other => panic!("expected AppendEntries, got {other:?}"),
             })
             .collect()
     }

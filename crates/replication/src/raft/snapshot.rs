@@ -14,9 +14,10 @@
 //! - Otherwise its log conflicts or is too short, and the snapshot replaces it.
 //!
 //! Snapshots are large, so at most one is in flight to each follower, and none is sent to an unresponsive
-//! one. An unacknowledged snapshot is resent with exponential backoff, because the leader cannot distinguish
-//! a lost snapshot from a slow one. The leader takes no new snapshot while one is in flight. Otherwise the
-//! entries that follow it could be compacted before it arrives, and the follower might never catch up.
+//! follower. An unacknowledged snapshot is resent with exponential backoff, because the leader cannot
+//! distinguish a lost snapshot from a slow one. The leader takes no new snapshot while one is in flight.
+//! Otherwise the entries that follow it could be compacted before it arrives, and the follower might never
+//! catch up.
 //!
 //! Chunking and copy-on-write are not implemented. The journal is never shortened, whereas a real
 //! implementation would delete the records before the snapshot.
@@ -67,7 +68,7 @@ impl Progress {
         now < self.last_response + timeout && !self.has_snapshot_in_flight(now)
     }
 
-    /// Returns whether a snapshot is in flight to the follower.
+    /// Returns whether the follower has been sent a snapshot that is unacknowledged and has not timed out.
     fn has_snapshot_in_flight(&self, now: VirtualTime) -> bool {
         self.pending_snapshot.is_some_and(|transfer| now < transfer.deadline)
     }
@@ -81,7 +82,8 @@ impl fmt::Debug for Snapshot {
 }
 
 impl Raft {
-    /// Takes a snapshot if enough entries have been applied since the last one. Called at the end of a step.
+    /// Takes a snapshot if enough entries have been applied since the last one and no snapshot is in flight
+    /// to a follower. Called at the end of a step.
     #[inline(never)]
     pub(super) fn compact_log(&mut self, cx: &mut Context<'_, Self>) {
         let Some(threshold) = self.config.snapshot_after else { return };

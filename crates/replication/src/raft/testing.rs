@@ -111,7 +111,7 @@ impl TestNode {
         self.now += by;
     }
 
-    /// Makes every record appended so far durable.
+    /// Makes every record appended so far durable, and releases the messages that were waiting for a sync.
     pub(super) fn sync(&mut self) {
         let position = self.appended;
         for (_, effect) in std::mem::take(&mut self.awaiting_sync) {
@@ -170,7 +170,8 @@ impl TestNode {
         self.raft.log().entries().iter().map(|entry| entry.term.0).collect()
     }
 
-    /// Takes the sent messages, which must be at most one `AppendReply`, and returns its outcome.
+    /// Takes the sent messages and returns the outcome of the `AppendReply`, or `None` if nothing was sent.
+    /// Panics unless that reply is the only message.
     pub(super) fn take_append_outcome(&mut self) -> Option<AppendOutcome> {
         match self.take_sent().as_slice() {
             [(_, Message::AppendReply { outcome, .. })] => Some(*outcome),

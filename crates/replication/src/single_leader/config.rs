@@ -71,7 +71,7 @@ pub enum Failover {
 /// Whether a newer epoch fences off an old leader (DDIA §8, Fencing tokens).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Fencing {
-    /// Nodes reject messages from older epochs, and a leader steps down when it learns of a newer one.
+    /// Nodes reject messages from older epochs, and a leader steps down when it learns of a newer epoch.
     ByEpoch,
     /// A follower keeps following its leader until it hears from a newer one. A leader never steps down.
     Off,
@@ -178,7 +178,7 @@ impl Config {
         self.fencing == Fencing::ByEpoch
     }
 
-    /// Returns whether a leader ever steps down, allowing for injected bugs.
+    /// Returns whether a leader ever steps down, taking injected bugs into account.
     pub(super) fn leaders_step_down(&self) -> bool {
         self.fencing_enabled() && !self.weakenings.contains(InjectedBug::OldPrimaryNotFenced)
     }

@@ -1,4 +1,4 @@
-//! Tracking of how much of a log is durable.
+//! Tracks the durable prefix of a log.
 
 use std::collections::VecDeque;
 

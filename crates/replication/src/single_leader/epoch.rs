@@ -8,8 +8,8 @@ use anachron_vocabulary::NodeId;
 ///
 /// A number alone would not be unique. Two operators may promote two nodes concurrently, so the epoch
 /// includes the leader. A restarted leader may also have lost the end of its log, and could then write a
-/// different entry with the same epoch and index. Each restart therefore starts a new incarnation, which is
-/// newer than the previous one but older than any epoch with a higher number.
+/// different entry with the same epoch and index. Each restart therefore starts a new incarnation, whose
+/// epoch is newer than the previous incarnation's but older than any epoch with a higher number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Epoch {
     /// Increases with each change of leader.

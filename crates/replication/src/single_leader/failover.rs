@@ -14,8 +14,8 @@ use super::{
 };
 
 /// The number of suspicion timeouts without responses from a majority after which a leader steps down.
-/// Otherwise a leader that can send but not receive would block the cluster. It is more than one because a
-/// response may wait for a slow disk.
+/// Otherwise a leader that can send but not receive would block the cluster. The leader waits for several
+/// timeouts because a response may wait for a slow disk.
 const CHECK_QUORUM_TIMEOUTS: u64 = 4;
 
 // Becoming leader.
@@ -49,7 +49,8 @@ impl SingleLeader {
         self.maybe_start_election(cx);
     }
 
-    /// Handles a pre-vote request, which is denied while this node has a live leader.
+    /// Handles a pre-vote request. It is granted if the epoch number is new, the candidate's log is up to
+    /// date and this node has no live leader.
     pub(super) fn on_pre_vote_request(
         &mut self,
         from: NodeId,
@@ -176,7 +177,7 @@ impl SingleLeader {
         }
     }
 
-    /// Becomes leader of `epoch`: persists it, appends a no-op and replicates that to all followers.
+    /// Becomes leader of `epoch`: persists the epoch, appends a no-op and replicates it to all followers.
     pub(super) fn become_leader(&mut self, epoch: Epoch, cx: &mut Context<'_, Self>) {
         assert!(epoch > self.epoch, "a new epoch must be newer than the current one");
         let end = self.log.end();
@@ -191,8 +192,8 @@ impl SingleLeader {
         self.advance_commit(cx);
     }
 
-    /// Becomes leader of the initial epoch. It needs no no-op, because every node knows the epoch and the log
-    /// is empty.
+    /// Becomes leader of the initial epoch. A no-op is unnecessary, because every node knows the epoch and
+    /// the log is empty.
     pub(super) fn become_initial_leader(&mut self, cx: &mut Context<'_, Self>) {
         // Persist the epoch anyway, so that a restart starts a new incarnation.
         let epoch_position = cx.append(Record::Follow(self.epoch));
@@ -246,7 +247,8 @@ impl LeaderState {
 
 // Stepping down and following another leader.
 impl SingleLeader {
-    /// Returns whether to accept a message from a leader. If so, this node now follows the sender.
+    /// Decides whether to accept a message from a leader. If so, follows the sender and returns `true`. A
+    /// sender with a stale epoch is sent `Fenced`.
     pub(super) fn accept_leader(&mut self, from: NodeId, epoch: Epoch, cx: &mut Context<'_, Self>) -> bool {
         let outdated =
             epoch < self.epoch || (self.config.fencing_enabled() && epoch.number < self.latest_epoch);
@@ -329,8 +331,8 @@ impl SingleLeader {
         }
     }
 
-    /// Journals an epoch number and this node's vote in it. Messages that depend on them must wait for a
-    /// sync.
+    /// Sets the latest epoch number and this node's vote in it, and appends both to the journal. Messages
+    /// that depend on them must wait for a sync.
     fn save_vote(&mut self, number: u64, candidate: Option<NodeId>, cx: &mut Context<'_, Self>) {
         assert!(number >= self.latest_epoch, "the epoch number must not decrease");
         self.latest_epoch = number;

@@ -53,7 +53,7 @@ pub enum Command {
 /// entries with the same epoch and index, they are identical up to that index.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Entry {
-    /// The epoch in which it was written.
+    /// The epoch in which the entry was written.
     pub epoch: Epoch,
     /// The content.
     pub command: Command,
@@ -110,7 +110,7 @@ pub(super) fn claim_entries(index: Index, entries: &[Entry], claim: &mut dyn FnM
 pub struct EntryId {
     /// The entry's epoch, or `None` at index 0.
     pub epoch: Option<Epoch>,
-    /// Its index.
+    /// The entry's index.
     pub index: Index,
 }
 
@@ -160,8 +160,8 @@ impl Log {
         self.entry_id(self.end()).expect("the last index is in the log")
     }
 
-    /// Returns whether this log contains the entry `id`, and so matches the log that it came from up to that
-    /// index.
+    /// Returns whether this log contains the entry `id`. If so, it is identical up to that index to any other
+    /// log that contains the entry.
     pub fn contains(&self, id: EntryId) -> bool {
         self.entry_id(id.index) == Some(id)
     }
@@ -188,8 +188,9 @@ impl Log {
         self.entries.split_off(to_usize(index).min(self.entries.len()))
     }
 
-    /// Returns the index from which a leader should retry after a mismatch at `index`. It skips all entries
-    /// of the conflicting epoch, because the leader may have none of them.
+    /// Returns the index after which a leader should resend entries following a mismatch at `index`. This is
+    /// the end of the log if the log is too short. Otherwise it precedes all entries of the conflicting
+    /// epoch, because the leader may have none of them.
     pub(super) fn conflict_hint(&self, index: Index) -> Index {
         let Some(entry) = self.get(index) else { return self.end() };
         let mut hint = index.previous();

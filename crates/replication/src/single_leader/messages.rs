@@ -38,12 +38,12 @@ pub enum Message {
     },
     /// Rejects a message from an old epoch and reports the newer one.
     Fenced {
-        /// The highest epoch number that the node has seen.
+        /// The highest epoch number that the sender has seen.
         number: u64,
-        /// The epoch that it follows.
+        /// The epoch that the sender leads or follows.
         follows: Epoch,
     },
-    /// Asks whether the receiver would vote for the sender, without committing either to anything.
+    /// Asks whether the receiver would vote for the sender, without changing either node's epoch or vote.
     PreVoteRequest {
         /// The epoch number that the sender would lead.
         number: u64,
@@ -59,7 +59,7 @@ pub enum Message {
     },
     /// A candidate asks for a vote.
     VoteRequest {
-        /// The epoch number that it would lead.
+        /// The epoch number that the candidate would lead.
         number: u64,
         /// The candidate's last log entry.
         last: EntryId,

@@ -19,11 +19,11 @@
 //! **Guarantees.**
 //! - *Asynchronous*: an acknowledged write may be lost if its leader fails.
 //! - *Semi-synchronous with k followers*: an acknowledged write is on k + 1 disks, so it survives a failover
-//!   that consults enough nodes. With majority quorums for both writes and elections, automatic failover,
-//!   fencing and reads at the leader, no acknowledged write is lost. A connected majority makes progress
-//!   regardless of the other links. Reads may still be stale, because a partitioned leader serves them until
-//!   it learns that it was deposed. Consensus protocols prevent this by confirming leadership or holding a
-//!   lease.
+//!   whose election quorum includes one of those nodes. With majority quorums for both writes and elections,
+//!   automatic failover, fencing and reads at the leader, no acknowledged write is lost. A connected majority
+//!   makes progress regardless of the other links. Reads may still be stale, because a partitioned leader
+//!   serves them until it learns that it was deposed. Consensus protocols prevent this by confirming
+//!   leadership or holding a lease.
 //! - *Synchronous*: no write is acknowledged while any node is unreachable.
 //! - *Reads at any node* are only eventually consistent.
 //!
@@ -70,11 +70,11 @@ use state::StateMachine;
 #[derive(Debug)]
 enum Role {
     Follower,
-    /// Has not heard from a leader, and is collecting pre-votes.
+    /// Collecting pre-votes, because no leader has been heard from.
     PreCandidate {
         votes: SortedSet<NodeId>,
     },
-    /// Is collecting votes for the epoch number `SingleLeader::latest_epoch`.
+    /// Collecting votes for the epoch number `SingleLeader::latest_epoch`.
     Candidate {
         votes: SortedSet<NodeId>,
     },
@@ -124,7 +124,7 @@ pub struct SingleLeader {
     latest_epoch: u64,
     /// The candidate that this node voted for in `latest_epoch`.
     voted_for: Option<NodeId>,
-    /// The node to redirect clients to. `None` from when the leader is suspected until the next one is known.
+    /// The node to redirect clients to. `None` if the leader is unknown or is suspected of having failed.
     leader: Option<NodeId>,
     /// The local time of the last message from the leader.
     last_leader_contact: Option<VirtualTime>,

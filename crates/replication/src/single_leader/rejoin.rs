@@ -1,4 +1,4 @@
-//! The handling of log entries that the new leader is missing.
+//! Truncating or merging the log entries that a rejoining node has but the new leader is missing.
 //!
 //! For example, leader n1 accepts `x = 2` and crashes before replicating it. Then n2 is promoted and accepts
 //! `x = 3`, and n1 restarts.
@@ -27,7 +27,8 @@ impl SingleLeader {
         }
     }
 
-    /// Truncates the log and rolls back the state machine. Also used during recovery.
+    /// Removes and returns the entries after `index`, and rolls back the state machine. With `Rejoin::Merge`,
+    /// queues the removed writes for merging. Also used during recovery.
     pub(super) fn truncate_log(&mut self, index: Index) -> Vec<Entry> {
         let removed = self.log.truncate(index);
         self.durable.truncate(index);

@@ -1,8 +1,8 @@
 //! Log shipping and the acknowledgement of writes (DDIA §5, Synchronous versus asynchronous replication).
 //!
 //! The leader pipelines entries to each follower without waiting for responses. Each message identifies the
-//! entry before its first, so a follower appends entries in order even if messages are reordered. A follower
-//! truncates its log only on an actual conflict, so delayed and duplicated messages are harmless.
+//! entry that precedes its entries, so a follower appends entries in order even if messages are reordered. A
+//! follower truncates its log only on an actual conflict, so delayed and duplicated messages are harmless.
 
 use std::sync::Arc;
 
@@ -85,7 +85,8 @@ impl SingleLeader {
         leader.resend_timer_set = needs_resend;
     }
 
-    /// Resends all unacknowledged entries.
+    /// Resends unacknowledged entries. A follower that has acknowledged nothing in this epoch is sent a
+    /// message from where the last one ended, to probe its log.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
         let end = self.log.end();
         let Role::Leader(leader) = &mut self.role else { return };
@@ -210,7 +211,8 @@ impl SingleLeader {
         }
     }
 
-    /// Starts the fallback timer for the first pending write. Only with `SemiSyncTimeoutFallback`.
+    /// Starts the fallback timer when a write becomes the only pending write. Used only with
+    /// `SemiSyncTimeoutFallback`.
     pub(super) fn start_fallback_timer(&mut self, cx: &mut Context<'_, Self>) {
         if !self.has_bug(InjectedBug::SemiSyncTimeoutFallback) || self.required_acks == 0 {
             return;
@@ -221,7 +223,7 @@ impl SingleLeader {
         }
     }
 
-    /// Falls back to asynchronous replication after a timeout. Only with `SemiSyncTimeoutFallback`.
+    /// Falls back to asynchronous replication after a timeout. Used only with `SemiSyncTimeoutFallback`.
     pub(super) fn fall_back_to_async(&mut self, cx: &mut Context<'_, Self>) {
         let Role::Leader(leader) = &mut self.role else { return };
         leader.async_fallback = true;

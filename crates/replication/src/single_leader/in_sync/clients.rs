@@ -1,4 +1,4 @@
-//! The handling of client requests.
+//! Client requests: accepting writes, serving reads and sending responses.
 
 use anachron_node::{Answer, Context, Refusal, Request};
 
@@ -62,7 +62,8 @@ impl Member {
         self.advance_high_watermark(cx);
     }
 
-    /// Applies committed entries and responds to the waiting clients.
+    /// Applies committed entries and responds to the waiting clients. Does nothing unless this node is the
+    /// leader.
     pub(super) fn respond_to_clients(&mut self, cx: &mut Context<'_, InSync>) {
         let visible =
             if self.has_bug(InjectedBug::ReadUncommitted) { self.log.end() } else { self.high_watermark };
@@ -106,7 +107,7 @@ impl Member {
     }
 
     /// Responds to the pending requests of a leader that has stepped down. Writes have an unknown outcome,
-    /// because the next leader may have them. Reads have no effect, so they are rejected.
+    /// because the next leader may have them. Reads have no side effects, so they are rejected.
     pub(super) fn fail_pending_requests(&mut self, leader_state: LeaderState, cx: &mut Context<'_, InSync>) {
         for write in leader_state.pending_writes {
             cx.reply(write.id, Answer::Unknown);

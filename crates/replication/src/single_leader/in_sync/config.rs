@@ -29,13 +29,14 @@ pub struct Config {
     pub initial_leader: Option<NodeId>,
     /// Writes are rejected if fewer replicas than this are in sync (`min.insync.replicas`).
     pub min_in_sync: usize,
-    /// Whether a write must be synced before a node acknowledges it. Kafka's brokers do not sync, but the
-    /// default here does.
+    /// Whether a write must be synced before a node acknowledges it. Kafka's brokers acknowledge without
+    /// syncing, but the default here is to sync first.
     pub durability: Durability,
     /// The nodes that serve reads.
     pub reads: Reads,
     /// How long a replica may lag before the leader proposes its removal from the in-sync set
-    /// (`replica.lag.time.max.ms`). The proposal is made after one to two times this duration.
+    /// (`replica.lag.time.max.ms`). Depending on when the replica stalls, the proposal follows between one
+    /// and two timeouts later.
     pub lag_timeout: VirtualDuration,
     /// How often a replica sends heartbeats (`broker.heartbeat.interval.ms`).
     pub heartbeat_interval: VirtualDuration,
@@ -103,7 +104,7 @@ impl Config {
         }
         let intervals = [self.lag_timeout, self.heartbeat_interval, self.fetch_interval];
         if intervals.contains(&VirtualDuration::ZERO) {
-            return Err("all intervals must be greater than zero");
+            return Err("`lag_timeout`, `heartbeat_interval` and `fetch_interval` must be greater than zero");
         }
         if self.session_timeout <= self.heartbeat_interval {
             return Err("`session_timeout` must be longer than `heartbeat_interval`");

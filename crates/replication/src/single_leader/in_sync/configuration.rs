@@ -12,10 +12,11 @@ use super::super::Epoch;
 pub struct Configuration {
     /// Increases with every change (KIP-497's *partition epoch*).
     pub version: u64,
-    /// The latest epoch (Kafka's *leader epoch*). It includes the incarnation that was elected, so a node
-    /// that has since restarted is not the leader.
+    /// The latest epoch (Kafka's *leader epoch*). It includes the leader's incarnation at the time of the
+    /// election, so a leader that restarts loses its leadership.
     pub epoch: Epoch,
-    /// Whether there is a leader. False if it has failed and no replica is eligible to replace it.
+    /// Whether there is a leader. False if the last leader has failed and no replica is eligible to replace
+    /// it.
     pub led: bool,
     /// The replicas that have every acknowledged write, in ID order. Never empty, and includes the leader if
     /// there is one.

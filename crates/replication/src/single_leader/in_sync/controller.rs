@@ -3,7 +3,7 @@
 //!
 //! The rules:
 //! - A replica is removed from the in-sync set if it sends no heartbeat for the session timeout, or if it
-//!   cannot receive from the controller. If it was the leader, another is elected.
+//!   cannot receive messages from the controller. If it was the leader, a new leader is elected.
 //! - The new leader is the live in-sync replica that is connected to the most members of the set
 //!   ([`FailureDetector`]). If none is live, there is no leader, and the last in-sync replica stays in the
 //!   set until it returns.
@@ -13,11 +13,11 @@
 //!   Of two proposals based on the same version, only the first succeeds.
 //! - If the leader proposes removing a follower while another in-sync replica is better connected, that
 //!   replica becomes leader instead, which keeps more copies in sync. A live replica is removed only after
-//!   the leader has kept proposing it for three heartbeat intervals.
+//!   the leader has kept proposing the removal for three heartbeat intervals.
 //! - A configuration is durable on the controller before it is sent to any node.
 //!
-//! A false suspicion costs an election but not safety. The old leader cannot commit without its entire
-//! in-sync set, and the new leader is a member of that set.
+//! Wrongly marking the leader as failed causes an unnecessary election, but is safe. The old leader cannot
+//! commit without its entire in-sync set, and the new leader is a member of that set.
 
 use std::sync::Arc;
 
@@ -29,8 +29,8 @@ use super::super::Epoch;
 use super::{Config, Configuration, InSync, InjectedBug, Message, Record, Timer};
 use crate::common::FailureDetector;
 
-/// The number of heartbeat intervals within which every node reports a lost connection. A node detects and
-/// reports one at its next heartbeat, but clocks drift and one heartbeat may be dropped.
+/// The number of heartbeat intervals within which every node reports a lost connection. A node normally
+/// reports the loss with its next heartbeat, but clocks drift and one heartbeat may be dropped.
 const HEARTBEATS_TO_SETTLE: u64 = 3;
 
 /// The controller's state.
@@ -142,7 +142,9 @@ impl Controller {
         }
     }
 
-    /// Marks a replica as failed, because its session has timed out or it cannot receive from the controller.
+    /// Marks a replica as failed, because its session has timed out or it cannot receive messages from the
+    /// controller. If it was the leader, elects a new leader. Otherwise removes it from the in-sync set,
+    /// provided that there is a leader.
     pub(super) fn mark_failed(&mut self, node: NodeId, cx: &mut Context<'_, InSync>) {
         self.failed.insert(node);
         cx.note(|| format!("marks {node} as failed"));
@@ -184,8 +186,8 @@ impl Controller {
 
     /// Handles the leader's proposal of a new in-sync set.
     fn on_proposal(&mut self, from: NodeId, version: u64, proposed: &[NodeId], cx: &mut Context<'_, InSync>) {
-        let is_newest = version == self.current.version && self.current.leader() == Some(from);
-        if self.fences_changes && !is_newest {
+        let is_current_proposal = version == self.current.version && self.current.leader() == Some(from);
+        if self.fences_changes && !is_current_proposal {
             return self.send_configuration(from, cx);
         }
         let removes_live_replica =
@@ -198,7 +200,8 @@ impl Controller {
         if proposed.len() < self.current.in_sync.len() && self.connectivity(from, cx) < best_connectivity {
             return self.elect(cx);
         }
-        // Do not add a replica that has failed since the proposal. The leader still receives a newer version.
+        // Do not add a replica that has failed since the proposal. A new version is published anyway, which
+        // tells the leader that its proposal has been resolved.
         let is_eligible = |node: &NodeId| !self.failed.contains(node) || self.current.is_in_sync(*node);
         let in_sync: Arc<[NodeId]> = proposed.iter().copied().filter(is_eligible).collect();
         if !in_sync.is_empty() {
@@ -207,8 +210,9 @@ impl Controller {
     }
 
     /// Returns whether the leader has been proposing to remove a live replica for long enough that all nodes
-    /// have reported their connectivity. The delay is needed because the fault may be the leader's, and that
-    /// replica may be the only healthy one. The leader keeps resending its proposal in the meantime.
+    /// have reported their connectivity. The first call for each configuration version starts the delay. The
+    /// delay is needed because the leader itself may be at fault, and the replica to be removed may be the
+    /// only healthy one. The leader keeps resending its proposal in the meantime.
     fn removal_delay_elapsed(&mut self, now: VirtualTime) -> bool {
         let version = self.current.version;
         if self.pending_removal.is_none_or(|(pending_version, _)| pending_version != version) {
@@ -218,7 +222,7 @@ impl Controller {
         now.since(since) > VirtualDuration(self.heartbeat_interval.0.saturating_mul(HEARTBEATS_TO_SETTLE))
     }
 
-    /// Persists a new configuration and sends it to every replica.
+    /// Assigns the next version to a new configuration, persists it and sends it to every replica.
     fn publish(&mut self, next: Configuration, cx: &mut Context<'_, InSync>) {
         self.current = Configuration { version: self.current.version + 1, ..next };
         cx.append(Record::Configured(self.current.clone()));

@@ -28,8 +28,8 @@ impl Member {
         cx.set_timer(Timer::Fetch, self.config.fetch_interval);
     }
 
-    /// Returns whether a response is from the current leader and matches the current end of the log.
-    /// Responses to duplicated or reordered fetches do not.
+    /// Returns whether a response is from the current leader and matches the current end of the log. This
+    /// filters out stale responses to duplicated or reordered fetches.
     fn is_current_response(&self, epoch: Epoch, previous: EntryId) -> bool {
         let follows = !self.is_leader() && self.configuration.led && self.configuration.epoch == epoch;
         follows && previous == self.log.last()
@@ -59,8 +59,8 @@ impl Member {
     }
 
     /// Truncates a diverging log to the end of the last epoch that it may share with the leader. If that
-    /// epoch ends at different indices in the two logs, the lower one is used. If the logs still diverge, the
-    /// next response reports it.
+    /// epoch ends at different indices in the two logs, the lower index is used. Then fetches again, so that
+    /// the leader can report any remaining divergence.
     pub(super) fn on_diverging(
         &mut self,
         epoch: Epoch,

@@ -1,9 +1,10 @@
 //! The leader: follower progress, the high watermark and the in-sync set (Kafka's documentation, 4.7
 //! Replication; KIP-497).
 //!
-//! The high watermark is the index that *every replica that might be in sync* has stored. While a proposal is
-//! pending, the leader waits for the union of the old and new sets. A replica that is being removed may still
-//! be elected, and one that is being added may have been elected already.
+//! The high watermark is the highest index that *every replica that might be in sync* has stored. While a
+//! proposal to change the in-sync set is pending, the leader waits for the union of the old and new sets. A
+//! replica that is being removed may still be elected, and one that is being added may have been elected
+//! already.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -202,8 +203,8 @@ impl Member {
         }
     }
 
-    /// Proposes removing a follower that did not catch up in time.
-    pub(super) fn on_lag(&mut self, follower: NodeId, cx: &mut Context<'_, InSync>) {
+    /// Proposes removing a follower that did not catch up in time, unless another proposal is pending.
+    pub(super) fn on_lag_timeout(&mut self, follower: NodeId, cx: &mut Context<'_, InSync>) {
         let Some(leader) = &mut self.leader_state else { return };
         let progress = leader.followers.get_mut(&follower).expect("every other replica is a follower");
         progress.catch_up_target = None;

@@ -33,7 +33,7 @@ pub(super) struct Member {
     pub(super) high_watermark: Index,
     pub(super) state: StateMachine,
     pub(super) detector: FailureDetector,
-    /// The journal position after the last record that needs a sync. High watermark records do not.
+    /// The journal position after the last record that needs a sync. High watermark records need no sync.
     pub(super) sync_target: Position,
     /// The position up to which a sync has been requested.
     sync_requested: Position,
@@ -67,7 +67,7 @@ impl Member {
         }
         member.durable = DurablePrefix::recovered(member.log.end(), cx.appended());
         member.state.apply_up_to(member.high_watermark, &member.log);
-        member.configuration_position = member.write(Record::Started, cx);
+        member.configuration_position = member.persist(Record::Started, cx);
         if !records.is_empty() {
             let (epoch, incarnation) = (member.configuration.epoch, member.incarnation);
             cx.note(|| format!("restarts as incarnation {incarnation}; its last known epoch is {epoch}"));
@@ -105,7 +105,7 @@ impl Member {
         self.config.has_bug(bug)
     }
 
-    /// Runs one step, then syncs the records that it wrote.
+    /// Runs one step, then requests a sync if the step appended a record that needs one.
     pub(super) fn step(
         &mut self,
         cx: &mut Context<'_, InSync>,
@@ -119,7 +119,7 @@ impl Member {
     }
 
     /// Appends a record to the journal. It is synced at the end of the step.
-    fn write(&mut self, record: Record, cx: &mut Context<'_, InSync>) -> Position {
+    fn persist(&mut self, record: Record, cx: &mut Context<'_, InSync>) -> Position {
         self.sync_target = cx.append(record);
         self.sync_target
     }
@@ -154,7 +154,7 @@ impl Member {
             }
             Timer::Fetch => self.fetch(cx),
             Timer::Ask => self.resend_to_controller(cx),
-            Timer::Lag(follower) => self.on_lag(follower, cx),
+            Timer::Lag(follower) => self.on_lag_timeout(follower, cx),
             Timer::Session(_) => unreachable!("only the controller sets session timers"),
         }
     }
@@ -191,7 +191,7 @@ impl Member {
         if configuration.version <= self.configuration.version {
             return;
         }
-        self.configuration_position = self.write(Record::Configured(configuration.clone()), cx);
+        self.configuration_position = self.persist(Record::Configured(configuration.clone()), cx);
         let leadership = |configuration: &Configuration| (configuration.epoch, configuration.led);
         let leadership_changed = leadership(&configuration) != leadership(&self.configuration);
         self.configuration = configuration;
@@ -222,7 +222,7 @@ impl Member {
 
     /// Adds an entry to the log and the journal.
     pub(super) fn append(&mut self, entry: Entry, cx: &mut Context<'_, InSync>) -> Index {
-        let position = self.write(Record::Entry(entry.clone()), cx);
+        let position = self.persist(Record::Entry(entry.clone()), cx);
         let index = self.log.push(entry);
         self.durable.on_appended(position, index);
         index
@@ -235,7 +235,7 @@ impl Member {
         }
         let may_lose_writes = !self.config.syncs_before_ack() || !self.config.weakenings.is_empty();
         assert!(index >= self.high_watermark || may_lose_writes, "committed entries must not be truncated");
-        self.write(Record::Truncate(index), cx);
+        self.persist(Record::Truncate(index), cx);
         let removed = self.log.truncate(index);
         cx.note(|| format!("truncates {} log entries after index {}", removed.len(), index.0));
         self.durable.truncate(index);
@@ -245,8 +245,8 @@ impl Member {
         }
     }
 
-    /// Raises the high watermark. Nothing waits for its record, so it is synced only together with later
-    /// records.
+    /// Raises the high watermark. Nothing waits for the journal record, which is therefore synced only
+    /// together with later records.
     pub(super) fn raise_high_watermark(&mut self, index: Index, cx: &mut Context<'_, InSync>) {
         assert!(
             self.high_watermark < index && index <= self.log.end(),

@@ -14,12 +14,12 @@ use super::Configuration;
 pub enum Message {
     /// A follower requests the entries after the end of its log, which also reports its progress.
     Fetch {
-        /// The epoch that it follows.
+        /// The epoch that the follower is in.
         epoch: Epoch,
-        /// Its last entry (on disk or in memory, depending on `Durability`).
+        /// The follower's last entry (on disk or in memory, depending on `Durability`).
         end: EntryId,
-        /// Its high watermark (KIP-1166), so that the leader can respond with a newer one even if there are
-        /// no new entries.
+        /// The follower's high watermark (KIP-1166), so that the leader can respond with a newer one even if
+        /// there are no new entries.
         high_watermark: Index,
     },
     /// The response to `Fetch`, which the leader delays until it has new entries or a new high watermark.
@@ -37,24 +37,25 @@ pub enum Message {
     Diverging {
         /// The leader's epoch.
         epoch: Epoch,
-        /// The follower's last entry at the time of the fetch. If its log has changed since, it must ignore
-        /// this response.
+        /// The follower's last entry at the time of the fetch. If its log has changed since then, the
+        /// follower must ignore this response.
         previous: EntryId,
-        /// The end of the follower's last epoch in the leader's log (KIP-101, in the form of KIP-595).
+        /// The leader's last entry from the epoch of `previous` or an earlier epoch (KIP-101, in the form of
+        /// KIP-595).
         ends: EntryId,
     },
     /// A replica's heartbeat to the controller.
     Heartbeat {
-        /// The number of times that it has booted (Kafka's *broker epoch*).
+        /// The number of times that the sender has booted (Kafka's *broker epoch*).
         incarnation: u32,
-        /// The version of its newest configuration.
+        /// The version of the sender's newest configuration.
         version: u64,
-        /// The nodes that it has recently heard from.
+        /// The nodes that the sender has recently heard from.
         hears: Arc<[NodeId]>,
     },
     /// A heartbeat to a replica, from the controller or another replica.
     Alive {
-        /// The nodes that it has recently heard from.
+        /// The nodes that the sender has recently heard from.
         hears: Arc<[NodeId]>,
     },
     /// The controller's latest configuration.
@@ -66,7 +67,8 @@ pub enum Message {
         /// The proposed in-sync set.
         in_sync: Arc<[NodeId]>,
     },
-    /// A leader asks the controller to confirm its leadership, for all reads up to this ticket.
+    /// A leader asks the controller to confirm its leadership, for all reads with sequence numbers up to
+    /// `ticket`.
     Confirm {
         /// The leader's epoch.
         epoch: Epoch,

@@ -2,9 +2,10 @@
 //! Replication; KIP-101 and KIP-595 for truncation, KIP-207 and KIP-392 for reads, KIP-497 for changes to the
 //! set, KIP-966 for its minimum size).
 //!
-//! The parent module's leader waits for a fixed *number* of followers and is elected by a majority. Here the
-//! leader waits for *all* in-sync replicas, and a separate controller maintains that set. Two replicas can
-//! therefore survive a failure without data loss, where majority quorums need three.
+//! In the parent module, the leader waits for a fixed *number* of followers and is promoted manually or
+//! elected by a majority. Here the leader waits for *all* in-sync replicas, and a separate controller
+//! maintains that set. Two replicas can therefore survive a failure without data loss, where majority quorums
+//! need three.
 //!
 //! Each rule has its own module:
 //! - `controller`: the choice of the leader and the in-sync set, which together form a `configuration`.
