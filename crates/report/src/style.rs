@@ -153,7 +153,7 @@ impl Style {
         format!("\u{1b}[{}m{text}\u{1b}[0m", ink.code())
     }
 
-    /// Returns the symbol for a verdict: `✓` or `✗`.
+    /// Returns the symbol for a verdict: `✓` or `✗`, or `OK` or `X` in ASCII style.
     pub fn verdict(self, passed: bool) -> &'static str {
         if passed { self.glyphs().pass } else { self.glyphs().fail }
     }
@@ -164,7 +164,7 @@ impl Style {
         self.glyphs().no_response
     }
 
-    /// Returns the label of the `number`-th numbered operation, counting from 1: `op1`.
+    /// Returns the label of the operation with the given number, such as `op1`. Numbers start at 1.
     pub fn mark(self, number: usize) -> String {
         format!("op{number}")
     }

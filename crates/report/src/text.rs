@@ -83,6 +83,7 @@ pub fn sanitize(text: &str, style: Style) -> String {
     out + ellipsis
 }
 
+/// Appends `text` to `out`, escaping unsafe characters and putting a backslash before those in `special`.
 fn push_escaped(out: &mut String, text: &str, style: Style, special: &str) {
     let mut rest = text.chars();
     while let Some(c) = rest.next() {
@@ -133,7 +134,8 @@ fn is_mark(c: char) -> bool {
         && !is_escaped(&String::from_iter(['a', c]))
 }
 
-/// Formats a value for display. Strings are quoted only if they would otherwise be ambiguous.
+/// Formats a value for display. A string is quoted unless it is a single word that cannot be mistaken for a
+/// number or for `null`.
 pub fn format_value(value: &Value, style: Style) -> String {
     match value {
         Value::Text(text) => {
@@ -225,7 +227,7 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
     textwrap::wrap(text.trim_start_matches(' '), options).into_iter().map(Cow::into_owned).collect()
 }
 
-/// Wraps each line that is wider than `columns`.
+/// Wraps each line that is wider than `columns`, unless it contains colour escape sequences.
 ///
 /// A command that the user may copy (`Replay: anachron run …`) is never split. If it follows a long label, it
 /// moves to its own line.

@@ -65,7 +65,7 @@ pub(crate) struct FaultSpan<'a> {
 
 /// An index of a run's trace.
 ///
-/// The lists of leaders, candidates, faults, restarts and operator commands contain only those that began by
+/// The lists of leaders, candidates, faults, restarts and operator commands contain only events at or before
 /// `until`. Queries about a node's state cover the entire run.
 pub(crate) struct TraceIndex<'a> {
     pub(crate) history: &'a History,
@@ -140,6 +140,7 @@ impl<'a> TraceIndex<'a> {
         trace
     }
 
+    /// Adds an event to the lists of leaders, candidates, faults, restarts and operator commands.
     fn record_event(&mut self, event: &'a Event, open_faults: &mut BTreeMap<usize, usize>) {
         let at = event.time;
         match &event.what {
@@ -258,7 +259,7 @@ impl<'a> NodeHistory<'a> {
     }
 }
 
-/// The operation that each client request belongs to.
+/// A map from each client request to the operation that it belongs to.
 pub(crate) type Requests = BTreeMap<RequestId, OperationId>;
 
 /// Maps requests to operations. A transaction's request for a snapshot has no effect, so it is left out.

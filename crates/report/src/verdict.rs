@@ -106,7 +106,7 @@ pub fn violation(details: &Violation<'_>, style: Style) -> String {
     text
 }
 
-/// Lowercases the first letter of a title, unless it starts with an acronym.
+/// Lowercases the first letter of a title, if a lowercase letter follows it. This preserves acronyms.
 fn uncapitalized(title: &str) -> String {
     match title.as_bytes() {
         [first @ b'A'..=b'Z', b'a'..=b'z', ..] => {
@@ -116,7 +116,7 @@ fn uncapitalized(title: &str) -> String {
     }
 }
 
-/// Returns the lines of `Counterexample (3 of 5 operations):`.
+/// Returns a heading such as `Counterexample (3 of 5 operations):`, wrapped into lines.
 pub(crate) fn counterexample_heading(
     size: usize,
     total: usize,
@@ -184,7 +184,8 @@ pub struct ObjectLinearization<'a> {
     pub order: &'a [OperationId],
 }
 
-/// Formats a pass: the verdict and a linearization, which is abbreviated for large histories.
+/// Formats the verdict for a linearizable history, followed by a linearization. A long linearization is
+/// abbreviated.
 pub fn linearizable(history: &History, linearizations: &[ObjectLinearization<'_>], style: Style) -> String {
     linearizable_since(Timestamp(0), history, linearizations, style)
 }
@@ -197,10 +198,10 @@ pub fn linearizable_since(
     style: Style,
 ) -> String {
     let badge = style.paint(Ink::Success, &format!("{} LINEARIZABLE", style.glyphs().pass));
-    format!("{badge}\n\n{}", linearization(origin, history, linearizations, style))
+    format!("{badge}\n\n{}", format_linearizations(origin, history, linearizations, style))
 }
 
-fn linearization(
+fn format_linearizations(
     origin: Timestamp,
     history: &History,
     linearizations: &[ObjectLinearization<'_>],
@@ -220,14 +221,14 @@ fn linearization(
         objects => format!("Linearizations of {} ({operations}):", count(objects as u64, "object")),
     };
     let mut out = heading(&title, style);
-    let several = linearizations.len() > 1;
+    let has_several_objects = linearizations.len() > 1;
     let shown = if total > MAX_FULL_LINEARIZATION { HEAD_OPERATIONS } else { total };
     let mut remaining = shown;
     for object in linearizations {
         if remaining == 0 {
             break;
         }
-        if several {
+        if has_several_objects {
             let name = truncate(&escape(history.key_name(object.key), style), 40, style);
             out.push(format!("  {}", style.paint(Ink::Strong, &name)));
         }
@@ -294,7 +295,7 @@ pub fn unavailable(
         Ink::Plain,
         style,
     );
-    format!("{}\n{}", join_lines(&out), linearization(Timestamp(0), history, linearizations, style))
+    format!("{}\n{}", join_lines(&out), format_linearizations(Timestamp(0), history, linearizations, style))
 }
 
 /// Returns the cells of one row of a linearization: number, client, operation and interval.

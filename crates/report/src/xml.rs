@@ -1,7 +1,7 @@
 //! Text and attributes that are safe to write to an XML document.
 //!
-//! `quick-xml` escapes markup, but XML 1.0 cannot represent most control characters at all, even as character references. They
-//! are replaced with a visible escape such as `\u{1}`.
+//! `quick-xml` escapes markup, but XML 1.0 cannot represent most control characters at all, even as
+//! character references. They are replaced with a visible escape such as `\u{1}`.
 
 use std::borrow::Cow;
 

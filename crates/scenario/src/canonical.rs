@@ -39,8 +39,9 @@ const ALIASES: [(&[&str], &str, &str); 16] = [
 
 /// Converts a scenario file to standard JSON in canonical form, for tools that read or edit it by field name.
 ///
-/// Removes comments and trailing commas, replaces field aliases with the names that [`Scenario::to_json`](crate::Scenario::to_json)
-/// writes, and expands a top-level `strategy` to `variants`. The text is not validated, and is unchanged if it is already canonical.
+/// Removes comments and trailing commas, replaces field aliases with the names that
+/// [`Scenario::to_json`](crate::Scenario::to_json) writes, and expands a top-level `strategy` to `variants`.
+/// The text is not validated, and is unchanged if it is already canonical.
 ///
 /// ```
 /// let json = anachron_scenario::canonical_json(r#"{"fix": "Run Raft.", "strategy": "abd", /* no faults */}"#);
@@ -72,7 +73,8 @@ pub(crate) fn canonicalize_path(segments: &mut Vec<&str>) {
     }
 }
 
-/// Rewrites a parsed file in canonical form. A field given under both of its names is left for the decoder to reject.
+/// Rewrites a parsed file in canonical form. A field given under both of its names is left for the decoder to
+/// reject.
 pub(crate) fn canonicalize(tree: &mut Node) {
     expand_single_variant(tree);
     visit(tree, &["variants", "*", "strategy"], &mut |strategy| {

@@ -67,7 +67,7 @@ impl Linter {
         });
         let strings = strings.flatten().flat_map(|operation| operation.operation.arguments());
         let strings = strings.filter_map(|value| match value {
-            // A single letter may be an article.
+            // Skip single letters, which could be mistaken for the article "a".
             Value::Text(text) if text.chars().count() > 1 => Some(text.to_string()),
             _ => None,
         });
@@ -77,7 +77,7 @@ impl Linter {
     fn lint_text(&self, text: &str) -> Vec<(Range<usize>, String)> {
         let words: Vec<Range<usize>> = word_ranges(text);
         let mut errors = Vec::new();
-        // Whether the current sentence has had a verb such as `reads`.
+        // Whether a verb such as `reads` has occurred earlier in the current sentence.
         let mut after_verb = false;
         let mut expects_value = false;
         for (index, range) in words.iter().enumerate() {

@@ -42,7 +42,8 @@ impl Change {
         Self { path: path.to_owned(), value }
     }
 
-    /// Applies the change to the text of a scenario file and returns the new text.
+    /// Applies the change to the text of a scenario file and returns the result as compact JSON, without
+    /// comments.
     ///
     /// # Errors
     /// Returns a message if the text is not valid JSON, or if the path or setting cannot be resolved.
@@ -53,7 +54,7 @@ impl Change {
         Ok(root.to_string())
     }
 
-    /// Applies the change to a scenario in JSON form.
+    /// Applies the change to a scenario in JSON form, converting the scenario to canonical form first.
     ///
     /// # Errors
     /// Returns a message if the path or setting cannot be resolved.

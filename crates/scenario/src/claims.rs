@@ -6,8 +6,9 @@ use crate::canonical_json;
 
 /// The variants that a scenario presents as fixes, and the faults that it presents as causes.
 ///
-/// Like the descriptions that they summarize, claims do not affect a run. They are not part of a [`Scenario`](crate::Scenario), and
-/// their names are not resolved, so a file remains valid when a fault or a variant is removed from it.
+/// Claims summarize the scenario's descriptive text and do not affect a run. They are not part of a
+/// [`Scenario`](crate::Scenario), and the names in them are not validated, so a file remains valid when a
+/// fault or a variant is removed from it.
 ///
 /// ```
 /// let claims = anachron_scenario::Claims::parse(r#"{"claims": {"fixes": ["raft"]}}"#).unwrap();

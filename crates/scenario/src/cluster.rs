@@ -29,7 +29,8 @@ pub struct Network {
     /// The link between two nodes, unless [`exceptions`](Self::exceptions) overrides it.
     pub between_nodes: Link,
     /// The link between a client and a node, in either direction, unless [`exceptions`](Self::exceptions)
-    /// overrides it. Its `duplicate` is zero, because a request models one library call over one connection.
+    /// overrides it. It never duplicates messages, because a request models one library call over one
+    /// connection.
     pub with_clients: Link,
     /// The regions, their members and the latencies between them.
     pub regions: Regions,

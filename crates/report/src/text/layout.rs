@@ -8,7 +8,8 @@
 
 use crate::{Style, text};
 
-/// Wraps text after `lead` with a hanging indent, or below `lead` if that leaves too little room.
+/// Formats the prefix `lead` followed by `body`, which is sanitized and wrapped with a hanging indent. If
+/// `lead` leaves too little room, `body` starts on the next line.
 pub fn paragraph(lead: &str, body: &str, style: Style) -> String {
     let indent = " ".repeat(text::width(lead));
     if indent.len() + 20 > style.width && !lead.trim().is_empty() {
@@ -19,7 +20,8 @@ pub fn paragraph(lead: &str, body: &str, style: Style) -> String {
     format!("{lead}{}\n", lines.join(&format!("\n{indent}")))
 }
 
-/// Aligns rows in columns. The first row is the header, and only its cells may wrap.
+/// Aligns rows in columns. The first row is the header, and only its cells may wrap. A table that is still too
+/// wide is formatted as a list.
 pub fn table<const COLUMNS: usize>(rows: &[[String; COLUMNS]], style: Style) -> String {
     let Some((header, body)) = rows.split_first() else { return String::new() };
     let widest = |column: usize| body.iter().map(|row| text::width(&row[column])).max().unwrap_or(0);
@@ -51,9 +53,9 @@ fn as_columns<const COLUMNS: usize>(
     let header_lines: [Vec<String>; COLUMNS] =
         std::array::from_fn(|column| text::wrap(&header[column], widths[column]));
     let height = header_lines.iter().map(Vec::len).max().unwrap_or(0);
-    let head = (0..height)
-        .map(|line| header_lines.each_ref().map(|head| head.get(line).cloned().unwrap_or_default()));
-    let lines = head.chain(body.iter().cloned()).map(|row| {
+    let header_rows = (0..height)
+        .map(|line| header_lines.each_ref().map(|cell| cell.get(line).cloned().unwrap_or_default()));
+    let lines = header_rows.chain(body.iter().cloned()).map(|row| {
         let cells: Vec<String> =
             row.iter().zip(widths).map(|(cell, &width)| text::pad(cell, width)).collect();
         cells.join(&" ".repeat(gap)).trim_end().to_owned() + "\n"

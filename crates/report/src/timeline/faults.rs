@@ -1,4 +1,5 @@
-//! Draws faults and operator commands as labelled bands that span their duration.
+//! Draws faults and operator commands as labelled bands that span their duration. The band layout is also
+//! used for protocol state and for node values that do not fit on a node's bar.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -36,22 +37,22 @@ pub(crate) struct Band {
 ///
 /// Crashes and pauses of the first `node_rows` nodes are omitted, because those nodes' rows show them.
 pub(crate) fn fault_bands(events: &[Event], node_rows: usize) -> [Vec<Band>; 2] {
-    let stops = events.iter().filter_map(|event| match event.what {
+    let stopped_nodes = events.iter().filter_map(|event| match event.what {
         EventKind::Crashed { node, .. } | EventKind::Paused { node } if node.index() < node_rows => {
             Some((event.time, node))
         }
         _ => None,
     });
-    let stops: BTreeSet<_> = stops.collect();
+    let stopped_nodes: BTreeSet<_> = stopped_nodes.collect();
     let mut bands = [Vec::new(), Vec::new()];
     let mut open: BTreeMap<usize, Vec<(usize, usize)>> = BTreeMap::new();
     for event in events {
         match &event.what {
             EventKind::FaultBegins { fault, label, nodes, separates, cuts } => {
                 let is_network = !separates.is_empty() || !cuts.is_empty();
-                let is_stop =
-                    !nodes.is_empty() && nodes.iter().all(|&node| stops.contains(&(event.time, node)));
-                if is_network || !is_stop {
+                let is_shown_in_node_rows =
+                    !nodes.is_empty() && nodes.iter().all(|&node| stopped_nodes.contains(&(event.time, node)));
+                if is_network || !is_shown_in_node_rows {
                     let row = usize::from(!is_network);
                     open.entry(*fault).or_default().push((row, bands[row].len()));
                     bands[row].push(Band { from: time_of(event), to: i64::MAX, label: format!(" {label} ") });
@@ -137,7 +138,7 @@ pub(crate) fn band_rows(
         let placement = lay_out(band, scale, style);
         let (first, last) = placement.span();
         let is_free =
-            |occupied: &Vec<(usize, usize)>| occupied.iter().all(|&(a, b)| last + 1 < a || b + 1 < first);
+            |occupied: &Vec<(usize, usize)>| occupied.iter().all(|&(start, end)| last + 1 < start || end + 1 < first);
         let lane = match lanes.iter().position(|(_, occupied)| is_free(occupied)) {
             Some(lane) => lane,
             None if lanes.len() < band_style.max_rows => {

@@ -47,7 +47,8 @@ const MAX_CLIENTS: usize = 24;
 const MAX_NODES: usize = 12;
 /// The maximum number of rows for each kind of fault, and for operator commands.
 const MAX_FAULT_ROWS: usize = 5;
-/// The maximum number of rows for protocol state. A timeline with more than [`TALL_ROWS`] rows gets only two.
+/// The maximum number of rows for protocol state. A timeline that is not detailed and already has more than
+/// [`TALL_ROWS`] rows gets only two.
 const MAX_PROTOCOL_ROWS: usize = 4;
 /// The height above which protocol state gets fewer rows, so that the timeline and the verdict fit a 24-row
 /// terminal.
@@ -163,7 +164,7 @@ fn marked_operations(input: &TimelineInput<'_>) -> Marked {
     numbered.rev().take(MAX_MARKED).map(|(index, &id)| (id, index + 1)).collect()
 }
 
-/// Returns `client A` or `node n1 -25 ms`.
+/// Returns the name of a row, such as `client A` or `node n1 -25 ms`.
 fn row_name(kind: &str, name: &str, note: Option<&str>, style: Style) -> String {
     let name = escape(name, style);
     let has_kind = name.get(..kind.len()).is_some_and(|start| start.eq_ignore_ascii_case(kind));
@@ -237,7 +238,7 @@ struct TimelineBuilder<'a> {
 }
 
 impl TimelineBuilder<'_> {
-    /// Adds rows and names the first.
+    /// Adds `rows`, with `name` to the left of the first one.
     fn add(&mut self, name: &str, ink: Ink, rows: impl IntoIterator<Item = Row>) {
         for (index, row) in rows.into_iter().enumerate() {
             self.rows.push((if index == 0 { name.to_owned() } else { String::new() }, ink, row));

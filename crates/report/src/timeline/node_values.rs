@@ -44,14 +44,14 @@ pub(super) fn visible_objects(input: &TimelineInput<'_>, marked: &Marked) -> Sor
     (0..keys).map(Key::from_index).filter(|&key| names.contains(input.history.key_name(key))).collect()
 }
 
-/// A change in a node's state, as text.
+/// The text that describes a change in a node's state, and the time of that change.
 pub(super) struct Label {
     at: i64,
     text: String,
 }
 
 /// Returns the changes to a node's values for `objects`, in chronological order. Unchanged values are not
-/// repeated.
+/// repeated. The labels also cover lock grants and hints and, if `with_clock` is set, the logical clock.
 pub(super) fn value_labels(
     input: &TimelineInput<'_>,
     node: NodeId,

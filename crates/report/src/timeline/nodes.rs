@@ -46,7 +46,7 @@ pub(crate) fn state_intervals(events: &[Event], node: NodeId) -> Vec<StateInterv
             Status { down: true, .. } => State::Down,
             Status { paused: true, .. } => State::Paused,
             Status { role: "", .. } => State::Up,
-            Status { role, term, is_leader: leads, .. } => State::Role(role, term, leads),
+            Status { role, term, is_leader, .. } => State::Role(role, term, is_leader),
         };
         if intervals.last().is_some_and(|last| last.state == state) {
             continue;
@@ -63,7 +63,7 @@ pub(crate) fn state_intervals(events: &[Event], node: NodeId) -> Vec<StateInterv
 /// An overlap of two leaders by at most this many columns counts as an ordinary handover.
 const MAX_HANDOVER: usize = 4;
 
-/// The roles that are labelled with their term.
+/// Selects which roles are labelled with their term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum TermLabels {
     Hidden,
@@ -99,7 +99,7 @@ impl TermLabels {
     fn apply(self, state: State) -> State {
         match (self, state) {
             (Self::All, _) | (Self::Leaders, State::Role(_, _, true)) => state,
-            (_, State::Role(role, _, leads)) => State::Role(role, 0, leads),
+            (_, State::Role(role, _, is_leader)) => State::Role(role, 0, is_leader),
             _ => state,
         }
     }
@@ -149,10 +149,10 @@ fn appearance(state: State, style: Style) -> (char, Vec<String>, Ink) {
     match state {
         // The role is uninformative if every node is a replica.
         State::Up | State::Role("replica", 0, false) => (glyphs.role, Vec::new(), Ink::Plain),
-        State::Role(role, term, leads) => {
+        State::Role(role, term, is_leader) => {
             let with_term = (term > 0).then(|| format!("{role} (term {term})"));
             let labels = with_term.into_iter().chain([role.to_owned()]).collect();
-            if leads { (glyphs.leader, labels, Ink::Leader) } else { (glyphs.role, labels, Ink::Plain) }
+            if is_leader { (glyphs.leader, labels, Ink::Leader) } else { (glyphs.role, labels, Ink::Plain) }
         }
         State::Down => {
             (' ', [" crashed", "crashed", "down", glyphs.fail].map(str::to_owned).into(), Ink::Violation)

@@ -22,7 +22,8 @@ use crate::text::{truncate, width};
 const MAX_LANES: usize = 3;
 /// The maximum number of label lines above a lane.
 const LABEL_LINES: usize = 2;
-/// In a lane with more items than this, only marked ones are labelled above the bar, to avoid clutter.
+/// In a lane with more items than this, only those with an `opN` number are labelled above the bar, to avoid
+/// clutter.
 const MAX_LABELLED_ITEMS: usize = 10;
 /// A group of up to this many operations lists them. A larger one shows only a count.
 const MAX_LISTED_MEMBERS: usize = 2;
@@ -139,7 +140,7 @@ fn lane_items(input: &TimelineInput<'_>, marked: &Marked, scale: Scale, lane: &[
         }
         items.push((item, vec![id]));
     }
-    items.into_iter().map(|(item, members)| labelled(input, marked, item, &members)).collect()
+    items.into_iter().map(|(item, members)| with_label(input, marked, item, &members)).collect()
 }
 
 /// Returns the item for a single operation. It is labelled later, since most items are merged into groups.
@@ -192,7 +193,7 @@ fn try_separate(previous: &mut Item, next: &mut Item) -> bool {
 }
 
 /// Labels and colours an operation or a group.
-fn labelled(input: &TimelineInput<'_>, marked: &Marked, mut item: Item, members: &[OperationId]) -> Item {
+fn with_label(input: &TimelineInput<'_>, marked: &Marked, mut item: Item, members: &[OperationId]) -> Item {
     let (history, style) = (input.history, input.style);
     let numbers: Vec<String> = members.iter().filter_map(|id| Some(style.mark(*marked.get(id)?))).collect();
     item.members = members.len();
@@ -218,7 +219,7 @@ fn labelled(input: &TimelineInput<'_>, marked: &Marked, mut item: Item, members:
 }
 
 impl Item {
-    /// Returns `op3 read 5 ✗`, with `description` in the middle.
+    /// Returns a label such as `op3 read 5 ✗`: the number if any, `description`, and a cross for an anomaly.
     fn label(&self, description: &str, style: Style) -> String {
         let cross = if self.is_anomalous { style.glyphs().fail } else { "" };
         let parts = [self.number.as_str(), description, cross];
@@ -236,7 +237,7 @@ fn lane_rows(items: &[Item], columns: usize, style: Style) -> (Vec<Row>, usize) 
     };
     let mut lane = Row::new(columns);
     for (index, item) in items.iter().enumerate() {
-        draw(&mut lane, item, room_until(index), style);
+        draw_bar(&mut lane, item, room_until(index), style);
     }
     let mut one_line = lane.clone();
     if (0..items.len()).all(|index| {
@@ -277,7 +278,7 @@ fn lane_rows(items: &[Item], columns: usize, style: Style) -> (Vec<Row>, usize) 
     (above, unlabelled)
 }
 
-fn draw(lane: &mut Row, item: &Item, room_until: usize, style: Style) {
+fn draw_bar(lane: &mut Row, item: &Item, room_until: usize, style: Style) {
     let glyphs = style.glyphs();
     let body = match item.shape {
         Shape::Closed { dashed: false } | Shape::Open => glyphs.solid,
@@ -307,7 +308,7 @@ fn draw(lane: &mut Row, item: &Item, room_until: usize, style: Style) {
     }
 }
 
-/// Writes a label between the ends of its bar, and returns whether it fits.
+/// Writes a label between the ends of its bar if it fits, and returns whether it did.
 fn label_inside(lane: &mut Row, item: &Item, label: &str) -> bool {
     let room = (item.last + 1 - item.first).saturating_sub(2);
     if width(label) > room {
@@ -317,7 +318,7 @@ fn label_inside(lane: &mut Row, item: &Item, label: &str) -> bool {
     true
 }
 
-/// Writes a label between its bar and the next one, and returns whether it fits.
+/// Writes a label between its bar and the next one if it fits, and returns whether it did.
 fn label_beside(lane: &mut Row, item: &Item, label: &str, room_until: usize, columns: usize) -> bool {
     let start = item.last + 1;
     // Leave one blank column before the next bar, but none at the edge.
@@ -329,8 +330,8 @@ fn label_beside(lane: &mut Row, item: &Item, label: &str, room_until: usize, col
     true
 }
 
-/// Writes a label on a line above its bar, and returns whether it fits. The label starts where the bar does,
-/// or further left if it would cross the edge.
+/// Writes a label on a line above its bar if it fits, and returns whether it did. The label starts where the
+/// bar does, or further left if it would cross the edge.
 fn label_above(above: &mut Vec<Row>, item: &Item, label: &str, columns: usize) -> bool {
     if width(label) > columns {
         return false;

@@ -1,7 +1,7 @@
 //! The rows that show protocol state: lock holders, the logical clocks of writes, or the replication log.
 //!
-//! A log entry or a clock appears where a node first records it. A lock holder is drawn for as long as some node considers it the
-//! holder, so two simultaneous holders take two rows.
+//! A log entry or a clock appears where a node first records it. A lock holder is drawn for as long as some
+//! node considers it the holder, so two simultaneous holders take two rows.
 
 use std::collections::BTreeSet;
 
@@ -17,8 +17,8 @@ use crate::describe::{self, Names};
 use crate::text::format_value;
 use crate::trace_index::{Requests, requests};
 
-/// Returns the name and the bands of the protocol state rows. There are no bands if the nodes have no such
-/// state.
+/// Returns the name and the bands of the protocol state rows. Uses the first kind of state that the nodes
+/// have: lock holders, clocks or, in a detailed timeline only, log entries.
 pub(super) fn state_bands(
     input: &TimelineInput<'_>,
     objects: &SortedSet<Key>,
@@ -27,7 +27,8 @@ pub(super) fn state_bands(
 ) -> (&'static str, Vec<Band>) {
     let name = |node: NodeId| input.nodes.get(node.index()).map(|node| &*node.name);
     let names = Names::new(input.history, name);
-    let (operations, rejected) = (requests(input.history, input.events), rejected_requests(input));
+    let operation_by_request = requests(input.history, input.events);
+    let rejected = rejected_requests(input);
     let in_counterexample = marked.keys().filter(|_| input.marks.wrong.is_some());
     let values = in_counterexample.filter_map(|&id| contradiction::operation_value(input.history, id));
     let shown_values = (!is_detailed).then(|| values.collect());
@@ -35,7 +36,7 @@ pub(super) fn state_bands(
         input,
         objects,
         names: &names,
-        operation_by_request: operations,
+        operation_by_request,
         rejected,
         shown_values,
     };
@@ -43,7 +44,7 @@ pub(super) fn state_bands(
     if !holders.is_empty() {
         return ("lock", holders);
     }
-    let kinds: [(_, LabelFn<'_>); 2] = [("version", BandBuilder::clocks), ("log", BandBuilder::entry)];
+    let kinds: [(_, LabelFn<'_>); 2] = [("version", BandBuilder::clock_labels), ("log", BandBuilder::entry_labels)];
     for (name, labels_for) in kinds.into_iter().take(if is_detailed { 2 } else { 1 }) {
         let bands = builder.first_seen(labels_for);
         if !bands.is_empty() {
@@ -137,7 +138,7 @@ impl<'a> BandBuilder<'a> {
                     continue;
                 }
                 let holder = match datum {
-                    Some(Datum::Holder(holder)) => Some(self.holder(node, *key, holder)),
+                    Some(Datum::Holder(holder)) => Some(self.holder_label_and_expiry(node, *key, holder)),
                     _ => None,
                 };
                 if let Some((label, until)) = &holder
@@ -157,9 +158,9 @@ impl<'a> BandBuilder<'a> {
         merge_bands(closed)
     }
 
-    /// Returns a holder's label and the expiry time of its lease. The expiry is ignored if the node's clock
-    /// may be skewed, because it is not in true time.
-    fn holder(&self, node: NodeId, key: Key, holder: &Holder) -> (String, i64) {
+    /// Returns a holder's label and the expiry time of its lease. The expiry is in the node's local time, so
+    /// it is replaced by `i64::MAX` if the node's clock may be skewed.
+    fn holder_label_and_expiry(&self, node: NodeId, key: Key, holder: &Holder) -> (String, i64) {
         let client = self.names.client(holder.client);
         let label = holder
             .token
@@ -171,7 +172,7 @@ impl<'a> BandBuilder<'a> {
     }
 
     /// Returns the labels of a value's logical clocks: `x=5 has vector {A:2, B:1}`.
-    fn clocks(&self, property: Property, datum: &Datum) -> Vec<String> {
+    fn clock_labels(&self, property: Property, datum: &Datum) -> Vec<String> {
         let (Property::Value(key), Datum::Versions(versions)) = (property, datum) else { return Vec::new() };
         if !self.objects.contains(&key) {
             return Vec::new();
@@ -198,9 +199,9 @@ impl<'a> BandBuilder<'a> {
         written.map(label).collect()
     }
 
-    /// Returns the label of a log entry, such as `#2 x=5`, unless it is a read. A commit that aborted when
-    /// its entry was applied is marked as such.
-    fn entry(&self, property: Property, datum: &Datum) -> Vec<String> {
+    /// Returns the label of a log entry, such as `#2 x=5`, if it holds a client's update to one of the
+    /// visible objects. A commit that aborted when its entry was applied is marked as such.
+    fn entry_labels(&self, property: Property, datum: &Datum) -> Vec<String> {
         let (Property::Entry(index), Datum::Entry(entry)) = (property, datum) else { return Vec::new() };
         let (key, operation) = match &entry.command {
             Command::Request(request) => (request.key, &request.operation),

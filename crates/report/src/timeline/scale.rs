@@ -19,14 +19,14 @@ pub(crate) struct Scale {
 /// The unit of the axis labels.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct AxisUnit {
-    /// `ms`, `event`, …
+    /// The name of the unit, such as `ms` or `event`.
     pub(crate) name: &'static str,
     /// The number of history time units per axis unit.
     scale: i64,
 }
 
 impl AxisUnit {
-    /// Returns the name of the axis: `time (ms)`.
+    /// Returns the title of the axis, such as `time (ms)`.
     pub(crate) fn title(self) -> String {
         match self.name {
             "event" | "time" => self.name.to_owned(),
@@ -73,7 +73,7 @@ impl Scale {
         while tick <= self.end {
             if tick >= self.start {
                 let column = self.column(tick);
-                let label = label(tick, unit, decimals);
+                let label = format_tick(tick, unit, decimals);
                 if column + label.len() <= self.columns {
                     row.write(column, &label, Ink::Dim);
                 }
@@ -94,7 +94,7 @@ impl Scale {
                 let Some(step) = power.checked_mul(digit) else { return (i64::MAX, 0) };
                 let decimals = decimals(step, unit.scale);
                 let widest =
-                    label(self.start, unit, decimals).len().max(label(self.end, unit, decimals).len());
+                    format_tick(self.start, unit, decimals).len().max(format_tick(self.end, unit, decimals).len());
                 let room = i128::from(step) * columns / self.span();
                 if room >= i128::try_from(widest + 3).expect("labels are short") {
                     return (step, decimals);
@@ -117,7 +117,7 @@ fn decimals(step: i64, scale: i64) -> usize {
     decimals
 }
 
-fn label(time: i64, unit: AxisUnit, decimals: usize) -> String {
+fn format_tick(time: i64, unit: AxisUnit, decimals: usize) -> String {
     let sign = if time < 0 { "-" } else { "" };
     let scale = unit.scale.unsigned_abs();
     let (integer, fraction) = (time.unsigned_abs() / scale, time.unsigned_abs() % scale);

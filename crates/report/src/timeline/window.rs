@@ -1,7 +1,7 @@
 //! Chooses the part of a run that the timeline shows.
 //!
-//! A violation that spans five milliseconds of a ten-second run would be one column wide, so the timeline of a large history
-//! zooms in on the counterexample.
+//! A violation that spans five milliseconds of a ten-second run would be one column wide, so the timeline of
+//! a large history zooms in on the counterexample.
 
 use super::{Marked, TimelineInput};
 use crate::describe::{interval, origin};
@@ -22,7 +22,8 @@ pub enum Window {
 
 /// A violation in a history of up to this many operations is drawn with all of its context.
 const SMALL_HISTORY: usize = 16;
-/// A history without a violation is drawn in full if it has up to this many operations.
+/// A history without a violation is drawn in full if it has up to this many operations. A larger one is
+/// drawn only as far as its first [`SMALL_HISTORY`] operations.
 const MAX_UNZOOMED: usize = 40;
 
 /// Returns the time range of the entire timeline, or `None` if there are no operations.

@@ -67,14 +67,15 @@ impl<'a> TraceIndex<'a> {
         self.cause(message.sender()?, message.step)
     }
 
-    /// Returns the chain of messages that led to a node's step, latest first.
+    /// Returns the indices of the chain of messages that led to a node's step, latest first.
     pub(crate) fn chain(&self, node: NodeId, step: u64) -> Vec<usize> {
         let chain =
             std::iter::successors(self.cause(node, step), |&index| self.trigger(&self.messages.all[index]));
         chain.take(MAX_CHAIN).collect()
     }
 
-    /// Returns the responses that formed the quorum completed by `last`, each preceded by its request.
+    /// Returns the indices of the responses that formed a quorum, each preceded by that of its request.
+    /// `last` is the response that completed the quorum.
     ///
     /// If `last` is not a response, returns it alone.
     pub(crate) fn quorum_messages(&self, last: usize) -> Vec<usize> {
@@ -120,7 +121,7 @@ impl<'a> TraceIndex<'a> {
         (0..all.len()).filter(|&index| is_vote(&all[index])).collect()
     }
 
-    /// Returns the nodes that elected a leader, including itself.
+    /// Returns the nodes that elected a leader, including the leader. Empty if there was no election.
     pub(crate) fn voters(&self, leader: &RoleChange) -> Vec<NodeId> {
         let votes = self.votes(leader);
         let senders = votes.iter().filter_map(|&vote| self.messages.all[vote].sender());

@@ -4,8 +4,8 @@ use anachron_node::{Clock, Datum, Property};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Key, Value};
 
-/// Returns the timestamp or version vector of a value, as a node stored or sent it. If a retry gave the value
-/// several, returns the last.
+/// Returns the timestamp or version vector of a value, as a node stored or sent it. If retries gave the value
+/// several clocks, returns the one that appears last in the trace.
 pub(crate) fn clock_of<'a>(events: &'a [Event], key: Key, value: &Value) -> Option<&'a Clock> {
     let clock = |property: Property, datum: &'a Datum| match datum {
         Datum::Versions(versions) if property == Property::Value(key) => versions

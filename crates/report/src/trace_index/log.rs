@@ -56,7 +56,8 @@ impl Log {
         changes.push((at, indices));
     }
 
-    /// Returns the indices that hold an operation after each change. There are several if a retry was logged again.
+    /// Returns the indices that hold an operation after each change. A retried operation can be at several
+    /// indices.
     pub(crate) fn changes(&self, id: OperationId) -> impl Iterator<Item = (VirtualTime, &[u64])> {
         self.indices.get(&id).into_iter().flatten().map(|(at, indices)| (*at, indices.as_slice()))
     }

@@ -130,7 +130,8 @@ impl<'a> Messages<'a> {
         self.indices.get(&id).copied()
     }
 
-    /// Returns the node whose response completed an operation or, failing that, the first node that received the request.
+    /// Returns the node whose response completed an operation or, failing that, the first node that received
+    /// the request.
     pub(crate) fn served_by(&self, history: &History, id: OperationId) -> Option<ServedBy> {
         let record = history.record(id);
         let completes = |(_, reply): &(NodeId, &Message<'_>)| matches!(reply.delivery, Delivery::Delivered { step, .. } if self.returns.get(&id) == Some(&step));

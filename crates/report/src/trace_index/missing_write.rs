@@ -104,7 +104,7 @@ impl TraceIndex<'_> {
         }
     }
 
-    /// Returns the write whose value a node stores instead of `id`'s.
+    /// Returns the write whose value a node stores instead of the value written by `id`.
     fn replacement(&self, node: NodeId, id: OperationId, at: VirtualTime) -> Option<OperationId> {
         let key = self.history.record(id).key;
         let stored = self.value(node, key, at)?.values();
@@ -128,7 +128,8 @@ impl TraceIndex<'_> {
         })
     }
 
-    /// Returns the node whose state a result reflects, and when it was read. Skips nodes that only forwarded the result.
+    /// Returns the node whose state a result reflects, and when that state was read. Skips nodes that only
+    /// forwarded the result.
     pub(crate) fn source(&self, id: OperationId) -> Option<(NodeId, VirtualTime)> {
         let served = self.messages.served_by(self.history, id)?;
         let responder = (served.node, served.responded_at?);
@@ -141,7 +142,7 @@ impl TraceIndex<'_> {
         let result = operation_value(self.history, id);
         let has_result = |(node, at): (NodeId, VirtualTime)| match (self.write_of(id), result) {
             (Some(write), _) => self.has_write(node, write, at),
-            // A value that no operation wrote is the initial one.
+            // A value that no operation wrote is the initial value.
             (None, Some(result)) => {
                 let stored = self.value(node, record.key, at).map(Datum::values).unwrap_or_default();
                 self.replicates_key(node, record.key) && (stored.is_empty() || stored.contains(&result))

@@ -27,12 +27,14 @@ impl<'a> EventNamer<'a> {
         Self { phrases, messages, statuses: vec![Status::default(); node_count] }
     }
 
-    /// Returns every name of the next event, such as `B returns` and `B returns 5`.
+    /// Returns every name of `event`, such as `B returns` and `B returns 5`. Events must be passed in trace
+    /// order, because this also updates the nodes' statuses.
     pub(super) fn names(&mut self, event: &EventKind) -> Vec<String> {
         let Some((subject, predicates)) = self.describe(event) else { return Vec::new() };
         predicates.iter().map(|predicate| format!("{subject} {predicate}")).collect()
     }
 
+    /// Returns the subject of an event's names, such as `B`, and the verb phrases that can follow it.
     fn describe(&mut self, event: &EventKind) -> Option<(String, Vec<String>)> {
         let phrases = self.phrases;
         let of_node = |node: NodeId, predicate: &str| (phrases.node(node), vec![predicate.to_owned()]);

@@ -1,7 +1,7 @@
 //! Selects and labels the messages that a walkthrough draws.
 //!
-//! These are the messages between clients and nodes, the first copy of each operation on each link, and the
-//! messages that led to a response or to a new leader. All others are background traffic.
+//! These are the messages between clients and nodes, the first message that replicates each operation on each
+//! link, and the messages that led to a response or to a new leader. All others are background traffic.
 
 use anachron_history::Record;
 use anachron_node::{Datum, Property};
@@ -44,7 +44,7 @@ struct Reason {
     text: &'static str,
 }
 
-/// Returns the messages to draw, including those at the indices `extra`.
+/// Returns the messages to draw, including those whose indices in `trace.messages.all` are in `extra`.
 pub(super) fn select_messages(
     trace: &TraceIndex<'_>,
     phrases: &Phrases<'_>,
@@ -55,7 +55,7 @@ pub(super) fn select_messages(
     for &index in extra.iter().filter(|&&index| all[index].sent <= trace.until) {
         reasons.entry(index).or_default();
     }
-    let mut copied = SortedSet::new();
+    let mut replicated = SortedSet::new();
     for (index, message) in all.iter().enumerate().filter(|(_, message)| message.sent <= trace.until) {
         let covered: Vec<OperationId> =
             message.operations.iter().copied().filter(|id| trace.operations.contains(id)).collect();
@@ -69,7 +69,7 @@ pub(super) fn select_messages(
                 }
             }
             (Endpoint::Node(from), Endpoint::Node(to))
-                if !message.carries_data() || !copied.insert((from, to, covered.clone())) =>
+                if !message.carries_data() || !replicated.insert((from, to, covered.clone())) =>
             {
                 continue;
             }
@@ -174,7 +174,7 @@ fn label(trace: &TraceIndex<'_>, phrases: &Phrases<'_>, message: &Message<'_>) -
     }
     if let Some(entry) = carried().rfind(|datum| matches!(datum, Datum::Entry(_))) {
         let label = phrases.entry_label(entry, &trace.requests);
-        // A client's compare-and-set shows its values, so `cas` is an internal request.
+        // A client's compare-and-set shows its values, so a bare `cas` is an internal request.
         return if label == NO_REQUEST || label == "cas" { "entry".to_owned() } else { label };
     }
     if let Some((property, datum)) =
@@ -219,7 +219,8 @@ fn control_label(trace: &TraceIndex<'_>, message: &Message<'_>, has_tombstone: b
         "Version" => "version",
         "Query" => "query",
         "Read" => "read",
-        // These are the released type names of the messages between a worker and a lock service.
+        // These are the type names of the messages between a worker and a lock service. They cannot be
+        // renamed, because they are part of a run's fingerprint.
         "Ask" => "request",
         "Told" => "response",
         // Only a successful reply carries an index in addition to its term.

@@ -14,10 +14,10 @@
 //! # Steps
 //!
 //! There is a step for the start, each response, each operation that receives none, each fault, each new
-//! leader and its candidacy, the anomalous result, any later reads that go back in time, and the candidate
-//! linearizations. A request has its own step if something else happens before its response. Overlapping
-//! operations share a step. If there are more than [`MAX_STEPS`] steps, the `selection` module drops the
-//! least important.
+//! leader and its candidacy, the anomalous result, any later reads that return an older value, and the
+//! candidate linearizations. A request has its own step if something else happens before its response.
+//! Overlapping operations share a step. If there are more than [`MAX_STEPS`] steps, the `selection` module
+//! drops the least important.
 
 mod events;
 mod messages;
@@ -69,13 +69,14 @@ pub struct WalkthroughStep {
     pub from: VirtualTime,
     /// The end time, which is extended to include the arrival of messages in flight.
     pub to: VirtualTime,
-    /// A description of the step. Unless it is a scenario's caption, it has at most [`MAX_SENTENCE_WORDS`] words.
+    /// A description of the step. Unless it is a scenario's caption, it has at most [`MAX_SENTENCE_WORDS`]
+    /// words.
     pub sentence: Vec<Span>,
     /// The operations involved.
     pub operations: Vec<OperationId>,
     /// The nodes involved, such as the new leader or the nodes that crashed.
     pub nodes: Vec<NodeId>,
-    /// The nodes that have voted for the first of `nodes` by the end of the step.
+    /// In an election step, the nodes that have voted for the candidate by the end of the step.
     pub votes: Vec<NodeId>,
     /// The step's messages, as indices into [`Walkthrough::drawn`].
     pub messages: Vec<usize>,
@@ -105,19 +106,19 @@ pub(crate) fn build_walkthrough(input: &ReportInput<'_>, headline: &[Span], styl
     if input.events.is_empty() || input.nodes.is_empty() {
         return Walkthrough::default();
     }
-    let index = |until: VirtualTime| {
+    let index_until = |until: VirtualTime| {
         let covered = covered_operations(input, until);
         let phrases = Phrases::new(input.history, input.nodes, &covered, style);
         let trace = TraceIndex::new(input.history, input.events, input.nodes.len(), covered, until);
         let visible = select_messages(&trace, &phrases, &[]);
         (phrases, trace, visible)
     };
-    let (mut phrases, mut trace, mut visible) = index(end_time(input));
+    let (mut phrases, mut trace, mut visible) = index_until(end_time(input));
     let reversal = reversal::find_reversal(input, trace.until);
     let drafts = selection::select_steps(input, &trace, &visible, reversal.as_ref());
     if let Some(reversal) = reversal {
         // Indexing up to a later time only appends leaders and faults, so the drafts' indices remain valid.
-        (phrases, trace, visible) = index(reversal.at);
+        (phrases, trace, visible) = index_until(reversal.at);
     }
     let orders = orders::candidate_orders(input, &phrases);
     let narrator =
@@ -181,8 +182,8 @@ impl Narrator<'_> {
         steps
     }
 
-    /// Returns the end time of a step: the last arrival or loss of a message sent by `draft.at`, provided
-    /// that it is before `next`.
+    /// Returns the end time of a step: `draft.at`, extended to the last arrival or loss, before `next`, of a
+    /// message that is in flight at that time.
     fn step_end(&self, draft: &DraftStep, next: VirtualTime) -> VirtualTime {
         let in_flight =
             self.visible.iter().filter(|message| message.sent <= draft.at && message.ended < next);

@@ -28,7 +28,7 @@ const VERDICT: &str = "verdict";
 pub struct NamedStep {
     /// The name of an event, such as `B returns 5`, or `start` or `verdict`.
     pub event: String,
-    /// The earliest time of the event. It also cannot precede the event of the previous step.
+    /// The earliest time at which the event may occur. The event must also follow that of the previous step.
     pub from: VirtualTime,
     /// The text to show.
     pub caption: String,
@@ -59,11 +59,12 @@ impl fmt::Display for MissingEvent {
 
 impl std::error::Error for MissingEvent {}
 
-/// Builds a walkthrough with one step per element of `steps`, followed by the verdict unless that is the last element.
+/// Builds a walkthrough with one step per element of `steps`, followed by a step for the verdict unless the
+/// last element already is `verdict`.
 ///
 /// # Errors
-/// Fails if an event does not occur in the run, or only before that of the previous step. `start` can only be the first
-/// step, and `verdict` only the last.
+/// Fails if an event does not occur in the run, or occurs only before its step's `from` time or the previous
+/// step's event. `start` can only be the first step, and `verdict` only the last.
 pub fn named_walkthrough(
     input: &ReportInput<'_>,
     steps: &[NamedStep],
@@ -78,7 +79,7 @@ pub fn named_walkthrough(
     let until = if input.explanation.is_some() { last.max(end_time(input)) } else { last };
     let history = input.history;
     let mut covered = covered_operations(input, until);
-    covered.extend(events.iter().flatten().filter_map(|event| operation(event)));
+    covered.extend(events.iter().flatten().filter_map(|event| operation_of(event)));
     anachron_sorted::by_key(&mut covered, |&id| (history.record(id).call, id));
     covered.dedup();
     covered.truncate(MAX_OPERATIONS);
@@ -86,7 +87,7 @@ pub fn named_walkthrough(
     let phrases = Phrases::new(history, input.nodes, &covered, style);
     let trace = TraceIndex::new(history, input.events, input.nodes.len(), covered, until);
     let causes: Vec<Vec<usize>> =
-        events.iter().map(|event| event.map(|event| causes(&trace, event)).unwrap_or_default()).collect();
+        events.iter().map(|event| event.map(|event| causing_messages(&trace, event)).unwrap_or_default()).collect();
     let mut extra = causes.concat();
     extra.extend(events.iter().flatten().flat_map(|event| pending_writes(&trace, event.time)));
     let visible = select_messages(&trace, &phrases, &extra);
@@ -105,7 +106,7 @@ pub fn named_walkthrough(
         let at = event.map_or(VirtualTime::ZERO, |event| event.time);
         let kind = event.map_or(StepKind::Start, |event| step_kind(input, &trace, event));
         let mut step = narrator.step(&DraftStep::essential(at, kind), from, at, caption(named));
-        step.operations = event.and_then(operation).into_iter().collect();
+        step.operations = event.and_then(operation_of).into_iter().collect();
         step.messages = step_messages(&trace, &visible, causes, &step);
         all.push(step);
         from = at;
@@ -143,7 +144,7 @@ fn find_events<'a>(
     Ok(found)
 }
 
-fn operation(event: &Event) -> Option<OperationId> {
+fn operation_of(event: &Event) -> Option<OperationId> {
     match event.what {
         EventKind::Call { id, .. } | EventKind::Return { id, .. } => Some(id),
         _ => None,
@@ -164,7 +165,7 @@ fn step_kind(input: &ReportInput<'_>, trace: &TraceIndex<'_>, event: &Event) -> 
 }
 
 /// Returns the messages that led to an event, as indices into [`Messages::all`].
-fn causes(trace: &TraceIndex<'_>, event: &Event) -> Vec<usize> {
+fn causing_messages(trace: &TraceIndex<'_>, event: &Event) -> Vec<usize> {
     let all = &trace.messages.all;
     let with_causes = |index: usize| {
         let message = &all[index];
@@ -226,7 +227,8 @@ fn step_messages(
 ) -> Vec<usize> {
     let all = &trace.messages.all;
     let mut operations = step.operations.clone();
-    // Operations that start and end at the same times as the step's own would otherwise appear in no step.
+    // Operations that start and end at the same times as the step's operation would otherwise appear in no
+    // step.
     let interval = |id: OperationId| (trace.history.record(id).call, trace.history.record(id).end);
     let is_simultaneous =
         |&&id: &&OperationId| step.operations.iter().any(|&own| interval(own) == interval(id));
@@ -236,8 +238,8 @@ fn step_messages(
     }
     let is_shown = |(index, message): &(usize, &VisibleMessage)| {
         let source = trace.messages.index_of(message.drawn.message);
-        let is_pending_write = message.ended > step.to && source.is_some_and(|at| all[at].carries_data());
-        let is_related = source.is_some_and(|at| causes.contains(&at))
+        let is_pending_write = message.ended > step.to && source.is_some_and(|position| all[position].carries_data());
+        let is_related = source.is_some_and(|position| causes.contains(&position))
             || step.messages.contains(index)
             || message.operations.iter().any(|id| operations.contains(id));
         message.sent < step.to

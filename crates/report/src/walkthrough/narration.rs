@@ -45,7 +45,8 @@ fn first_that_fits(alternatives: impl IntoIterator<Item = String>) -> String {
 
 impl Narrator<'_> {
     pub(super) fn narrate(&self, draft: &DraftStep, to: VirtualTime) -> Vec<Span> {
-        // A sentence describes the time that is printed next to it, unless it says "soon".
+        // A sentence describes the state at `at`, the time that is printed next to it. Only a clause with
+        // "soon" looks ahead to `to`.
         let at = draft.at;
         let sentence = match &draft.kind {
             StepKind::Start => self.start(),
@@ -119,7 +120,7 @@ impl Narrator<'_> {
                     role => format!("{name} is the {role} among {node_count}"),
                 })
             }
-            // Say this only if the first leader is elected later.
+            // Mention the lack of a leader only if the run goes on to elect one.
             _ if trace.leaders.first().is_some_and(|leader| !trace.votes(leader).is_empty()) => {
                 with_initial(format!("{} have no leader yet", capitalize(&node_count)))
             }
@@ -280,7 +281,7 @@ impl Narrator<'_> {
 
     fn violation_conclusion(&self) -> String {
         let rows = &self.orders.rows;
-        let invalid = rows.first().and_then(|order| order.steps.last());
+        let invalid_step = rows.first().and_then(|order| order.steps.last());
         let record = |step: &OrderStep| self.trace.history.record(step.operation);
         // Even with unknown outcomes, the order is unique if each operation precedes the next in real time.
         let is_sequential = |order: &CandidateOrder| {
@@ -291,7 +292,7 @@ impl Narrator<'_> {
         } else {
             self.orders.total
         };
-        match (total, self.orders.write_order_count, invalid) {
+        match (total, self.orders.write_order_count, invalid_step) {
             (Some(1), _, Some(step)) if rows[0].steps.len() == 1 => {
                 format!(
                     "{}'s result is invalid in any order: not linearizable.",

@@ -1,5 +1,5 @@
-//! Protocol state for a node's card in the walkthrough, other than values and log: tokens, votes, leases and
-//! unsynced entries.
+//! Describes the protocol state that the walkthrough shows for a node besides its values and log, such as
+//! tokens, votes, leases and unsynced entries.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use anachron_vocabulary::{Key, NodeId, VirtualDuration, VirtualTime};
 
 use crate::number::count;
 
-/// The duration from which a sync is worth showing.
+/// A sync that takes at least this long is shown as slow.
 const SLOW_SYNC: VirtualDuration = VirtualDuration::millis(10);
 
 /// The number of events that are searched for the end of a sync. A node that never syncs would otherwise take
@@ -79,7 +79,8 @@ pub(super) fn lease(state: &State, keys: &[Key]) -> Option<VirtualTime> {
     })
 }
 
-/// Returns whether `node` takes long to sync the record that it appends in the first of `events`.
+/// Returns whether `node` takes at least [`SLOW_SYNC`] to complete its next sync. The first of `events` must
+/// be the append that is waiting for that sync.
 pub(super) fn is_slow_sync(events: &[Event], node: NodeId) -> bool {
     let end = events.iter().take(MAX_LOOKAHEAD).find(|event| {
         matches!(event.what, EventKind::Synced { node: other, .. } | EventKind::Booted { node: other, .. } if other == node)

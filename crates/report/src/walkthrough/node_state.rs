@@ -20,7 +20,7 @@ const MAX_OBJECTS: usize = 3;
 /// The label of a log entry that no client requested.
 pub(super) const NO_REQUEST: &str = "·";
 
-/// The fact that a node shows during a slow sync.
+/// The text that is added to a node's facts during a slow sync.
 const WAITING_FOR_DISK: &str = "waiting for disk";
 
 /// A snapshot of a node, valid until the next one.
@@ -91,7 +91,7 @@ pub fn node_snapshots(
     let is_worker = |event: &Event| matches!(event.what, EventKind::Role { role: "worker", .. });
     let serves_workers = input.events.iter().any(is_worker);
     let until = walkthrough.all.last().map_or(VirtualTime::ZERO, |step| step.to);
-    let builder = Builder {
+    let builder = SnapshotBuilder {
         until,
         shows_votes: has_contested_votes(input.events, until),
         input,
@@ -104,7 +104,7 @@ pub fn node_snapshots(
     (0..input.nodes.len()).map(|node| builder.snapshots(NodeId::from_index(node))).collect()
 }
 
-struct Builder<'a> {
+struct SnapshotBuilder<'a> {
     until: VirtualTime,
     shows_votes: bool,
     input: &'a ReportInput<'a>,
@@ -117,7 +117,7 @@ struct Builder<'a> {
     worker_messages: Option<Messages<'a>>,
 }
 
-impl Builder<'_> {
+impl SnapshotBuilder<'_> {
     fn snapshots(&self, node: NodeId) -> Vec<NodeSnapshot> {
         let mut snapshots = Vec::<NodeSnapshot>::new();
         let (mut state, mut status, mut disk) = (State::default(), Status::default(), Disk::default());
@@ -190,7 +190,8 @@ impl Builder<'_> {
         messages.all[messages.index_of(message)?].sender()
     }
 
-    /// Copies a node's published state to a snapshot. `grantee` is the worker whose request last changed a grant.
+    /// Copies a node's published state to a snapshot. `grantee` is the worker whose request last changed a
+    /// grant.
     fn fill_snapshot(&self, state: &State, role: &str, grantee: Option<NodeId>, snapshot: &mut NodeSnapshot) {
         let Self { input, phrases, keys, .. } = self;
         // Lock servers identify workers by IDs that are not the history's client IDs.
@@ -255,7 +256,7 @@ fn lease_label(record: &[Value]) -> Option<String> {
     }
 }
 
-/// Adds a snapshot unless it shows nothing new. It replaces an earlier one of the same instant.
+/// Adds a snapshot unless it shows nothing new. It replaces an earlier snapshot with the same time.
 fn push_if_changed(snapshots: &mut Vec<NodeSnapshot>, mut next: NodeSnapshot) {
     let at = next.state.at;
     snapshots.pop_if(|last| last.state.at == at);
@@ -316,7 +317,8 @@ impl Phrases<'_> {
             return format!("txn {}", self.client(record.client));
         }
         let operation = match command {
-            // The arguments of an internal request, such as a worker's claim of a lease, mean nothing to a reader.
+            // The arguments of an internal request, such as a worker's claim of a lease, mean nothing to
+            // the user.
             Some(Command::Request(request)) if !requests.contains_key(&request.id) => {
                 return request.operation.name().to_owned();
             }

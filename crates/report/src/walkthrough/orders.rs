@@ -34,7 +34,7 @@ pub struct CandidateOrders {
     pub rows: Vec<CandidateOrder>,
     /// The number of orders that are consistent with real time, if known.
     pub(super) total: Option<usize>,
-    /// The number of distinct orders of the writes among them.
+    /// The number of distinct sequences of writes in those orders, if known.
     pub(super) write_order_count: Option<usize>,
 }
 
@@ -65,7 +65,7 @@ pub struct OrderStep {
 struct Entry {
     id: OperationId,
     call: Timestamp,
-    /// `None` if the outcome is unknown, so that the operation need not take effect.
+    /// The return time. `None` if the outcome is unknown, in which case the operation need not take effect.
     returned: Option<Timestamp>,
     operation: Operation,
     reply: Option<Reply>,
@@ -86,7 +86,7 @@ pub(super) fn candidate_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -
     }
 }
 
-/// Returns the linearization of each object, unless it is empty or too long.
+/// Returns the linearization of each object, skipping those that are empty or too long.
 fn valid_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -> CandidateOrders {
     let linearized = input.judgement.parts.iter().filter_map(|subhistory| {
         let Verdict::Linearizable(order) = &subhistory.verdict else { return None };
@@ -102,7 +102,7 @@ fn valid_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -> CandidateOrde
         let steps = order.iter().map(|&id| {
             let entry = make_entry(input, id, OperationForm::AsItWas);
             state = object.step(&state, &entry.operation, entry.reply.as_ref())?;
-            Some(phrases.step(id, key, &state))
+            Some(phrases.order_step(id, key, &state))
         });
         Some(CandidateOrder { steps: steps.collect::<Option<_>>()?, breaks: false, fits: Vec::new() })
     });
@@ -133,11 +133,11 @@ fn collect_entries(input: &ReportInput<'_>, key: Key, counterexample: &Counterex
     let history = input.history;
     let last_return =
         counterexample.operations.iter().filter_map(|member| history.record(member.id).returned()).max();
-    let is_called = |record: &Record| last_return.is_some_and(|last_return| record.call <= last_return);
+    let was_called_in_time = |record: &Record| last_return.is_some_and(|last_return| record.call <= last_return);
     let has_returned = |record: &Record| record.returned().is_some_and(|end| Some(end) <= last_return);
     let relevant = history
         .iter()
-        .filter(|(_, record)| record.key == key && record.outcome != Outcome::Failed && is_called(record));
+        .filter(|(_, record)| record.key == key && record.outcome != Outcome::Failed && was_called_in_time(record));
     relevant
         .map(|(id, record)| {
             make_entry(
@@ -150,7 +150,7 @@ fn collect_entries(input: &ReportInput<'_>, key: Key, counterexample: &Counterex
 }
 
 /// Returns the orders of a counterexample, each up to its first invalid operation, or `None` if there are too
-/// many.
+/// many operations or orders to show.
 fn invalid_orders(
     input: &ReportInput<'_>,
     phrases: &Phrases<'_>,
@@ -276,13 +276,13 @@ impl Search<'_> {
         let valid_after = states.enumerate().filter(|(_, state)| self.step(state, invalid).is_some());
         let valid_after = valid_after.map(|(index, _)| index).collect();
         let steps = placed.iter().map(|(entry, state)| (entry.id, state)).chain([(invalid.id, state)]);
-        let steps = steps.map(|(id, state)| self.phrases.step(id, self.key, state)).collect();
+        let steps = steps.map(|(id, state)| self.phrases.order_step(id, self.key, state)).collect();
         self.rows.push(CandidateOrder { steps, breaks: true, fits: valid_after });
     }
 }
 
 impl Phrases<'_> {
-    fn step(&self, operation: OperationId, key: Key, state: &ObjectState) -> OrderStep {
+    fn order_step(&self, operation: OperationId, key: Key, state: &ObjectState) -> OrderStep {
         OrderStep { operation, text: self.operation(operation, ""), state: self.state(key, state) }
     }
 

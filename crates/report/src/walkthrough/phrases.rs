@@ -30,6 +30,7 @@ impl<'a> Phrases<'a> {
         Self { history, nodes, style, multiple_keys }
     }
 
+    /// Escapes untrusted text and truncates it to [`MAX_VALUE_WIDTH`] columns.
     pub(super) fn shorten(&self, text: &str) -> String {
         truncate(&escape(text, self.style), MAX_VALUE_WIDTH, self.style)
     }

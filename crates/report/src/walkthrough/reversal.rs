@@ -1,4 +1,4 @@
-//! Shows reads of one client that go back in time, such as 1, 5 and 1 again.
+//! Finds and describes non-monotonic reads by one client, such as reads that return 1, then 5, then 1 again.
 //!
 //! A minimal counterexample ends at the first anomalous result, so it often leaves these reads out.
 
@@ -9,12 +9,12 @@ use crate::contradiction::{Tone, operation_value};
 use crate::trace_index::virtual_time;
 use crate::{ReportInput, Span};
 
-/// Reads of one client, the last of which returns an older value than an earlier one did.
+/// A sequence of reads by one client, in which the last read returns an older value than an earlier read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Reversal {
     /// Two reads, or three if the first returned the same value as the last.
     pub(super) reads: Vec<OperationId>,
-    /// The return of the last read.
+    /// The time at which the last read returned.
     pub(super) at: VirtualTime,
 }
 

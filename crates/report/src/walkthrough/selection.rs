@@ -45,7 +45,7 @@ pub(super) enum StepKind {
     Restart(Vec<NodeId>),
     /// The anomalous result.
     Anomaly,
-    /// Reads of one client that go back in time after the anomaly.
+    /// Non-monotonic reads by one client, the last of which returns after the anomaly.
     Reversal(Vec<OperationId>),
     /// Any other event that a scenario names.
     Event,
@@ -99,7 +99,7 @@ impl StepKind {
 #[derive(Clone, Debug)]
 pub(super) struct DraftStep {
     pub(super) at: VirtualTime,
-    /// The earliest call of its operations.
+    /// The earliest call time of the step's operations.
     first_call: Option<VirtualTime>,
     pub(super) kind: StepKind,
     /// The step's importance. Steps with the lowest weight are dropped first.
@@ -186,7 +186,8 @@ pub(super) fn select_steps(
     steps
 }
 
-/// Merges adjacent steps for which `should_merge` returns true.
+/// Merges adjacent steps for which `should_merge` returns true, if they are of the same kind and the result
+/// has at most [`MAX_STEP_OPERATIONS`] operations.
 fn merge_adjacent(steps: &mut Vec<DraftStep>, should_merge: impl Fn(&DraftStep, &DraftStep) -> bool) {
     let mut merged: Vec<DraftStep> = Vec::with_capacity(steps.len());
     for step in steps.drain(..) {
@@ -218,8 +219,8 @@ fn merge_adjacent(steps: &mut Vec<DraftStep>, should_merge: impl Fn(&DraftStep, 
     *steps = merged;
 }
 
-/// Moves the nodes of a dropped restart step to the next one, which would otherwise imply that they are still
-/// down.
+/// Moves the nodes of a dropped restart step to the next restart step. Otherwise the walkthrough would imply
+/// that they are still down.
 fn defer_restarts(trace: &TraceIndex<'_>, steps: &mut [DraftStep], nodes: &[NodeId]) {
     let next = steps.iter_mut().find_map(|step| match &mut step.kind {
         StepKind::Restart(more) => Some((step.at, more)),
@@ -231,8 +232,8 @@ fn defer_restarts(trace: &TraceIndex<'_>, steps: &mut [DraftStep], nodes: &[Node
     more.splice(0..0, missing);
 }
 
-/// Removes the nodes of a dropped crash step from their next restart step, which would make no sense without
-/// it.
+/// Removes the nodes of a dropped crash step from their next restart step, because a restart makes no sense
+/// without the crash.
 fn drop_restarts(steps: &mut Vec<DraftStep>, index: usize, crashed: &[NodeId]) {
     let restart = steps[index..].iter_mut().find_map(|step| match &mut step.kind {
         StepKind::Restart(nodes) if nodes.iter().any(|node| crashed.contains(node)) => Some(nodes),
@@ -326,7 +327,8 @@ fn candidates(input: &ReportInput<'_>, trace: &TraceIndex<'_>) -> Vec<DraftStep>
             requests.push(DraftStep::new(received_at, 6, StepKind::Request { id: *id, node }));
         }
     }
-    // If a minor fault is active when a response is lost, the step for the lost response covers it.
+    // Drop the step of a minor fault (one that takes down no node or link) if a response is lost while the
+    // fault is active. The step for the lost response already shows its effect.
     let loss_times: Vec<VirtualTime> = steps
         .iter()
         .filter(|step| matches!(step.kind, StepKind::LostResponse { .. }))
@@ -349,15 +351,15 @@ fn election_steps(trace: &TraceIndex<'_>, first_call: VirtualTime) -> Vec<DraftS
     let mut previous = None;
     for (index, leader) in trace.leaders.iter().enumerate() {
         let is_elected = !trace.votes(leader).is_empty();
-        let is_early = leader.at < first_call;
-        if !is_early || is_elected {
+        let precedes_first_call = leader.at < first_call;
+        if !precedes_first_call || is_elected {
             let weight = if previous == Some(leader.node) { 4 } else { 8 };
             // A leader that is missing an acknowledged write is a common cause of violations.
             let misses_write =
                 trace.acknowledged(leader.at).iter().any(|&id| !trace.has_write(leader.node, id, leader.at));
             let weight = if misses_write {
                 ESSENTIAL
-            } else if is_early {
+            } else if precedes_first_call {
                 6
             } else {
                 weight

@@ -1,4 +1,4 @@
-//! Summarizes in one sentence what the nodes did in a violation.
+//! Summarizes in a sentence or two what the nodes did in a violation.
 //!
 //! ```text
 //! n1 had acknowledged X=10, but n2 never received it and returned X=5 to B.
@@ -17,7 +17,7 @@ use crate::{Contradiction, ReportInput};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Summary {
-    /// One sentence, or an empty string if the trace shows no cause.
+    /// The summary text, or an empty string if the trace shows no cause.
     pub sentence: String,
     /// The anomalous results, each with a note on what its node was missing: `never received X=10`.
     pub anomalies: Vec<(ResultSource, Option<String>)>,
@@ -61,7 +61,8 @@ impl Summarizer<'_> {
         self.names.client(self.input.history.record(id).client).into_owned()
     }
 
-    /// Names a node. A single letter could be mistaken for a client.
+    /// Returns a node's name, prefixed with `node` if it is a single character, which could be mistaken for a
+    /// client's name.
     fn node(&self, node: NodeId) -> String {
         let name = self.names.node(node);
         if name.chars().count() == 1 { format!("node {name}") } else { name.into_owned() }
@@ -182,7 +183,7 @@ impl Summarizer<'_> {
         }
     }
 
-    /// Describes two results whose nodes were each missing the other's value.
+    /// Describes two results from diverged nodes, each of which was missing the value that the other had.
     fn divergence(&self) -> Option<String> {
         let mut anomalies: [_; 2] = self.anomalies().try_into().ok()?;
         anomalies.sort_by_key(|(source, _)| source.operation);

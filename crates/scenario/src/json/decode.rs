@@ -64,7 +64,8 @@ impl DecodeError {
         Self { needs_found_suffix: true, ..Self::new(format!("expected {expected}")) }
     }
 
-    /// Sets the position, unless a nested value has already set it.
+    /// Sets the position to that of `node`, unless a nested value has already set it. Also appends
+    /// ", found …" to the message if it is still needed.
     fn at(mut self, node: &Node) -> Self {
         if self.offset.is_none() {
             self.offset = Some(node.start);

@@ -1,7 +1,7 @@
 //! JSON with source positions, so that an error found long after parsing can still name a line and a column.
 //!
-//! [`parse()`] builds a tree of [`Node`]s from JSON with comments and trailing commas, and rejects duplicate fields.
-//! [`decode()`] is a `serde::Deserializer` over that tree, so the format's types derive `Deserialize`.
+//! [`parse()`] builds a tree of [`Node`]s from JSON with comments and trailing commas, and rejects duplicate
+//! fields. [`decode()`] deserializes that tree with serde, so the format's types can derive `Deserialize`.
 
 mod comments;
 mod decode;

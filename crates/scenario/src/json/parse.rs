@@ -1,7 +1,7 @@
 //! Builds a tree with source positions from the values that `serde_json` parses.
 //!
-//! `serde_json` does not report where a value starts, but it reads an [`io::Read`] one byte at a time, with one byte of
-//! lookahead. The last byte that it has read therefore locates both values and syntax errors.
+//! `serde_json` does not report where a value starts, but it reads an [`io::Read`] one byte at a time, with
+//! one byte of lookahead. The last byte that it has read therefore locates both values and syntax errors.
 
 use std::cell::{Cell, RefCell};
 use std::{fmt, io};

@@ -1,9 +1,12 @@
 //! The sentence for the step that shows the anomaly.
 //!
 //! ```text
-//! B read 5 after 10 had been written.                    the explanation's headline, if it is short enough
-//! But the history implies that milk was not in cart.     a state that the checker inferred, which the nodes may not show
+//! B read 5 after 10 had been written.
+//! But the history implies that milk was not in cart.
 //! ```
+//!
+//! The first example is the explanation's headline, which is used if it is short enough. The second describes
+//! a state that the checker inferred, which may differ from what the nodes store.
 
 use anachron_checker::explain::{AnomalyKind, Fact};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
@@ -40,9 +43,9 @@ impl Narrator<'_> {
         let kind = input.explanation.map(|explanation| explanation.kind);
         let inferred = match kind {
             _ if subject.is_none_or(is_transaction) => None,
-            Some(AnomalyKind::FlipFlop) => subject.and_then(|id| self.reverted(id)),
+            Some(AnomalyKind::FlipFlop) => subject.and_then(|id| self.reverted_value(id)),
             Some(AnomalyKind::FalseRefusal | AnomalyKind::DoubleWinner) => {
-                subject.and_then(|id| self.compare_and_set(id)).or_else(|| inferred_state(&headline))
+                subject.and_then(|id| self.anomalous_compare_and_set(id)).or_else(|| inferred_state(&headline))
             }
             Some(AnomalyKind::ImpossibleValue) => self.counter_too_high(subject),
             _ => inferred_state(&headline),
@@ -75,8 +78,8 @@ impl Narrator<'_> {
         })]
     }
 
-    /// Describes a value that came back after it was overwritten.
-    fn reverted(&self, id: OperationId) -> Option<Vec<Span>> {
+    /// Describes a value that reappeared after it had been overwritten.
+    fn reverted_value(&self, id: OperationId) -> Option<Vec<Span>> {
         let input = self.input;
         let (value, middle) = facts(input).find_map(|(_, fact)| match fact {
             Fact::BackAndForth { value, middle, .. } => Some((value, middle)),
@@ -92,7 +95,7 @@ impl Narrator<'_> {
     }
 
     /// Describes a compare-and-set that failed or succeeded when it should not have.
-    fn compare_and_set(&self, id: OperationId) -> Option<Vec<Span>> {
+    fn anomalous_compare_and_set(&self, id: OperationId) -> Option<Vec<Span>> {
         let record = self.trace.history.record(id);
         let Operation::CompareAndSet { expected, .. } = &record.operation else { return None };
         let client = self.phrases.client(record.client);
@@ -143,9 +146,9 @@ impl Narrator<'_> {
                 && record.key == read.key
                 && self.trace.written(*id) == Some(result)
         })?;
-        let follows_write = read.operation == Operation::Read && history.record(id).call <= read.call;
+        let is_read_after_write = read.operation == Operation::Read && history.record(id).call <= read.call;
         let (client, writer) = (self.phrases.client(read.client), self.phrases.client(failed.client));
-        follows_write.then(|| {
+        is_read_after_write.then(|| {
             vec![
                 Span::plain(format!("{client} read ")),
                 Span { text: self.phrases.keyed_value(read.key, result), tone: Tone::Got },

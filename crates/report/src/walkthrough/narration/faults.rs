@@ -20,12 +20,13 @@ impl Narrator<'_> {
             let crash = self.crash(&crashed, at);
             // Mention a link fault that begins at the same time.
             let link_fault =
-                faults().filter(|fault| !fault.down_links.is_empty()).map(|fault| self.fault(fault)).next();
+                faults().filter(|fault| !fault.down_links.is_empty()).map(|fault| self.fault_clause(fault)).next();
             let both = link_fault.map(|more| format!("{}; {more}.", crash.trim_end_matches('.')));
             return first_that_fits([both.unwrap_or_default(), crash]);
         }
         // The scenario's labels may be shorter than the generated descriptions.
-        let (generated, labels) = (clauses(&|fault| self.fault(fault)), clauses(&|fault| self.label(fault)));
+        let generated = clauses(&|fault| self.fault_clause(fault));
+        let labels = clauses(&|fault| self.label(fault));
         let join = |items: &[String]| match items {
             [] => String::new(),
             items => format!("{}.", items.join(", and ")),
@@ -67,7 +68,8 @@ impl Narrator<'_> {
         format!("{subject} {verb}{leader_clause}.")
     }
 
-    /// Describes the end of a partition, whose links may still be down because of another fault.
+    /// Describes the end of a partition. If another fault keeps some of its links down, the sentence does not
+    /// claim that the nodes can reach each other.
     pub(super) fn heal(&self, index: usize, at: VirtualTime) -> String {
         let fault = &self.trace.faults[index];
         let still_down = self.trace.faults.iter().enumerate().any(|(other, other_fault)| {
@@ -98,7 +100,7 @@ impl Narrator<'_> {
     }
 
     /// Describes a fault other than a crash, as a clause.
-    fn fault(&self, fault: &FaultSpan<'_>) -> String {
+    fn fault_clause(&self, fault: &FaultSpan<'_>) -> String {
         if let Some(both) = self.partitioned_pair(fault) {
             return format!("{both} are partitioned from each other");
         }
@@ -109,8 +111,8 @@ impl Narrator<'_> {
         self.link_fault(fault).unwrap_or_else(|| self.label(fault))
     }
 
-    /// Describes a fault that takes down all links within a set of nodes, or from one set to another. Returns
-    /// `None` for any other pattern.
+    /// Describes a fault that takes down all links within a set of nodes, from one set to another, or
+    /// between two sets in both directions. Returns `None` for any other pattern.
     fn link_fault(&self, fault: &FaultSpan<'_>) -> Option<String> {
         let links: Vec<(NodeId, NodeId)> =
             fault.down_links.iter().copied().filter(|(from, to)| from != to).collect();

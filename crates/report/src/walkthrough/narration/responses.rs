@@ -75,7 +75,8 @@ impl Narrator<'_> {
         (first != served.node && requests().any(|(node, _)| node == served.node)).then_some(served.node)
     }
 
-    /// Returns ` from n2` for a read, or ` through n1 from n2` if n1 only forwarded the result.
+    /// Returns ` from n2` for a read, or ` through n1 from n2` if n1 only forwarded the result. Returns an
+    /// empty string for any other operation, or if the source is unknown.
     fn source_suffix(&self, id: OperationId) -> String {
         let is_read = self.trace.history.record(id).operation.is_read();
         let Some((node, _)) = self.trace.source(id).filter(|_| is_read) else { return String::new() };
@@ -136,7 +137,7 @@ impl Narrator<'_> {
         if record.outcome == Outcome::Ok(Reply::Answer(false)) {
             return basic;
         }
-        // This write may have overwritten a newer acknowledged write, which no node has any more.
+        // This write may have overwritten a concurrent acknowledged write, which no node has any more.
         let acknowledged = trace.acknowledged(virtual_time(record.returned().map_or(0, |end| end.0 - 1)));
         let overwritten = acknowledged
             .into_iter()
@@ -163,7 +164,8 @@ impl Narrator<'_> {
     }
 
     /// Returns a long and a short clause that say which nodes have a write when it is acknowledged:
-    /// `and only n1 has it`, or `and so far only n1 has it` if others receive it later.
+    /// `and only n1 has it`, or `and so far only n1 has it` if others receive it later. Either clause may
+    /// be empty.
     fn replication_clauses(&self, id: OperationId, at: VirtualTime, to: VirtualTime) -> [String; 2] {
         let trace = self.trace;
         let (at_return, at_end) = (trace.holders(id, at), trace.holders(id, to));
@@ -190,7 +192,7 @@ impl Narrator<'_> {
         // A follower may have the write in its log without having applied it.
         let is_logged = holders.iter().any(|&node| !trace.has_applied(node, id, at));
         let logged = if is_logged { " logged" } else { "" };
-        let all = trace.nodes().len();
+        let node_count = trace.nodes().len();
         let clause = match holders.as_slice() {
             [] if spreads_later
                 || !trace.has_state
@@ -200,7 +202,7 @@ impl Narrator<'_> {
                 String::new()
             }
             [] => "but no node stores it".to_owned(),
-            nodes if nodes.len() == all && all > 1 => {
+            nodes if nodes.len() == node_count && node_count > 1 => {
                 format!("and {}all nodes have{logged} it", if spreads_soon { "soon " } else { "" })
             }
             [only] if trace.status(*only, at).role == "resource" => String::new(),
