@@ -8,7 +8,7 @@ import { htmlEl } from "./dom";
 const MAX_LISTED = 8;
 
 export interface Surroundings {
-  /** The completed operations that overlap the counterexample's time span, writes first. */
+  /** The successful or failed operations that overlap the counterexample's time span, writes first. */
   concurrent: number[];
   /** The writes with an unknown outcome that were called before the counterexample ends, latest first. */
   unknown: number[];
@@ -16,7 +16,10 @@ export interface Surroundings {
 
 const cache = new WeakMap<View, Surroundings>();
 
-/** Returns the other operations on the counterexample's object that could have explained its results. */
+/**
+ * Returns the operations near the counterexample that access the same objects but are not part of it. Both
+ * lists are empty unless the view is a recorded history with a violation.
+ */
 export function surroundings(view: View): Surroundings {
   const cached = cache.get(view);
   if (cached !== undefined) return cached;

@@ -112,7 +112,7 @@ export interface MessageLog {
   received: (number | null)[];
   /** The reason for the drop, if the message was dropped. */
   loss: (string | null)[];
-  /** The indices of the messages that the sender had just read, with `null` for an omitted one. */
+  /** The indices of the messages that the sender had just received, with `null` for an omitted one. */
   causes: (number | null)[][];
   /** Whether the message leads to the counterexample. */
   relevant: boolean[];
@@ -193,7 +193,10 @@ export interface NodeDetails {
   unsynced: number[];
   /** Short descriptions of other state, most important first. */
   facts: string[];
-  /** The expiry in nanoseconds of the node's local clock, and that clock's drift in parts per million if it is known. */
+  /**
+   * The node's lease: its expiry time on the node's local clock, in nanoseconds, and that clock's drift in
+   * parts per million, if known.
+   */
   lease: { expiry: number; drift: number | null } | null;
 }
 
@@ -226,9 +229,9 @@ export interface Overview {
   bins: [number, number, number, number][];
   /** The duration of a bin. */
   width: number;
-  /** The intervals in which calls are omitted, in order of time. */
+  /** The intervals whose operations are omitted, in chronological order. */
   gaps: [number, number][];
-  /** The violations that have a window of operations around them. */
+  /** The violations for which the report includes the surrounding operations. */
   violations: { at: number; text: string }[];
 }
 
@@ -329,7 +332,9 @@ export interface ShrinkResult {
   /** The size before and after shrinking, such as `2 operations, 1 fault, 3 nodes, 2 clients`. */
   before: string;
   after: string;
+  /** The number of runs that were simulated. */
   runs: number;
+  /** Whether shrinking stopped early, so that a smaller run may exist. */
   cut_short: boolean;
 }
 

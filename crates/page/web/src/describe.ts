@@ -4,8 +4,8 @@ import { at, type View } from "./data";
 import { formatTime } from "./time";
 
 /**
- * Returns an operation's verb, followed by its key if the history has several. Returns an empty string for a
- * transaction, whose steps name their own keys.
+ * Returns an operation's verb, followed by its key if the history has several keys. Returns an empty string
+ * for a transaction, whose steps name their own keys.
  */
 export function operationName(view: View, index: number): string {
   const { verb } = at(view.labels, at(view.operations.label, index));

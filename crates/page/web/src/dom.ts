@@ -35,7 +35,7 @@ export function htmlEl<K extends keyof HTMLElementTagNameMap>(
 const measuringContext = document.createElement("canvas").getContext("2d");
 const widthCache = new Map<string, number>();
 
-/** Returns the width of a text in the report's font, in pixels. */
+/** Returns the width of `text` in the report's font, in pixels. */
 export function textWidth(text: string, size = 14, weight = 400): number {
   const key = `${weight} ${size} ${text}`;
   let width = widthCache.get(key);
@@ -55,8 +55,8 @@ export function clearWidthCache(): void {
 }
 
 /**
- * Truncates a text to `maxWidth` with an ellipsis. Returns an empty string if fewer than three characters
- * fit.
+ * Truncates `text` to `maxWidth` with an ellipsis. Returns an empty string if it must be truncated and fewer
+ * than three characters fit.
  */
 export function truncate(text: string, maxWidth: number, size = 14, weight = 400): string {
   if (textWidth(text, size, weight) <= maxWidth) return text;
@@ -105,7 +105,7 @@ export class LabelPlacer {
     );
   }
 
-  /** Reserves and returns the first free box. */
+  /** Reserves and returns the first of `boxes` that is free, if any. */
   place(boxes: Box[]): Box | undefined {
     const free = boxes.find((box) => this.isFree(box));
     if (free !== undefined) this.reserve(free);

@@ -28,7 +28,7 @@ function itemName(item: Json): string {
     : JSON.stringify(item, (key, value: Json) => (TIME_FIELDS.has(key) ? undefined : value));
 }
 
-/** Returns the names of a list's items, with a number appended to each duplicate. */
+/** Returns the names of a list's items, with ` #2`, ` #3` and so on appended to repeated names. */
 function uniqueNames(list: Json[]): string[] {
   const seen = new Map<string, number>();
   return list.map((item) => {
@@ -78,7 +78,7 @@ export function resolveNamedEdits(json: Json, namedEdits: NamedEdit[]): { edits:
         return part;
       }
       const list: Json[] = current;
-      // A numbered item exists only if the same link adds it.
+      // A number refers to an added item, which exists only if the same link adds it.
       const isAdded =
         typeof part === "number" && editedPaths.has(JSON.stringify(namedPath.slice(0, depth + 1)));
       let index = isAdded

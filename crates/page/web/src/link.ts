@@ -67,9 +67,9 @@ function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: s
   const [current, legacy] = [getParam("changes"), getParam("edits")];
   const encoded = current ?? legacy;
   if (encoded === undefined) return { edits: {}, warning: "" };
-  const unchanged = "Showing the original run.";
+  const fallbackNote = "Showing the original run.";
   if (report.source === null)
-    return { edits: {}, warning: `This link contains edits, but the report is read-only. ${unchanged}` };
+    return { edits: {}, warning: `This link contains edits, but the report is read-only. ${fallbackNote}` };
   const [json, decoded] = [sourceToJson(report.source), decodeJson(encoded)];
   // Links from version 0.1.0 use indices instead of names.
   const namedEdits = Array.isArray(decoded)
@@ -77,12 +77,12 @@ function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: s
     : typeof decoded === "object" && decoded !== null
       ? toNamedEdits(json, decoded as Edits)
       : undefined;
-  if (namedEdits === undefined) return { edits: {}, warning: `This link is truncated. ${unchanged}` };
+  if (namedEdits === undefined) return { edits: {}, warning: `This link is truncated. ${fallbackNote}` };
   const { edits, missing } = resolveNamedEdits(json, namedEdits);
   if (missing.length > 0)
     return {
       edits: {},
-      warning: `This link edits items that are not in this report (${missing.join(", ")}). ${unchanged}`,
+      warning: `This link edits items that are not in this report (${missing.join(", ")}). ${fallbackNote}`,
     };
   const engineVersion = getParam("engine");
   const versionDiffers = engineVersion !== undefined && engineVersion !== String(report.engine);

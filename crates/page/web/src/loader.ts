@@ -1,5 +1,5 @@
 // Decompresses and runs the report's script, which is embedded as base64-encoded gzip to halve its size. The
-// Content Security Policy allows both scripts by hash.
+// Content Security Policy allows both this loader and that script by hash.
 
 import { decodeBase64, gunzip } from "./decompress";
 

@@ -13,7 +13,10 @@ const MAX_FIELD_CHARS = 100;
  */
 const PROTOCOL_FIELD = /"(?:type|msg_id|in_reply_to)":(?:"[^"\\]*"|\d+),?/g;
 
-/** Renders the messages. At first, only those that lead to the counterexample are listed, if there is one. */
+/**
+ * Renders the message table. If there is a counterexample, it initially lists only the messages that lead to
+ * it.
+ */
 export function renderMessageLog(view: View, log: MessageLog): HTMLElement {
   const filter = htmlEl("input", {
     type: "search",
@@ -50,12 +53,12 @@ export function renderMessageLog(view: View, log: MessageLog): HTMLElement {
     update();
   });
   update();
-  const choice = htmlEl("label", {}, onlyRelevant, " Only those that lead to the counterexample");
+  const relevantToggle = htmlEl("label", {}, onlyRelevant, " Only those that lead to the counterexample");
   return htmlEl(
     "section",
     { class: "messages", "aria-label": "Messages" },
     htmlEl("h2", {}, "Messages"),
-    htmlEl("p", { class: "filters" }, filter, ...(onlyRelevant.checked ? [choice] : [])),
+    htmlEl("p", { class: "filters" }, filter, ...(onlyRelevant.checked ? [relevantToggle] : [])),
     status,
     htmlEl("table", {}, rows),
     more,

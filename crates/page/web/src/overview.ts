@@ -95,7 +95,9 @@ function histogram({ bins, width }: Overview, axis: Axis): SVGElement[] {
   ];
 }
 
-/** Returns a time range with the operations that were called nearest to `time`, within one window. */
+/**
+ * Returns a time range that covers the calls nearest to `time` and does not extend to another window's calls.
+ */
 export function rangeNear(view: View, { gaps }: Overview, time: number): [number, number] {
   const { call, end } = view.operations;
   const isInGap = (instant: number): boolean => gaps.some(([from, to]) => from <= instant && instant <= to);

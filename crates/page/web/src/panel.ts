@@ -18,8 +18,8 @@ function passFailIcon(passed: boolean): SVGSVGElement {
 }
 
 /**
- * Returns ✓ for a linearizable run, ✗ for a violation, ○ if some clients are missing an expected response, and
- * otherwise a question mark.
+ * Returns ✓ for a linearizable run, ✗ for a violation, and otherwise a question mark. If some clients are
+ * missing an expected response, returns ○ instead.
  */
 export function verdictIcon(view: View): Element {
   if (view.unanswered?.length) {
@@ -133,7 +133,10 @@ export function renderCause(view: View): HTMLElement | undefined {
   );
 }
 
-/** Renders a table of each node's state at the cursor and highlights the latest changes. */
+/**
+ * Renders a table of each node's state at the cursor and highlights the latest changes. Returns `undefined` if
+ * the report has no node state for that time.
+ */
 export function renderNodeState(view: View, cursor: number): HTMLElement | undefined {
   if (view.nodes.length === 0 || view.changes.length === 0) return undefined;
   if (view.traced !== undefined && (cursor < view.traced[0] || cursor > view.traced[1])) return undefined;
@@ -239,7 +242,7 @@ function callsAndReturns(view: View): TraceEvent[] {
   return events.sort((a, b) => a.at - b.at);
 }
 
-/** Renders up to `MAX_EVENT_ROWS` events around the cursor that match a filter. */
+/** Renders the events that match `filter`, limited to `MAX_EVENT_ROWS` rows around the cursor. */
 export function renderEventLog(view: View, filter: string, cursor: number | null): HTMLElement {
   const query = filter.trim().toLowerCase();
   const name = (where: number | null): string =>

@@ -128,12 +128,15 @@ export class ReportPage {
 
   /** Runs the pending variant that the URL fragment names, if there is one. */
   private runLinkedVariant(): void {
-    const [hash = ""] = this.ownsUrl ? location.hash.slice(1).split("&") : [];
-    const linked = this.report.pending?.find(({ name }) => encodeURIComponent(name) === hash);
+    const [encodedName = ""] = this.ownsUrl ? location.hash.slice(1).split("&") : [];
+    const linked = this.report.pending?.find(({ name }) => encodeURIComponent(name) === encodedName);
     if (linked !== undefined) void this.runPending(linked, location.hash);
   }
 
-  /** Runs a pending variant and opens it, in the state that the URL fragment `hash` describes if it is given. */
+  /**
+   * Runs a pending variant and opens it. If the URL fragment `hash` is given, restores the state it
+   * describes.
+   */
   private async runPending(variant: PendingVariant, hash?: string): Promise<void> {
     const { report, wasm, editor } = this;
     if (report.source?.kind !== "story" || wasm === undefined || editor === undefined) return;
@@ -195,7 +198,7 @@ export class ReportPage {
     this.toolbar.remove();
   }
 
-  /** Renders the banner that describes a derived run, or warns that a link does not match the report. */
+  /** Renders the banner that describes a derived run or shows a warning, such as for a mismatched link. */
   private renderBanner(): HTMLElement[] {
     const { warning } = this.state;
     if (this.derived === undefined)
@@ -220,7 +223,10 @@ export class ReportPage {
     return this.editor?.session.view(this.state.view) ?? at(this.report.views, this.state.view);
   }
 
-  /** Returns the sorted times at which something on the timeline starts or ends. */
+  /**
+   * Returns the sorted times of all calls, returns, fault injections, node state changes and arrivals of
+   * relevant messages.
+   */
   private eventTimes(): number[] {
     let sorted = this.eventTimesCache.get(this.view);
     if (sorted === undefined) {
@@ -421,8 +427,8 @@ export class ReportPage {
   }
 
   /**
-   * Schedules a redraw, deferring it while the pointer is down. Replacing the pressed element would lose the
-   * click.
+   * Schedules a redraw. Unless a drag is in progress, defers it while the pointer is down, because replacing
+   * the pressed element would lose the click.
    */
   private redrawUnlessPressed(): void {
     if (this.pointerDown && this.editor?.isDragging !== true) this.redrawDeferred = true;
@@ -636,7 +642,9 @@ export class ReportPage {
         : events.map((event) => event.text).join(". ");
   }
 
-  /** The return time of the anomalous operation, if it is visible. It is the default anchor for zooming. */
+  /**
+   * The return time of the anomalous operation, if it is visible. It anchors zooming if there is no cursor.
+   */
   private get anomalyTime(): number | undefined {
     const { numbered, tones, operations } = this.view;
     const anomalous = numbered.findLast((_, index) => tones[index] === "got");

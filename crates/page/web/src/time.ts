@@ -17,7 +17,7 @@ export function formatDuration(nanoseconds: number, precision = 3): string {
   return `${Number(value.toFixed(digits))} ${name}`;
 }
 
-/** Times from this number of nanoseconds onwards are shown in seconds. */
+/** The time, in nanoseconds, from which times are shown in seconds instead of milliseconds. */
 export const SECONDS_THRESHOLD = 1e10;
 
 /** Divides a time by `unit` and rounds it to `digits` decimals, or more if times `step` apart would look the same. */
@@ -52,7 +52,7 @@ export function formatGap(view: View, from: number, to: number): string {
   return `${steps} ${view.unit === "events" ? "event" : "unit"}${steps === 1 ? "" : "s"} later`;
 }
 
-/** An idle interval that is collapsed on the axis. */
+/** An interval that contains no labelled operation and is collapsed on the axis. */
 export interface AxisBreak {
   from: number;
   to: number;
@@ -142,9 +142,9 @@ export class Axis {
 const BREAK_WIDTH = 56;
 
 /**
- * Returns the breaks that make the shortest labelled operation at least `minLength` pixels long. The longest
- * idle intervals are collapsed first, and each keeps a margin on both sides. No break hides a time in
- * `protectedTimes`.
+ * Returns up to six breaks that make the shortest labelled operation at least `minLength` pixels long, if
+ * possible. The longest intervals without a labelled operation are collapsed first, and each keeps a margin on
+ * both sides. No break hides a time in `protectedTimes`.
  */
 export function computeBreaks(
   labelledSpans: [number, number][],

@@ -1,5 +1,5 @@
-// A client for the WebAssembly build of the simulator and checker. It runs in a worker so that long runs do
-// not block the UI. Requests and responses are JSON.
+// A client for the WebAssembly build of the simulator and checker. The module runs in a worker so that long
+// runs do not block the UI. Requests and responses are JSON.
 
 /** The bundled source of worker.ts, injected by build.mjs. */
 declare const WORKER: string;
@@ -48,7 +48,10 @@ export class WasmClient {
     };
   }
 
-  /** Queues a request, at the front if it is `urgent`. Resolves to `undefined` if the request is dropped. */
+  /**
+   * Queues a request, at the front if it is `urgent`. Resolves to `undefined` if the request is dropped or
+   * cancelled, and rejects with a `WasmError` if it fails or times out.
+   */
   async request<T>(
     tag: string,
     request: object,
@@ -111,7 +114,8 @@ export class WasmClient {
   }
 
   /**
-   * Starts a worker and waits until it is ready. It decompresses and compiles the module off the main thread.
+   * Starts a worker and waits until it is ready. Unless the compiled module is cached, the worker decompresses
+   * and compiles it, which keeps that work off the main thread.
    */
   private async startWorker(): Promise<Worker> {
     const module = this.module ?? (await this.load());

@@ -26,11 +26,11 @@ export function drawText(
   );
 }
 
-/** Returns the width of a text. It is measured at size 100 and scaled, so all sizes share one cache entry. */
+/** Returns the width of `text`. It is measured at size 100 and scaled, so all sizes share one cache entry. */
 export const measureText = (text: string, size: number, bold = true): number =>
   textWidth(text, 100, bold ? 500 : 400) * (size / 100);
 
-/** Truncates a text to `maxWidth`. */
+/** Truncates `text` to `maxWidth`. */
 export const truncateText = (text: string, maxWidth: number, size: number, bold = true): string =>
   truncate(text, (maxWidth * 100) / size, 100, bold ? 500 : 400);
 

@@ -1,4 +1,4 @@
-// What-if actions: scenario edits that inject a fault or a request at a step of the walkthrough.
+// What-if actions: scenario edits that inject a fault, heal a link or add a read at a walkthrough step.
 
 import { at } from "../data";
 import {
@@ -32,7 +32,9 @@ export interface WhatIfActions {
 const justAfter = (time: number): string => toDurationLiteral(time + 1000);
 
 /**
- * Returns the edits that add a read to a client at `when`. The read is a copy of the scenario's first read.
+ * Returns the edits that add a read to a client at `when`, after its operations that start by `time`. The
+ * read is a copy of the first one that the scenario lists. Returns `undefined` if there is no read to copy or
+ * the client has no list of operations.
  */
 function insertRead(clients: Json[], clientIndex: number, when: string, time: number): Edits | undefined {
   const operations = clients.flatMap((client) =>

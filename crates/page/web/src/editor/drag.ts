@@ -48,7 +48,7 @@ export class DragController {
       element?.hasAttribute(`data-${name}`) === true
         ? Number(element.getAttribute(`data-${name}`))
         : undefined;
-    const [operation, fault, end] = [getData("op"), getData("fault"), getData("end")];
+    const [operation, fault, faultEnd] = [getData("op"), getData("fault"), getData("end")];
     if (operation !== undefined)
       return session.source.operationHandle(
         view,
@@ -57,7 +57,7 @@ export class DragController {
         grabbedPart(element, event, this.host.timeline()?.vertical === true),
       );
     if (fault !== undefined) return session.source.faultHandle(view, fault, session.edits, "begin");
-    if (end !== undefined) return session.source.faultHandle(view, end, session.edits, "end");
+    if (faultEnd !== undefined) return session.source.faultHandle(view, faultEnd, session.edits, "end");
     return undefined;
   }
 
@@ -70,8 +70,8 @@ export class DragController {
   }
 
   /**
-   * Returns the pointer's position along the time axis in page coordinates. The timeline itself may shift
-   * when the text above it changes.
+   * Returns the pointer's position along the time axis in page coordinates. Coordinates relative to the
+   * timeline would be unstable, because the timeline may shift when the text above it changes.
    */
   private pointerPosition(event: PointerEvent): number {
     return this.host.timeline()?.vertical === true ? event.pageY : event.pageX;
@@ -137,7 +137,10 @@ export class DragController {
     this.host.freezeAxis(false);
   }
 
-  /** Returns the edits that move an element by `steps`, each at most 2% of the visible range. */
+  /**
+   * Returns the edits that move an element by `steps` steps, or `undefined` if it is not draggable. A step is
+   * about 2% of the visible range, rounded down to a power of ten.
+   */
   nudge(target: Element, steps: number): Edits | undefined {
     const axis = this.host.timeline()?.axis;
     const handle = this.findHandle(target);

@@ -34,7 +34,7 @@ export interface EditorHost {
   openDerivedRun?: ((run: DerivedRun) => void) | undefined;
 }
 
-/** Precedes the inline verdict strip, in which orange marks the times that cause a violation. */
+/** The text before the tip's verdict strip, in which orange marks the times that cause a violation. */
 const DRAG_HINT = " out of the orange interval: ";
 
 const button = (name: string, action: string, disabled = false): HTMLButtonElement => {
@@ -151,7 +151,7 @@ export class Editor {
     this.puzzle?.draw(timeline);
   }
 
-  /** Renders the Undo, Reset and Copy link buttons. */
+  /** Renders the Undo and Reset buttons and, unless the run is derived, the Copy link button. */
   renderToolbar(): HTMLElement[] {
     const buttons = [
       button("Undo", "undo", !this.session.canUndo),
@@ -311,7 +311,10 @@ export class Editor {
     return this.canQuiz && this.prediction?.view === this.view && this.prediction.quiz.isOpen;
   }
 
-  /** Renders the linearization puzzle, or the buttons that start it or a search, below the explanation. */
+  /**
+   * Renders the panel below the explanation: the linearization puzzle if it is active, and otherwise the
+   * button that starts it (if there is a counterexample) and the search panel.
+   */
   renderPanel(): HTMLElement[] {
     if (this.puzzle !== undefined) return [this.puzzle.renderPanel()];
     const search = this.search.render(this.view);
@@ -438,7 +441,9 @@ export class Editor {
     return action in actions;
   }
 
-  /** Resets the state that belongs to the previous variant. */
+  /**
+   * Resets the previous variant's state, and starts finding the faults that the new one's violation needs.
+   */
   onVariantChange(): void {
     this.puzzle = undefined;
     this.closeMenu();
@@ -468,8 +473,8 @@ export class Editor {
   }
 
   /**
-   * Opens a menu of faults to inject on a node. The fault starts at the cursor or a third of the way into the visible
-   * range.
+   * Opens a menu of faults to inject on a node. The fault starts at the cursor or, if there is no cursor, a
+   * third of the way into the visible range.
    */
   private openFaultMenu(node: number, event?: MouseEvent): void {
     const { session, host, view } = this;

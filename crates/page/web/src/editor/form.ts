@@ -1,4 +1,4 @@
-// The form for editing a scenario's times, options and seed.
+// The form for editing a scenario's times, options and seed, and the sweep over many seeds.
 
 import { at, type View } from "../data";
 import type { EditSession } from "./session";

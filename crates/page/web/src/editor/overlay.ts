@@ -1,4 +1,5 @@
-// Timeline overlays for edits: outlines of the original run, and the verdict strip of the dragged item.
+// Shows the effect of edits: outlines and values from the original run, and verdict strips, which show the
+// verdict for each time to which an operation or fault could be moved.
 
 import { at, type View } from "../data";
 import { verdictIntervals, type VerdictStrip } from "./session";
@@ -9,7 +10,7 @@ import { formatTime } from "../time";
 
 /** Maps each operation of an edited run to its original, matching by client, verb, key and occurrence. */
 export function matchOperations(view: View, original: View): Map<number, number> {
-  const indexByKey = (source: View): Map<string, number> => {
+  const indexBySignature = (source: View): Map<string, number> => {
     const counts = new Map<string, number>();
     const indices = new Map<string, number>();
     source.operations.client.forEach((client, index) => {
@@ -20,9 +21,9 @@ export function matchOperations(view: View, original: View): Map<number, number>
     });
     return indices;
   };
-  const old = indexByKey(original);
+  const old = indexBySignature(original);
   return new Map(
-    [...indexByKey(view)].flatMap(([name, index]) =>
+    [...indexBySignature(view)].flatMap(([name, index]) =>
       old.has(name) ? [[index, old.get(name) ?? 0] as [number, number]] : [],
     ),
   );

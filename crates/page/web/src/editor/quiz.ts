@@ -188,7 +188,7 @@ export class PredictionQuiz {
     if (best === undefined || handle === undefined) return undefined;
     const client = at(view.clients, at(operations.client, best));
     const description = `${label(best).verb} ${label(best).value}`.trimEnd();
-    // Add the time if another operation has the same label.
+    // Add the time if another operation of the same client has the same label.
     const lookalikes = operations.call.filter(
       (_, index) =>
         operations.client[index] === operations.client[best] &&

@@ -8,7 +8,10 @@ import { htmlEl } from "../dom";
 
 const SEARCH_TIMEOUT_MS = 60_000;
 
-/** The initial and maximum state budgets, which take about one second and several seconds to explore, respectively. */
+/**
+ * The initial and maximum numbers of states to explore. The initial budget takes about one second, and the
+ * maximum takes several.
+ */
 const [INITIAL_STATES, MAX_STATES] = [20_000, 1_300_000];
 
 interface SearchHost {

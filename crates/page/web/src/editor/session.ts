@@ -21,7 +21,7 @@ const STRIP_SAMPLES = 48;
 
 export class EditSession {
   edits: Edits = {};
-  /** The reason why the last edit could not be run, or an empty string. */
+  /** The error or warning to display, such as why the last edit could not be run, or an empty string. */
   error = "";
   /** During a drag, the edits including the uncommitted one. */
   previewEdits: Edits | undefined;
@@ -64,7 +64,9 @@ export class EditSession {
     return `${variant} ${JSON.stringify(this.edits)}`;
   }
 
-  /** Runs a variant with `edits` and returns only its verdict, or `undefined` if it is cancelled or invalid. */
+  /**
+   * Runs a variant with `edits` and returns a summary, or `undefined` if the request is cancelled or fails.
+   */
   async summarize(variant: number, edits: Edits, tag: string): Promise<RunSummary | undefined> {
     const request = {
       do: this.source.summaryCommand,
@@ -124,7 +126,7 @@ export class EditSession {
     this.redraw();
   }
 
-  /** Commits an edit and reruns every variant. */
+  /** Commits an edit and reruns every variant. Rolls the edit back if `variant` cannot be run with it. */
   async commit(variant: number, edits: Edits): Promise<void> {
     this.undoStack.push(this.edits);
     await this.setEdits(variant, { ...this.edits, ...edits });
@@ -199,7 +201,10 @@ export class EditSession {
     this.redraw();
   }
 
-  /** Reruns a variant without each fault in turn to find the faults that the violation requires. */
+  /**
+   * Reruns a variant without each fault in turn to find the faults that the violation requires, unless there
+   * are more than 12. Also checks that the embedded simulator reproduces the original run.
+   */
   async findRequiredFaults(variant: number): Promise<void> {
     void this.checkFingerprint(variant);
     const key = this.cacheKey(variant);
@@ -225,8 +230,8 @@ export class EditSession {
   }
 
   /**
-   * Samples the verdict with a handle at `count` times between `from` and `to`. The order is scattered so
-   * that a coarse result is available early.
+   * Moves a handle to `count` evenly spaced times between `from` and `to`, and returns the verdict at each.
+   * The times are tried in a scattered order so that a coarse result is available early.
    */
   async sampleVerdicts(
     variant: number,
@@ -261,7 +266,7 @@ export class EditSession {
   }
 }
 
-/** Merges adjacent samples with the same verdict into intervals. */
+/** Merges adjacent samples into intervals that alternate between having a violation and having none. */
 export function verdictIntervals(
   strip: VerdictStrip,
 ): { from: number; to: number; fails: boolean; description: string }[] {

@@ -172,8 +172,8 @@ export class ScenarioSource implements EditableSource {
   }
 
   /**
-   * Returns the `anachron run` options that apply the edits, or `undefined` if an operation was removed. A
-   * list with added or removed items is passed in full.
+   * Returns the `--set` options of `anachron run` that apply all edits except the seed, or `undefined` if an
+   * operation was removed. A list with added or removed items is passed in full.
    */
   toCliOptions(edits: Edits): string | undefined {
     if (removesOperations(edits)) return undefined;
@@ -270,7 +270,7 @@ export class ScenarioSource implements EditableSource {
     };
   }
 
-  /** Returns the duration of the edited scenario in nanoseconds. */
+  /** Returns the duration of the edited scenario in nanoseconds, or `Infinity` if it specifies none. */
   duration(edits: Edits): number {
     return parseDuration(this.valueAt("duration", edits)) ?? Infinity;
   }
@@ -460,7 +460,8 @@ export class HistorySource implements EditableSource {
   }
 
   /**
-   * Returns the source line of an operation. This relies on the parser preserving the order of the lines.
+   * Returns the index of an operation's source line, or `undefined` if lines and operations do not correspond
+   * one to one. This relies on the parser preserving the order of the lines.
    */
   private lineOf(view: View, index: number, edits: Edits): number | undefined {
     const remaining = this.lines.flatMap((_, line) => (edits[String(line)] === null ? [] : [line]));

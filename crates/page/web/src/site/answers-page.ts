@@ -1,4 +1,4 @@
-// The answers page, which regrades the answers in one link or in the links of an entire class.
+// The answers page, which regrades the user's saved answers, the answers in one link, or those of an entire class.
 
 import { WasmError, type WasmClient } from "../wasm-client";
 import { htmlEl } from "../dom";

@@ -24,8 +24,8 @@ import { saveAnswer, loadAnswers } from "./answer-store";
 class SupersededError extends Error {}
 
 /**
- * A correct answer that changes sooner than this is deleted from storage again, because the slider merely passed over
- * it.
+ * How long a correct answer must remain unchanged to stay saved. If it changes sooner, the slider probably just
+ * passed over it, so it is deleted from storage.
  */
 const MIN_DWELL_MS = 600;
 
@@ -56,7 +56,7 @@ export class ExerciseWidget {
   private generation = 0;
   /** The time at which the exercise was first solved. Cleared when the answer changes. */
   private solvedAt: number | undefined;
-  /** The operation that the slider moves, starting at 1, or 0 for none. */
+  /** The one-based index of the operation that the slider moves, or 0 for none. */
   private selected: number;
 
   private readonly badge = htmlEl("span", { class: "state" });
@@ -422,7 +422,8 @@ export class ExerciseWidget {
       if (button?.dataset.card !== undefined)
         this.moveCard(Number(button.dataset.card), Number(button.dataset.by));
     });
-    // A key press moves by one step, which is never enough to pass another operation of the same client.
+    // A key press moves the slider by one step, which is never enough to pass another operation of the same
+    // client. Keyboard input therefore jumps over such operations.
     let usingKeyboard = false;
     for (const type of ["keydown", "pointerdown"] as const)
       controls.addEventListener(type, () => (usingKeyboard = type === "keydown"));

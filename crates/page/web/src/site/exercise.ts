@@ -40,6 +40,7 @@ export interface MoveExercise extends HistoryExercise {
   kind: "move";
   /** If set, the only operation that can be moved. */
   only?: number;
+  /** If set, only this end of the operation can be moved. */
   edge?: "call" | "return";
   /** Whether the move must be as small as possible. */
   least?: boolean;
@@ -66,7 +67,10 @@ export interface CorrectionExercise extends HistoryExercise {
   choices: { of: number; says: string; sets: Partial<RecordedOperation> }[];
 }
 
-/** An adjustable setting, labelled `says`: a number, one of several sets of edits, or a subset of names. */
+/**
+ * An adjustable setting: a number, a choice between several sets of edits, or a subset of names. `says` is its
+ * label.
+ */
 export type SettingsField = { says: string } & (
   | { path: string; unit?: string; from: number; to: number; step?: number; start: number }
   | { options: { says: string; edits: Edits }[] }
@@ -139,7 +143,7 @@ export function initialAnswer(exercise: Exercise): string {
   }
 }
 
-/** Grades an answer. It may come from a link, so it is validated first. */
+/** Validates and grades an answer. Validation is needed because the answer may come from a link. */
 export async function gradeAnswer(exercise: Exercise, answer: string, send: SendRequest): Promise<Grade> {
   switch (exercise.kind) {
     case "move":
@@ -191,7 +195,7 @@ function historyRequest(exercise: HistoryExercise, operations: RecordedOperation
   };
 }
 
-async function checkHistory(
+async function gradeHistory(
   exercise: HistoryExercise,
   operations: RecordedOperation[],
   send: SendRequest,
@@ -257,7 +261,7 @@ async function gradeMove(exercise: MoveExercise, answer: string, send: SendReque
   );
   if (overlapping !== undefined)
     return incorrect(`${overlapping.client} can run only one operation at a time.`);
-  const grade = await checkHistory(exercise, operations, send);
+  const grade = await gradeHistory(exercise, operations, send);
   if (!grade.solved || move === undefined || exercise.least !== true) return grade;
   // The move is minimal only if a move that is 1 ms smaller fails.
   const original = at(exercise.operations, move.operation - 1);
@@ -268,7 +272,7 @@ async function gradeMove(exercise: MoveExercise, answer: string, send: SendReque
     call: stepBack(move.call, original.call),
     end: stepBack(move.end, original.return),
   };
-  const smallerGrade = await checkHistory(exercise, applyMove(exercise, smallerMove), send);
+  const smallerGrade = await gradeHistory(exercise, applyMove(exercise, smallerMove), send);
   return smallerGrade.solved
     ? { ...grade, solved: false, message: "That works, but a smaller change is enough.", isSuboptimal: true }
     : grade;
@@ -362,7 +366,7 @@ async function gradeValues(exercise: ValuesExercise, answer: string, send: SendR
     const operationsWithValue = operations.map((operation, position) =>
       position + 1 === target ? { ...operation, ret: value } : operation,
     );
-    const grade = await checkHistory(exercise, operationsWithValue, send);
+    const grade = await gradeHistory(exercise, operationsWithValue, send);
     const isChosen = chosen.includes(index + 1);
     if (isChosen && !grade.solved) return grade;
     if (!isChosen && grade.solved) missing++;
@@ -380,11 +384,11 @@ async function gradeCorrection(
   answer: string,
   send: SendRequest,
 ): Promise<Grade> {
-  if (answer === "0") return { ...(await checkHistory(exercise, exercise.operations, send)), solved: false };
+  if (answer === "0") return { ...(await gradeHistory(exercise, exercise.operations, send)), solved: false };
   const [position] = parsePositions(answer, exercise.choices.length) ?? [];
   if (position === undefined || answer !== String(position)) return INVALID_ANSWER;
   const choice = at(exercise.choices, position - 1);
-  return checkHistory(
+  return gradeHistory(
     exercise,
     exercise.operations.map((operation, index) =>
       index + 1 === choice.of ? { ...operation, ...choice.sets } : operation,

@@ -24,7 +24,7 @@ export function collapseFigure(figure: HTMLElement): void {
 
 /**
  * Labels each variant's tab with its title, and stores the selected title in `data-variant-title` for display
- * while the tabs are hidden. The run replaces its tabs whenever it is redrawn.
+ * while the tabs are hidden. This is repeated after every redraw, because a redraw replaces the tabs.
  */
 export function showVariantTitles(run: HTMLElement): void {
   new MutationObserver(() => {

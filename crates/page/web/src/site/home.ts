@@ -18,7 +18,8 @@ export async function initExample(hero: HTMLElement): Promise<void> {
   const { views, open } = await loadReport(data);
   const view = at(views, open);
   const read = view.numbered.at(-1) ?? -1;
-  // `moment` events number the steps from 1, so the read's zero-based index is the number of the step before it.
+  // The question is asked one step before the read. `moment` events number the steps from 1, so that step's
+  // number equals the zero-based index of the read's step.
   const questionStep = view.stage?.moments.findIndex(({ operations }) => operations.includes(read)) ?? -1;
   run.addEventListener("moment", (event) => {
     const { moment: step } = (event as CustomEvent<{ moment: number }>).detail;
@@ -100,7 +101,7 @@ class Question {
   }
 }
 
-/** Shows the number of solved exercises in each chapter. */
+/** Shows the number of solved exercises in each chapter and in total. */
 export function updateProgress(): void {
   const solved = loadAnswers();
   let total = 0;

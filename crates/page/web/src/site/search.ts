@@ -1,8 +1,9 @@
 // The search field of the scenario catalogue.
 
 /**
- * Reveals the field and shows only the scenarios that match every word in it. The query is stored in the URL,
- * so that it survives a visit to a scenario. Enter or the down arrow moves the focus to the first result.
+ * Reveals the search field and shows only the scenarios that match every word of the query. The query is stored
+ * in the URL, so that it is restored when the user navigates back from a scenario. Enter or the down arrow moves
+ * the focus to the first result.
  */
 export function initScenarioSearch(input: HTMLInputElement): void {
   const container = input.parentElement;
@@ -40,7 +41,10 @@ export function initScenarioSearch(input: HTMLInputElement): void {
 
 const splitWords = (text: string): string[] => text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
 
-/** Returns whether each query word starts a word of the card's text or keywords: "lock" does not match "clock". */
+/**
+ * Returns whether each query word is a prefix of some word in the card's text or keywords. For example, "lock"
+ * matches "locks" but not "clock".
+ */
 function isMatch(card: HTMLElement, query: string[]): boolean {
   const texts = [...card.querySelectorAll("a, p")].map((element) => element.textContent);
   const words = splitWords([...texts, card.dataset.words ?? ""].join(" "));

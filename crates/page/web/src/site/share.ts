@@ -1,4 +1,4 @@
-// Buttons below a run that copy a link to it, or an iframe that embeds it.
+// Buttons below a run that copy a link to the run, or the HTML code for embedding it.
 
 import { htmlEl } from "../dom";
 

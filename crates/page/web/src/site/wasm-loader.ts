@@ -30,7 +30,7 @@ function loadModule(url: string): Promise<string> {
 
 let client: WasmClient | undefined;
 
-/** Returns the page's client, or `undefined` if the page does not reference a WebAssembly module. */
+/** Returns the page's `WasmClient`, or `undefined` if the page does not reference a WebAssembly module. */
 export function sharedWasmClient(): WasmClient | undefined {
   const url = document.querySelector<HTMLMetaElement>('meta[name="engine"]')?.content;
   if (url !== undefined) client ??= new WasmClient(() => loadModule(url));

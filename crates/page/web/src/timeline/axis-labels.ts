@@ -7,7 +7,7 @@ import { formatDuration, formatTime, roundToUnit, SECONDS_THRESHOLD, type Axis }
 /** The right edge of the time labels in a vertical timeline. */
 const VERTICAL_LABEL_X = 24;
 
-/** Draws the labels of an axis. `edge` is the y coordinate of a horizontal axis. */
+/** Draws the ticks, labels and break marks of an axis. `edge` is the y coordinate of a horizontal axis. */
 export function drawAxisLabels(
   view: View,
   axis: Axis,

@@ -52,7 +52,10 @@ export const [MIN_LABELLED_HEIGHT, MIN_UNLABELLED_LENGTH, MIN_LENGTH] = [20, 12,
 /** The minimum height of a box that contains its label. */
 export const MIN_HEIGHT_FOR_INNER_LABEL = 14;
 
-/** A run with at most this many operations counts as small: it is drawn in more detail, and no axis break hides one. */
+/**
+ * A run with at most this many operations counts as small: it is drawn in more detail, and axis breaks hide none
+ * of its operations.
+ */
 export const SMALL_RUN_LIMIT = 30;
 /** The minimum column widths in a vertical timeline. */
 export const [CLIENT_COLUMN_WIDTH, NODE_COLUMN_WIDTH] = [36, 42];

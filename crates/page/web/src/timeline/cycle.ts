@@ -41,7 +41,7 @@ const selectedEdges = new WeakMap<View, number>();
 const toAxisCoordinates = ({ x, y, width, height }: Box, vertical: boolean): Box =>
   vertical ? { x: y, y: x, width: height, height: width } : { x, y, width, height };
 
-/** Returns an edge's position, between 0 and 1, among all edges that join the same two transactions. */
+/** Returns a fraction between 0 and 1 that spaces out the edges that join the same two transactions. */
 function parallelOffset(edges: Dependency[], index: number): number {
   const { earlier, later } = at(edges, index);
   const parallel = edges.flatMap((other, otherIndex) =>

@@ -4,7 +4,10 @@ import { at, type View } from "../data";
 import type { Lane } from "./lanes";
 import type { Axis } from "../time";
 
-/** Returns the SVG path of a histogram of the clients' call times, and the number of operations in it. */
+/**
+ * Returns the SVG path of a histogram of the call times of the visible operations of `clients`, and their
+ * count.
+ */
 export function densityHistogram(
   view: View,
   axis: Axis,
@@ -35,7 +38,8 @@ export function densityHistogram(
 }
 
 /**
- * Returns one SVG path per client that covers the intervals in which any of the operations was in progress.
+ * Returns one SVG path per client lane. Each path covers the intervals in which at least one of that client's
+ * `operations` was in progress.
  */
 export function busyIntervalPaths(
   view: View,

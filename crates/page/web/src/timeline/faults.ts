@@ -30,8 +30,8 @@ export function layOutFaultMarkers(
   const nodeMarkers = faults.flatMap((fault, index) => {
     const lane =
       fault.nodes.length === 1 && fault.side.length === 0 ? lanes.nodes.get(at(fault.nodes, 0)) : undefined;
-    // Pin an earlier fault to the edge if the violation requires it. Its effect, such as clock skew, may
-    // persist.
+    // If the violation requires a fault that started before the visible range, pin its marker to the start of
+    // the axis, because its effect, such as clock skew, may persist.
     const from = required.get(index) === true ? Math.max(fault.from, axis.from) : fault.from;
     return lane === undefined || !axis.overlaps(from, from)
       ? []
@@ -42,7 +42,8 @@ export function layOutFaultMarkers(
 
 /**
  * Draws the marker at the start of a fault. It is hollow if the violation does not require the fault, and a
- * triangle if the fault started before the visible range.
+ * triangle if the fault started before the visible range. An `index` past the end of `view.faults` refers to a
+ * disabled fault, which is drawn as an outline.
  */
 export function drawFaultMarker(
   view: View,

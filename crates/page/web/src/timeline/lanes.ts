@@ -32,8 +32,8 @@ export interface Lanes {
 }
 
 /**
- * With more visible clients than this, only those with an operation in or around the counterexample get their own lane, or the first
- * few if no operation is numbered.
+ * With more visible clients than this, only those with a numbered operation, or with an operation around the
+ * counterexample, get their own lane. If no operation is numbered, the first few clients get one.
  */
 const MAX_CLIENT_LANES = 8;
 const MAX_BARRIERS = 6;
@@ -50,8 +50,9 @@ export interface LaneSizes {
   /** The distance from the start of a barrier's row to the centre of its line. */
   barrierOffset: number;
   overflow: number;
-  /** The space before the first lane. `sectionGap` is the space between clients and nodes. */
+  /** The space before the first lane. */
   top: number;
+  /** The extra space between the client lanes and the node lanes. */
   sectionGap: number;
 }
 
@@ -72,18 +73,18 @@ export function layOutLanes(
     if (axis.overlaps(at(operations.call, index), operations.end[index] ?? Infinity))
       active.add(at(operations.client, index));
   }
-  const numberedClients = new Set(numbered.map((operation) => at(operations.client, operation)));
+  const relevantClients = new Set(numbered.map((operation) => at(operations.client, operation)));
   // Fill the remaining lanes with the clients whose operations could have explained the counterexample.
   const { concurrent, unknown } = surroundings(view);
   for (const operation of [...concurrent, ...unknown]) {
     const client = at(operations.client, operation);
-    if (numberedClients.size < maxClients && active.has(client)) numberedClients.add(client);
+    if (relevantClients.size < maxClients && active.has(client)) relevantClients.add(client);
   }
   const withOwnLane =
     active.size <= maxClients
       ? active
-      : numberedClients.size > 0
-        ? numberedClients
+      : relevantClients.size > 0
+        ? relevantClients
         : new Set([...active].slice(0, maxClients));
   const clients = new Map<number, Lane>();
   let offset = sizes.top;
@@ -128,7 +129,8 @@ export function layOutLanes(
 }
 
 /**
- * Returns whether a fault is visible and drawn between lanes. A fault on a single node is drawn on its lane.
+ * Returns whether a fault is visible and drawn between lanes. A fault on a single node, other than a partition,
+ * is drawn on that node's lane instead.
  */
 function needsBarrier(fault: Fault, axis: Axis): boolean {
   return (

@@ -30,9 +30,12 @@ export interface MessageContext {
   boxes: Map<number, Box>;
 }
 
-/** The gap between the end of an undelivered message and the barrier or receiver, in pixels. */
+/**
+ * The gap in pixels between the end of an undelivered message and the barrier or receiver, in a horizontal and
+ * a vertical timeline respectively.
+ */
 const [STOP_GAP, STOP_GAP_VERTICAL] = [13, 9];
-/** The maximum drawn length of a message that is still in flight. */
+/** The maximum drawn length of a message that is still in flight, in pixels. */
 const IN_FLIGHT_STUB_LENGTH = 14;
 
 const laneOf = ({ lanes }: MessageContext, endpoint: number): Lane | undefined =>

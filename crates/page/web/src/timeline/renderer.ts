@@ -164,8 +164,8 @@ class TimelineRenderer {
     this.messageLines = this.layOutMessages();
     const ordered = view.numbered.slice(0, view.points.length);
     const spans = ordered.map((index) => this.span(this.operationBox(index, true)));
-    // An operation that never returned extends under its client's next operation. Put its point before that
-    // if possible.
+    // An operation that never returned extends under its client's next operation. If possible, put its point
+    // before the next operation starts, where the point is not covered.
     const visible = spans.map(([from, to], rank): [number, number] => [
       from,
       (view.operations.end[at(ordered, rank)] ?? null) === null
@@ -236,7 +236,7 @@ class TimelineRenderer {
     return { svg, axis: this.axis, lanes: this.lanes, vertical: this.vertical, summary };
   }
 
-  /** Returns the background and line layers, with a mask that hides lines behind labels. */
+  /** Returns the background and line layers, with a mask that hides lines wherever they cross a label. */
   private maskedLayers(): SVGElement[] {
     if (this.textBounds.length === 0) return [this.background, this.lineLayer];
     const area = { x: -60, y: -60, width: this.width + 120, height: this.height + 120 };
@@ -289,7 +289,7 @@ class TimelineRenderer {
     const { lanes, view, axis } = this;
     const [first, second] = [...lanes.clients.values()];
     const spacing = first === undefined || second === undefined ? Infinity : second.start - first.start;
-    // Alternate names between two lines if they are too long to fit side by side.
+    // Stagger the client names over two rows if they are too long to fit side by side.
     const staggerNames =
       this.vertical &&
       [...lanes.clients.keys()].some((client) => textWidth(at(view.clients, client), 14, 500) > spacing - 6);
@@ -549,7 +549,7 @@ class TimelineRenderer {
     const text = svgEl("text", { x: start, y: box.y + 19, class: `on ${classes}` });
     if (value !== "") text.append(svgEl("tspan", { class: "m" }, value));
     const remaining = available - textWidth(value, 14, 500) - (value === "" ? 0 : 5);
-    // Separate a timestamp from the preceding value so that they are not read as one.
+    // Separate a timestamp from the preceding value so that the two are not read as a single number.
     const withSeparator = (text: string): string =>
       value !== "" && /^[\d[]/.test(text) ? `· ${text}` : text;
     const role = [[bar.role, bar.note], [bar.note], [bar.role]]
@@ -629,7 +629,7 @@ class TimelineRenderer {
 
   /**
    * Returns the position at which the same client's next operation starts. Returns `Infinity` if there is
-   * none, or if the run is large.
+   * none, or if the run has more than 200 operations.
    */
   private nextCallPosition(index: number): number {
     const { client, call } = this.view.operations;
@@ -779,7 +779,8 @@ class TimelineRenderer {
           { x: box.x + box.width + 5, y: inside.y },
           { x: box.x, y: box.y + box.height + 3 },
         ];
-    // The box also contains the operation's `opN` label or point, so the label goes before or after that.
+    // The box may also contain the operation's `opN` label or linearization point, so the text goes before or
+    // after them.
     const afterX =
       point === undefined
         ? inside.x + (this.view.numbered.includes(index) ? this.minLabelledLength(index) - 4 : 0)
@@ -903,7 +904,7 @@ class TimelineRenderer {
       .map(({ box }) => box);
   }
 
-  /** Draws an arrow which shows that one operation returned before another was called. */
+  /** Draws an arrow which shows that one operation returned before another was called, if there is space. */
   private drawRealTimeEdge(before: number, after: number): void {
     const { operations } = this.view;
     const [end, call] = [operations.end[before] ?? null, at(operations.call, after)];
@@ -942,7 +943,7 @@ class TimelineRenderer {
       isBlocked ? first.start + first.size + 10 : first.start + first.size / 2,
       second.start + second.size / 2,
     ];
-    // Change lanes diagonally so that two such arrows can be distinguished.
+    // Cross to the other lane diagonally so that two arrows between the same lanes can be distinguished.
     const bendAt = a === b ? to : to - Math.min(40, (to - from) / 3);
     const labelLength = vertical ? 32 : textWidth(text, 14, 500) + 8;
     if (bendAt - from < labelLength + 12) return;

@@ -55,7 +55,10 @@ function lastDelivered(
   return latest;
 }
 
-/** Returns the time since which a node has continuously stored `value`, as of `time`. */
+/**
+ * Returns when a node began to store `value` continuously up to `time`, or `time` if it does not store it
+ * then.
+ */
 function storedSince(view: View, node: number, value: string, time: number): number {
   let since = time;
   for (const bar of view.bars
