@@ -7,7 +7,7 @@ use anachron_vocabulary::{Key, Value, VirtualDuration};
 use super::{InjectedBug, InjectedBugs};
 use crate::common::{StorePolicy, VersionOrder, majority};
 
-/// The settings of a cluster. Quorums are always majorities.
+/// The settings of a cluster. The quorum size is not configurable: a quorum is a majority.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Config {
     /// How long a coordinator waits for a majority before it resends to the nodes that have not responded.

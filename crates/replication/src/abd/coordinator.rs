@@ -26,7 +26,7 @@ enum Phase {
     /// Storing a version at a majority.
     Store {
         stamped: Timestamped,
-        /// The journal position after the coordinator's local copy.
+        /// The journal position that must be synced for the coordinator's local copy to be durable.
         local_position: Position,
     },
 }

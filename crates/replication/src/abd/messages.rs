@@ -22,7 +22,8 @@ pub enum Message {
         /// The replica's current version.
         stamped: Timestamped,
     },
-    /// Phase 2: stores a version if it is newer. Carries either a new write or a read's write-back.
+    /// Phase 2: asks the replica to store a version if it is newer than the replica's own. Carries either a new
+    /// write or a read's write-back.
     Store {
         /// The client request's ID.
         id: RequestId,

@@ -8,7 +8,8 @@
 //!   majority.
 //! - A *read* queries a majority for the newest value, *writes it back* to a majority, and only then returns
 //!   it.
-//! - A replica stores a value only if it has a greater timestamp, comparing counters first and then node IDs.
+//! - A replica stores a value only if its timestamp is greater than that of the stored value, comparing
+//!   counters first and then node IDs.
 //! - Unanswered messages are resent, so any live, connected majority makes progress.
 //!
 //! Reads and writes are linearizable despite crashes, restarts, and dropped, delayed, duplicated or reordered
@@ -27,7 +28,8 @@
 //! has one, not just a majority.
 //!
 //! Read-modify-write operations are not supported, because compare-and-set requires consensus (Herlihy 1991).
-//! Membership changes, and skipping the write-back when the entire majority agrees, are not implemented.
+//! Membership changes, and skipping the write-back when all responders have the same version, are not
+//! implemented.
 
 mod config;
 mod coordinator;
@@ -93,7 +95,7 @@ impl Replica for Abd {
             node.replay(record, cx.me());
         }
         if !disk.records.is_empty() {
-            // The recovered records may have come from the page cache.
+            // The recovered records may have come from the page cache, so they are not necessarily durable.
             cx.sync();
         }
         node

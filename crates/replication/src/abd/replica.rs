@@ -1,4 +1,5 @@
-//! The replica role, which stores newer versions and responds once they are durable.
+//! The replica role, which responds to queries, stores newer versions and replays the journal after a restart.
+//! A response is sent only once the version that it refers to is durable.
 
 use anachron_node::{Context, RequestId};
 use anachron_vocabulary::{Key, NodeId};

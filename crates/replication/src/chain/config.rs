@@ -11,8 +11,8 @@ use super::{InjectedBug, InjectedBugs};
 pub enum Reads {
     /// The tail (van Renesse and Schneider 2004, section 2.3). Other members forward reads to it.
     Tail,
-    /// Any member. For a dirty object, it first queries the tail for the committed version (Terrace and
-    /// Freedman 2009, section 2.3).
+    /// Any member, as in CRAQ. If the object has uncommitted updates, the member first queries the tail for
+    /// the committed version (Terrace and Freedman 2009, section 2.3).
     Apportioned,
 }
 
@@ -66,7 +66,7 @@ impl Config {
             return Err("`master` must be a node of the cluster");
         }
         if self.heartbeat_interval == VirtualDuration::ZERO || self.resend_interval == VirtualDuration::ZERO {
-            return Err("all intervals must be greater than zero");
+            return Err("`heartbeat_interval` and `resend_interval` must be greater than zero");
         }
         if self.suspicion_timeout <= self.heartbeat_interval {
             return Err("`suspicion_timeout` must be longer than `heartbeat_interval`");

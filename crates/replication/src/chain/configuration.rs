@@ -1,5 +1,5 @@
-//! The members of the chain and their order (section 3 of the paper). As in Corfu, each configuration is
-//! numbered with an epoch.
+//! The members of the chain and their order (van Renesse and Schneider 2004, section 3). As in Corfu, each
+//! configuration is numbered with an epoch.
 
 use std::fmt;
 use std::sync::Arc;

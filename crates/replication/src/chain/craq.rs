@@ -4,7 +4,7 @@
 //! - An object is *clean* at a member if all its versions there are known to be committed, and *dirty*
 //!   otherwise.
 //! - A member serves a clean object as soon as the epoch is confirmed (see `reads`).
-//! - For a dirty object, it queries the tail for the committed version and returns that.
+//! - For a dirty object, it queries the tail for the committed version number and returns that version.
 //!
 //! The paper numbers versions per object and keeps several of them. Here, a version is an update's global
 //! sequence number. The tail's response therefore identifies the committed version of every object, and also

@@ -1,8 +1,9 @@
-//! A member's committed state and its pending updates. These correspond to the paper's `Hist` and `Sent`
-//! (sections 2.3 and 3.3), and to CRAQ's clean and dirty versions (section 2.3 of that paper).
+//! A member's committed state and its pending updates. These correspond to `Hist` and `Sent` in van Renesse
+//! and Schneider 2004 (sections 2.3 and 3.3), and to CRAQ's clean and dirty versions (Terrace and Freedman
+//! 2009, section 2.3).
 //!
-//! Updates have global sequence numbers, starting at 1. The paper's *Update Propagation Invariant* holds:
-//! within a configuration, each member's history is a prefix of its predecessor's.
+//! Updates have global sequence numbers, starting at 1. Chain replication's *Update Propagation Invariant*
+//! holds: within a configuration, each member's history is a prefix of its predecessor's.
 
 use std::collections::VecDeque;
 use std::fmt;

@@ -1,16 +1,16 @@
-//! The master, which monitors the other nodes and reconfigures the chain (section 3: "a service, called the
-//! *master*, that detects failures of servers, informs each server in the chain of its new predecessor or
-//! successor").
+//! The master, which monitors the other nodes and reconfigures the chain (van Renesse and Schneider 2004,
+//! section 3: "a service, called the *master*, that detects failures of servers, informs each server in the
+//! chain of its new predecessor or successor").
 //!
 //! - A chain is healthy if each member is connected to the master and to its neighbours
 //!   ([`FailureDetector`]). Otherwise, the master replaces it with its longest healthy subsequence. This
 //!   removes members that are down or cannot send or receive, and one of any two neighbours that are
 //!   disconnected.
 //! - A member that is connected to the master is removed only after three consecutive failed checks.
-//! - At least one member that has the state is always kept. If none is connected to the master, the master
-//!   waits.
-//! - A non-member that is connected to the tail joins after it. Only one node joins at a time: the next waits
-//!   until the state transfer is complete.
+//! - At least one member that has the state (one that is not still joining) is always kept. If none is
+//!   connected to the master, the master waits.
+//! - A non-member that is connected to both the master and the tail is appended to the chain. Only one node
+//!   joins at a time: the next waits until the state transfer is complete.
 //! - A configuration is synced to the master's disk before it is announced.
 //!
 //! The paper removes only failed servers and assumes reliable links. Any subsequence of a chain is a valid
@@ -37,15 +37,15 @@ pub(super) struct Master {
 }
 
 /// The number of consecutive failed checks before the master removes a member that is connected to it. When
-/// two neighbours appear disconnected, the cause may be that one has stopped receiving. It reports this only
-/// in its next heartbeat, so the master waits before it chooses which to remove.
+/// two neighbours appear disconnected, the cause may be that one of them has stopped receiving messages. That
+/// node reports the problem only in its next heartbeat, so the master waits before it chooses which to remove.
 const MAX_FAILED_CHECKS: u32 = 3;
 
 impl Master {
     pub(super) fn boot(current: Configuration, config: &super::Config, cx: &mut Context<'_, Chain>) -> Self {
         cx.set_timer(Timer::Check, config.heartbeat_interval);
         if cx.appended().0 > 0 {
-            // The recovered records may have come from the page cache.
+            // The recovered records may have come from the page cache, so they are not necessarily durable.
             cx.sync();
         }
         Self { current, failed_checks: 0, interval: config.heartbeat_interval }
