@@ -26,7 +26,7 @@ pub struct Staleness {
     pub time: u64,
 }
 
-/// The writes to one object that took effect or may have.
+/// The writes to one object that took effect or may have taken effect.
 #[derive(Default)]
 struct Writes<'h> {
     /// The call and return time of each write, sorted by call time. A write with an unknown outcome returns
@@ -34,7 +34,7 @@ struct Writes<'h> {
     spans: Vec<(i64, i64)>,
     /// For each value, the latest return time of any write of it. Matching a read with that write minimizes
     /// its staleness.
-    returned: BTreeMap<&'h Value, i64>,
+    last_return: BTreeMap<&'h Value, i64>,
 }
 
 /// Returns the staleness of each read of a written or initial value, in history order. `initial` gives each
@@ -59,7 +59,7 @@ pub fn measure_records<'v>(records: &[Record], initial: impl Fn(Key) -> &'v Valu
         let returned = record.returned().map_or(i64::MAX, |returned| returned.0);
         let writes = objects.entry(record.key).or_default();
         writes.spans.push((record.call.0, returned));
-        let last = writes.returned.entry(value).or_insert(returned);
+        let last = writes.last_return.entry(value).or_insert(returned);
         *last = returned.max(*last);
     }
     for writes in objects.values_mut() {
@@ -76,7 +76,7 @@ pub fn measure_records<'v>(records: &[Record], initial: impl Fn(Key) -> &'v Valu
         let values = || siblings.iter().chain([read]);
         let initial_time = values().any(|value| value == initial(record.key)).then_some(i64::MIN);
         let since =
-            values().filter_map(|value| writes.returned.get(value).copied()).chain(initial_time).max()?;
+            values().filter_map(|value| writes.last_return.get(value).copied()).chain(initial_time).max()?;
         Some(staleness_since(&writes.spans, since, record.call.0))
     };
     records.iter().map(measure).collect()

@@ -1,8 +1,8 @@
 //! Data that replicas expose so that cluster-wide invariants can be checked.
 //!
 //! Some invariants cannot be checked on a single node: for example, that a voter votes for one candidate per
-//! term, or that committed entries are on enough disks. Replicas expose two things for them. Neither involves
-//! formatting text, so monitoring adds little to the cost of a run.
+//! term, or that committed entries are on enough disks. Replicas expose two kinds of data for these checks.
+//! Neither involves formatting text, so monitoring adds little to the cost of a run.
 //!
 //! - [`Claim`]s: the commitments that a message makes for its sender
 //!   ([`Replica::claims`](crate::Replica::claims)). Other nodes act on the message, so it is binding whether
@@ -194,8 +194,8 @@ pub trait AuditedLog {
         indices.extend((0..).map_while(|node| self.matched(NodeId(node))));
     }
 
-    /// Returns a summary of the log. This is called after every step, and the other methods only if the
-    /// summary has changed.
+    /// Returns a summary of the log. The monitor calls this after every step, and reads the log again only if
+    /// the summary has changed.
     fn outline(&self) -> LogOutline {
         let last = self.last();
         let matched = (0..).map_while(|node| self.matched(NodeId(node)));

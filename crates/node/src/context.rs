@@ -82,7 +82,7 @@ pub struct Context<'a, R: Replica> {
     appended: &'a mut Position,
     random: &'a mut Random,
     effects: &'a mut Vec<Effect<R>>,
-    /// Receives the arguments of [`sometimes`](Self::sometimes), if the driver wants them.
+    /// The arguments of each call to [`sometimes`](Self::sometimes), if the driver collects coverage.
     coverage: Option<&'a mut Vec<(&'static str, bool)>>,
 }
 
@@ -232,8 +232,9 @@ impl<'a, R: Replica> Context<'a, R> {
 
     /// Records that the run has reached `state` if `condition` is true. This does not affect the run.
     ///
-    /// A campaign reports how many runs reached each state, and warns about a state that none did. List the state in
-    /// [`Replica::SOMETIMES`] to get the warning even if this call is never executed.
+    /// A fault-injection campaign reports how many runs reached each state, and warns about any state that no
+    /// run reached. List the state in [`Replica::SOMETIMES`] to get the warning even if this call is never
+    /// executed.
     ///
     /// ```ignore
     /// cx.sometimes("log truncated", conflict_index <= self.log.last_index());

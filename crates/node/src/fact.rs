@@ -186,8 +186,8 @@ pub enum Clock {
 /// The key of an entry in a version vector.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Writer {
-    /// A node and, if it has lost its original disk, an ID for the current one. Its counter restarts with
-    /// each new disk.
+    /// A node and, if it has lost its original disk, an ID for its current disk. The node's write counter
+    /// restarts with each new disk.
     Node(NodeId, Option<u64>),
     /// A client.
     Client(ClientId),
@@ -321,15 +321,15 @@ impl Datum {
 impl Clock {
     /// Formats the timestamp, for example as `5@n1`, `12.5 ms@n1`, `[3,1]` or `n1:2 after [1]`.
     pub fn format(&self, names: &dyn Naming) -> String {
-        let writer = |writer: &Writer| match writer {
+        let format_writer = |writer: &Writer| match writer {
             Writer::Node(node, None) => names.node(*node).into_owned(),
             Writer::Node(node, Some(disk)) => format!("{}~{:04x}", names.node(*node), disk & 0xFFFF),
             Writer::Client(client) => names.client(*client).into_owned(),
         };
-        let dot = |(id, count): &(Writer, u64)| format!("{}:{count}", writer(id));
-        let vector = |entries: &[(Writer, u64)]| match dense_vector(entries, names.nodes()) {
+        let format_dot = |(writer, count): &(Writer, u64)| format!("{}:{count}", format_writer(writer));
+        let format_vector = |entries: &[(Writer, u64)]| match dense_vector(entries, names.nodes()) {
             Some(counts) => format!("[{}]", join_with(&counts, ",", u64::to_string)),
-            None => format!("[{}]", join_with(entries, ",", dot)),
+            None => format!("[{}]", join_with(entries, ",", format_dot)),
         };
         match self {
             Self::Stamp { counter: 0, .. } => "0".to_owned(),
@@ -341,8 +341,8 @@ impl Clock {
                 let counter = if *counter > 0 { format!("+{counter}") } else { String::new() };
                 format!("{sign}{time}{counter}@{}", names.node(*node))
             }
-            Self::Vector(entries) => vector(entries),
-            Self::Dotted { dot: write, past } => format!("{} after {}", dot(write), vector(past)),
+            Self::Vector(entries) => format_vector(entries),
+            Self::Dotted { dot, past } => format!("{} after {}", format_dot(dot), format_vector(past)),
         }
     }
 }

@@ -27,7 +27,7 @@ pub struct Machine<R: Replica> {
     pub syncing: Vec<Position>,
     /// The journal's records, both synced and unsynced.
     pub journal: Vec<R::Record>,
-    /// The number of records ever written. It includes lost ones, so positions are never reused.
+    /// The number of records ever written, including those lost in crashes, so positions are never reused.
     pub written: Position,
     /// The position up to which the journal is durable. Never exceeds `written`.
     pub synced: Position,
@@ -99,7 +99,7 @@ impl<R: Replica> Machine<R> {
         }
     }
 
-    /// Starts the node from the contents of its disk.
+    /// Starts the node from the contents of its disk, and returns the effects of booting.
     pub fn boot(&mut self, config: &R::Config) -> Vec<Effect<R>> {
         assert!(self.replica.is_none(), "cannot boot a node that is already running");
         let torn_tail = std::mem::take(&mut self.torn_tail);

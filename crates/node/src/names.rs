@@ -50,12 +50,13 @@ pub trait Naming {
 pub struct Names {
     keys: Vec<String>,
     clients: Vec<String>,
-    /// The names for the IDs that clients use in later sessions.
+    /// The client's name for each additional ID that a client takes when it starts a new session.
     sessions: SortedMap<ClientId, String>,
 }
 
 impl Names {
-    /// Creates a table from object and client names in ID order. IDs without a name are printed as numbers.
+    /// Creates a table from object and client names in ID order. An ID without a name is printed as
+    /// `key0` or `c1`, for example.
     pub fn new<K: Into<String>, C: Into<String>>(
         keys: impl IntoIterator<Item = K>,
         clients: impl IntoIterator<Item = C>,
@@ -152,8 +153,8 @@ impl Naming for Names {
         self.client_name(client).map_or_else(|| client.to_string().into(), Into::into)
     }
 
-    /// Returns `A's 2nd request`. For an unnamed client, returns `c1#2`, or `c1~3fa0` if the sequence number
-    /// is random.
+    /// Describes a request, such as `A's 2nd request`. For an unnamed client the form is `c1#2`, or `c1~3fa0`
+    /// if the sequence number exceeds 32 bits and is therefore assumed to be random.
     fn request(&self, id: RequestId) -> String {
         match self.client_name(id.client) {
             Some(name) => format!("{name}'s {} request", ordinal(id.serial)),
@@ -199,6 +200,7 @@ fn quoted_len(text: &str) -> usize {
     text.len()
 }
 
+/// Splits `text` into its leading integer and the remaining text.
 fn split_number(text: &str) -> Option<(i128, &str)> {
     let digits = text.strip_prefix('-').unwrap_or(text);
     let end = text.len() - digits.trim_start_matches(|c: char| c.is_ascii_digit()).len();

@@ -6,8 +6,8 @@ use rand_core::{Rng, SeedableRng};
 
 /// A random number stream that is dedicated to one entity and one purpose.
 ///
-/// Streams with the same seed are independent (ChaCha8 with the stream number as the nonce), so consuming
-/// more of one never affects another.
+/// Different streams of the same seed are independent (ChaCha8 with the stream number as the nonce), so
+/// consuming more of one never affects another.
 #[derive(Clone, Debug)]
 pub struct Random(ChaCha8Rng);
 

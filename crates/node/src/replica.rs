@@ -36,7 +36,8 @@ pub trait Replica: Sized {
     /// and checksums would.
     const RECORDS_STAND_ALONE: bool = false;
 
-    /// The states that a campaign should reach, which the replica reports with [`Context::sometimes`].
+    /// The states that at least one run of a fault-injection campaign should reach. The replica reports
+    /// reaching them with [`Context::sometimes`].
     const SOMETIMES: &'static [&'static str] = &[];
 
     /// Starts the node. The disk is empty the first time, and holds the surviving records after a crash. The
@@ -53,7 +54,7 @@ pub trait Replica: Sized {
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut Context<'_, Self>);
 
     /// Called when the journal is durable up to `synced`. Messages and responses that were waiting for this
-    /// have already been sent.
+    /// sync have already been sent.
     fn on_synced(&mut self, synced: Position, cx: &mut Context<'_, Self>) {
         let _ = (synced, cx);
     }
@@ -63,7 +64,8 @@ pub trait Replica: Sized {
         let _ = (command, cx);
     }
 
-    /// Returns the role, term and commit index, for invariants and timelines. Other nodes never see them.
+    /// Returns the node's role, term and commit index, for invariants and timelines. Other nodes cannot read
+    /// this summary.
     ///
     /// This is called after every step of a monitored run, so it should not format text.
     fn view(&self) -> View;

@@ -76,7 +76,8 @@ pub enum Refusal {
     NoQuorum,
     /// The strategy does not support the operation, such as an append to a read/write register.
     Unsupported,
-    /// Another transaction has modified this one's read or write set. It can be retried with a new snapshot.
+    /// Another transaction has modified an object that this transaction reads or writes. The client can retry
+    /// with a new snapshot.
     Conflict,
 }
 

@@ -37,10 +37,11 @@ pub struct State {
     joined_mid_run: bool,
     /// The first log index that is tracked.
     log_start: u64,
-    changes: Vec<Change>,
+    /// The changes to the log during the current update.
+    log_changes: Vec<Change>,
 }
 
-/// The number of existing log entries to include when observation starts mid-run.
+/// The maximum number of existing log entries to include when observation starts mid-run.
 const MAX_BACKFILL_ENTRIES: u64 = 100;
 
 impl State {
@@ -69,9 +70,10 @@ impl State {
 
     /// Reports the log as `(index, entry)` pairs, oldest first.
     ///
-    /// Entries are compared backwards from the end until one is unchanged. While `generation` stays the same,
-    /// an unchanged entry must therefore imply that all earlier entries are unchanged. Log Matching always
-    /// guarantees this in Raft, so it can pass a constant.
+    /// Entries are compared with the previous report, starting from the end. If `generation` is the same as
+    /// last time, the comparison stops at the first unchanged entry, so the caller must change `generation`
+    /// whenever an entry before an unchanged one may differ. Log Matching rules that out, so a Raft replica
+    /// can pass a constant.
     pub fn log(&mut self, generation: u64, entries: impl DoubleEndedIterator<Item = (u64, Datum)>) {
         let same_generation = std::mem::replace(&mut self.log_generation, generation) == generation;
         let mut entries = entries.peekable();
@@ -102,9 +104,9 @@ impl State {
             SortedMap::new()
         };
         let removed = compacted.into_keys().chain(truncated.into_keys());
-        self.changes.extend(removed.map(|index| (Property::Entry(index), None)));
+        self.log_changes.extend(removed.map(|index| (Property::Entry(index), None)));
         for (index, entry) in changed.into_iter().rev() {
-            self.changes.push((Property::Entry(index), Some(entry.clone())));
+            self.log_changes.push((Property::Entry(index), Some(entry.clone())));
             self.log.insert(index, entry);
         }
     }
@@ -118,7 +120,7 @@ impl State {
         fill(self);
         if !self.log_reported {
             let removed = std::mem::take(&mut self.log).into_keys();
-            self.changes.extend(removed.map(|index| (Property::Entry(index), None)));
+            self.log_changes.extend(removed.map(|index| (Property::Entry(index), None)));
         }
         let mut changes = Vec::new();
         // Most steps leave the reported state unchanged.
@@ -127,7 +129,7 @@ impl State {
                 self.facts.iter().filter(|(property, datum)| self.previous.get(property) != Some(datum));
             changes.extend(modified.map(|(property, datum)| (*property, Some(datum.clone()))));
         }
-        changes.append(&mut self.changes);
+        changes.append(&mut self.log_changes);
         let removed = self.previous.iter().filter(|(property, _)| !self.facts.contains_key(property));
         changes.extend(removed.map(|(property, _)| (*property, None)));
         self.previous.clear();

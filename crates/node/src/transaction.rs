@@ -5,8 +5,8 @@ use std::sync::Arc;
 pub use crate::renamed::transaction::*;
 use anachron_vocabulary::{Clause, Step, Value};
 
-/// Returns a register's value after a step, or `None` if the step appends to a value that does not support
-/// it. Appending to null creates a list.
+/// Returns a register's value after a step, or `None` for an invalid append. Any value can be appended to a
+/// list, and text to text. Appending to null creates a list.
 pub fn apply_step(current: &Value, step: &Step) -> Option<Value> {
     match (step, current) {
         (Step::Read(_), _) => Some(current.clone()),

@@ -18,7 +18,7 @@ use serde::Deserialize;
 use crate::walkthrough::{Captions, Signal};
 
 #[derive(Deserialize)]
-struct File {
+struct ScenarioFile {
     #[serde(default)]
     variants: Vec<Variant>,
 }
@@ -53,8 +53,8 @@ struct RawSignal {
 ///
 /// Parsing the scenario has already reported any malformed field, with its location.
 pub(crate) fn read_captions(text: &str, variant: &str, fingerprint: Fingerprint) -> Option<Captions> {
-    let file: File = serde_json::from_str(&canonical_json(text)).ok()?;
-    let walkthrough = file.variants.into_iter().find(|other| other.name == variant)?.walkthrough?;
+    let file: ScenarioFile = serde_json::from_str(&canonical_json(text)).ok()?;
+    let walkthrough = file.variants.into_iter().find(|entry| entry.name == variant)?.walkthrough?;
     if walkthrough.fingerprint.parse() != Ok(fingerprint) {
         return None;
     }

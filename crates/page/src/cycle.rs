@@ -1,7 +1,7 @@
 //! Converts a transaction dependency cycle into labelled arrows for the timeline.
 //!
 //! ```text
-//! Alice ──bob: on, not off──▶ Bob       Alice read bob=on, and Bob wrote bob=off: so Alice comes first
+//! T1 ──x: on, not off──▶ T2       T1 read x=on and T2 wrote x=off, so T1 must precede T2
 //! ```
 
 use anachron_checker::explain::Fact;
@@ -37,7 +37,8 @@ pub(crate) fn cycle_arrows(input: &ReportInput<'_>, operations: &Operations<'_>)
     edges.filter_map(arrow).collect()
 }
 
-/// Returns the label of a dependency: the register and the values that the two transactions read or wrote.
+/// Returns the label of a dependency: the register and the values that the two transactions read or wrote, or
+/// `returned before` for a session or real-time dependency.
 fn label(history: &History, dependency: &Dependency) -> String {
     let name = |register: &str| text::escape(register, Style::default());
     match &dependency.shown {

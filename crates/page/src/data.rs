@@ -116,7 +116,8 @@ fn subheading(summary: &str, input: &ReportInput<'_>) -> String {
     std::iter::once(summary.to_owned()).chain(failures).collect::<String>().trim_start().to_owned()
 }
 
-/// Returns the data of a view with all of its operations. `origin` overrides the time from which its times are measured.
+/// Returns the data of a view with all of its operations. The view's times are offsets from `origin`, if it
+/// is given.
 #[cfg(feature = "simulation")]
 pub(crate) fn view(view: &View<'_>, coverage: &Coverage, origin: Option<i64>) -> Json {
     ViewData::new(view, origin, coverage, None).into_json(true)
@@ -137,7 +138,8 @@ struct ViewData<'a> {
     trace: TraceData,
     operations: Operations<'a>,
     overview: Option<Overview>,
-    /// The signals between clients that the scenario's captions mention, or why the captions do not apply.
+    /// The out-of-band messages between clients that the scenario's captions mention, or the reason that the
+    /// captions do not apply.
     signals: Result<Vec<Json>, String>,
 }
 
@@ -165,8 +167,8 @@ impl<'a> ViewData<'a> {
             Some(captions) => captions.apply(input, &mut content.moments),
             None => Ok(Vec::new()),
         };
-        // Mention unanswered clients in the last step: a check mark alone would suggest that the run
-        // succeeded.
+        // Mention unanswered clients in the last step, unless the scenario has its own caption for the
+        // verdict. A check mark alone would suggest that the run succeeded.
         let has_caption = signals.is_ok() && coverage.captions.as_ref().is_some_and(Captions::has_verdict);
         if let Some(last) =
             content.moments.all.last_mut().filter(|_| !view.unanswered.is_empty() && !has_caption)
@@ -343,7 +345,7 @@ fn cause(input: &ReportInput<'_>, content: &ReportContent) -> Vec<Json> {
     lines
 }
 
-/// Returns the name of the verdict.
+/// Returns the name of the verdict, or `nothing-observed` if no operation succeeded.
 pub(crate) fn verdict(input: &ReportInput<'_>) -> &'static str {
     let any_succeeded = input.history.records.iter().any(|record| matches!(record.outcome, Outcome::Ok(_)));
     match input.judgement.kind() {
@@ -383,6 +385,7 @@ fn window(
 }
 
 /// Chooses a linearization point for each operation of `order`, near its return where the order allows.
+/// Returns no points unless the history is linearizable.
 fn linearization_points(input: &ReportInput<'_>, timebase: Timebase, order: &[OperationId]) -> Vec<i64> {
     if input.judgement.kind() != VerdictKind::Linearizable {
         return Vec::new();
@@ -426,6 +429,8 @@ fn real_time_pairs(input: &ReportInput<'_>, contradiction: &Contradiction<'_>) -
     if is_stated { vec![[missed, anomalous]] } else { Vec::new() }
 }
 
+/// Returns the note below the explanation: a remark on the counterexample or the linearization, followed by a
+/// summary of the clients' responses.
 fn footnote(input: &ReportInput<'_>, content: &ReportContent) -> String {
     let text = match input.violation() {
         Some((subhistory, counterexample)) => {

@@ -20,7 +20,8 @@ use crate::derived_run;
 /// The memory limit of the search, in bytes.
 const MEMORY_LIMIT: usize = 256 << 20;
 
-/// Explores every interleaving, stopping after `states` states or at the memory limit.
+/// Explores the scenario's interleavings, stopping at the first violation, after `states` states or at the
+/// memory limit.
 ///
 /// # Errors
 /// Returns the reason if the scenario cannot be explored.

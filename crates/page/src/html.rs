@@ -1,5 +1,7 @@
-//! Writes the HTML file: the head, a static fallback for browsers without JavaScript, the compressed data and
-//! the script.
+//! Writes a report as a complete HTML file or as a fragment for a site page.
+//!
+//! Both contain a static fallback for browsers without JavaScript, and the compressed data. A complete file
+//! also has the styles, the script and, if the report is editable, the WebAssembly module.
 
 use std::io::{self, Write};
 
@@ -13,7 +15,7 @@ use serde_json::Value as Json;
 use crate::{Coverage, Page, data};
 
 const SCRIPT: &str = include_str!("../web/dist/page.js");
-/// Decompresses and runs the script.
+/// A small script that decompresses and runs `SCRIPT`.
 const LOADER: &str = include_str!("../web/dist/loader.js");
 const STYLE: &str = include_str!("../web/dist/style.css");
 /// The names and contents of the files that all pages of a site share. See also [`engine_script`].
@@ -62,7 +64,7 @@ pub(crate) fn write(page: &Page<'_>, coverage: &[Coverage], out: &mut dyn Write)
     write!(out, "</script>\n<script id=\"script\" type=\"text/plain\">")?;
     write_compressed(SCRIPT.as_bytes(), out)?;
     write!(out, "</script>\n<script>{LOADER}</script>\n")?;
-    // Write the module last, so that the report can render before it has loaded.
+    // Write the module last, so that the report can render while the module is still loading.
     if is_editable {
         let module = BASE64_STANDARD.encode(WASM_MODULE);
         writeln!(out, "<script id=\"engine\" type=\"text/plain\">{module}</script>")?;

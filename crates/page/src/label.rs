@@ -12,7 +12,7 @@ use crate::data::object;
 /// The width at which values are truncated.
 const MAX_VALUE_WIDTH: usize = 200;
 
-/// The label of an operation, such as `write` and `10`.
+/// The label of an operation: a verb such as `write` and a value such as `10`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Label {
     pub(crate) verb: Cow<'static, str>,
@@ -76,7 +76,7 @@ fn format_transaction(steps: &[Step], outcome: &Outcome) -> String {
     steps.iter().enumerate().map(format_step).collect::<Vec<_>>().join(", ")
 }
 
-/// Formats a value for display, escaping control characters.
+/// Formats a value for display, escaping control characters and truncating it if it is long.
 pub(crate) fn format_value(value: &Value) -> String {
     let style = Style::default();
     text::truncate(&text::format_value(value, style), MAX_VALUE_WIDTH, style)

@@ -74,7 +74,7 @@ pub struct View<'a> {
     pub title: String,
     /// A one-sentence summary, used unless one can be derived from the trace of a violation.
     pub summary: String,
-    /// The history, verdict and trace.
+    /// The input of the report: the history, verdict and trace.
     pub telling: ReportInput<'a>,
     /// The clients that should have received a response but did not, in a run with no violation.
     pub unanswered: Vec<String>,
@@ -82,7 +82,7 @@ pub struct View<'a> {
     pub command: String,
     /// The seed and fingerprint of a run, or `None` for a recorded history.
     pub run: Option<(u64, Fingerprint)>,
-    /// A verdict on another property, which replaces the linearizability verdict.
+    /// A verdict on a property other than linearizability, which is shown instead of the checker's verdict.
     pub ruling: Option<PropertyVerdict>,
 }
 
@@ -108,11 +108,11 @@ pub struct Coverage {
     pub traced: Option<(VirtualTime, VirtualTime)>,
     /// The summary of the entire history, if the view has only the operations that a [`Sampler`] selected.
     pub overview: Option<Overview>,
-    /// The messages of a node program in the order sent, with the bodies and causes that a trace does not have.
+    /// The messages of a node program in the order sent. Unlike the trace, they include bodies and causes.
     pub messages: Vec<LoggedMessage>,
     /// The name, seed and shell command of each variant that has not been run. An editable report runs them on request.
     pub pending_variants: Vec<(String, u64, String)>,
-    /// A sentence on anything else that is omitted.
+    /// A sentence that describes anything else that the view omits.
     pub note: String,
     /// The title of each isolation level that was checked, strongest first, and whether it holds.
     pub isolation_levels: Vec<(String, bool)>,

@@ -31,15 +31,15 @@ pub struct LoggedMessage {
     pub kind: Arc<str>,
     /// The body, as JSON.
     pub body: Arc<str>,
-    /// The time at which it was sent.
+    /// The time at which the message was sent.
     pub sent: VirtualTime,
-    /// The time at which it was received, if it was.
+    /// The time at which the message was received, or `None` if it never was.
     pub received: Option<VirtualTime>,
-    /// The reason that it was lost, if it was.
+    /// The reason that the message was lost, or `None` if it was not lost.
     pub loss: Option<Loss>,
-    /// The indices of the messages that the sender had just read.
+    /// The log indices of the messages that the sender read just before it sent this message.
     pub causes: Vec<usize>,
-    /// Whether it leads to the counterexample.
+    /// Whether the message leads to the counterexample.
     pub is_relevant: bool,
 }
 
@@ -68,7 +68,8 @@ pub(crate) fn format_body(body: &str, is_relevant: bool) -> String {
     }
 }
 
-/// Returns the log in columnar form. A long log is reduced to the messages nearest to the relevant ones.
+/// Returns the log in columnar form. A long log is reduced to the relevant messages and their nearest
+/// neighbours, or to its first messages if none is relevant.
 pub(crate) fn log_json(log: &[LoggedMessage], timebase: Timebase) -> Json {
     let relevant: Vec<usize> = (0..log.len()).filter(|&index| log[index].is_relevant).collect();
     let distance = |index: usize| {

@@ -60,7 +60,8 @@ impl<'a> Operations<'a> {
         (0..).zip(names.iter()).map(name).collect()
     }
 
-    /// Returns the distinct labels, and the columns.
+    /// Returns the list of distinct labels, and the operations in columnar form. The `label` column holds
+    /// indices into that list.
     pub(crate) fn json(&self, timebase: Timebase) -> (Json, Json) {
         let mut label_indices: BTreeMap<Label, usize> = BTreeMap::new();
         let mut labels = Vec::new();

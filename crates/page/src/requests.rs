@@ -46,13 +46,13 @@ const MEMORY_LIMIT: usize = 64 << 20;
 enum Request {
     /// Runs a scenario and returns its view.
     Run(RunParams),
-    /// Runs a scenario and returns only its verdict and fingerprint.
+    /// Runs a scenario and returns only its verdict, anomalous operation and fingerprint.
     #[serde(rename = "glance")]
     RunVerdict(RunParams),
     /// Checks a recorded history and returns its view.
     #[serde(rename = "judge")]
     Check(HistoryParams),
-    /// Checks a recorded history and returns only its verdict.
+    /// Checks a recorded history and returns only its verdict and anomalous operation.
     #[serde(rename = "weigh")]
     CheckVerdict(HistoryParams),
     /// Replays operations in a given order and returns the length of the longest valid prefix.
@@ -81,7 +81,7 @@ struct HistoryParams {
     initial: Json,
     #[serde(default)]
     any_initial: bool,
-    /// The time from which the view's times are measured.
+    /// The time origin: the view's times are offsets from it.
     origin: Option<String>,
 }
 
@@ -100,6 +100,7 @@ struct ExploreParams {
     states: usize,
 }
 
+/// The source of the operations to replay: a run of a scenario, or a recorded history.
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum Subject {
@@ -303,7 +304,8 @@ impl CheckedHistory {
     }
 }
 
-/// Applies operations in the given order, stopping at the first one whose result is invalid.
+/// Applies operations in the given order, stopping at the first one whose result is invalid. Returns the
+/// length of the valid prefix, the state after it, and a description of the invalid operation, if any.
 fn replay_order(history: &History, options: &CheckOptions, order: &[u32]) -> Json {
     let first = order.first().and_then(|&id| history.records.get(id as usize));
     let object = first.map_or_else(|| options.object(), |record| options.object_of(record.key));

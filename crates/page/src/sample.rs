@@ -5,8 +5,8 @@
 //! shown     ██          █✗█          █    the start, a window around each violation, and the end
 //! ```
 //!
-//! A [`Sampler`] sees each operation once, in any order, and its memory does not depend on their number. It
-//! therefore also works on a file that is too large to load.
+//! A [`Sampler`] sees each operation once, in any order, and its memory use does not grow with the history.
+//! It therefore also works on a file that is too large to load.
 
 use std::collections::BTreeMap;
 
@@ -49,11 +49,13 @@ pub enum OutcomeKind {
 /// Selects the operations to show from a history that is presented one operation at a time.
 #[derive(Debug)]
 pub struct Sampler {
-    /// The selections around the violations, in order of time. Each operation is offered only to the nearest.
+    /// The selections around the violations and the counterexample's operations, in order of time. Each
+    /// operation is offered only to the window whose anchor is nearest to its call.
     windows: Vec<Nearest>,
     /// The selections at the start and at the end.
     ends: [Nearest; 2],
-    /// The position of the first operation with each outcome. The report's wording depends on which occur.
+    /// The position of the first operation with each outcome. These operations are always shown, because the
+    /// report's wording depends on which outcomes occur.
     first_by_outcome: [Option<u64>; 3],
     overview: Overview,
 }
@@ -63,7 +65,7 @@ pub struct Sampler {
 pub struct Overview {
     operations: u64,
     histogram: Histogram,
-    /// The intervals in which calls are omitted.
+    /// The intervals of call times in which operations may be omitted.
     gaps: Vec<[i64; 2]>,
     /// The time and description of each violation that has a window.
     violations: Vec<(i64, String)>,
@@ -179,7 +181,8 @@ pub(crate) fn sample(
     Some((operations, overview))
 }
 
-/// Returns the time and description of each known violation, starting with the one that is explained.
+/// Returns the time and description of up to [`MAX_VIOLATIONS`] violations, starting with the one that the
+/// report explains. Of the invariant violations, only the first is included.
 fn violations(input: &ReportInput<'_>, numbered: &[OperationId]) -> Vec<(i64, String)> {
     let history = input.history;
     let end = |id: OperationId| history.record(id).returned().unwrap_or(history.record(id).call).0;
@@ -243,7 +246,7 @@ impl Overview {
     }
 }
 
-/// The operations whose calls are nearest to a time.
+/// A selection of the `limit` operations whose calls are nearest to the time `anchor`.
 #[derive(Debug)]
 struct Nearest {
     anchor: i64,
@@ -312,6 +315,7 @@ impl Histogram {
         }
     }
 
+    /// Returns the distance in bins from the first non-empty bin to the last.
     fn span(&self) -> i64 {
         let ends = self.bins.first_key_value().zip(self.bins.last_key_value());
         ends.map_or(0, |((first, _), (last, _))| last.saturating_sub(*first))
@@ -324,7 +328,7 @@ mod tests {
 
     use super::*;
 
-    fn run(anchors: &[i64], calls: &[i64]) -> (Vec<u64>, Overview) {
+    fn sample_calls(anchors: &[i64], calls: &[i64]) -> (Vec<u64>, Overview) {
         let mut sampler = Sampler {
             windows: anchors.iter().map(|&anchor| Nearest::new(anchor, 50)).collect(),
             ends: [Nearest::new(i64::MIN, 20), Nearest::new(i64::MAX, 10)],
@@ -349,7 +353,7 @@ mod tests {
             let calls: Vec<i64> = (0..3_000).map(|_| first + rng.below_i64(range)).collect();
             let mut anchors = [calls[0], calls[0] + 3, calls[1], calls[2]];
             anchors.sort_unstable();
-            let (positions, overview) = run(&anchors, &calls);
+            let (positions, overview) = sample_calls(&anchors, &calls);
             assert!(positions.len() <= 4 * 50 + 20 + 10 + 1);
             let is_in_gap = |call| overview.gaps.iter().any(|&[from, to]| (from..=to).contains(&call));
             for (position, &call) in (0..).zip(&calls) {
@@ -362,8 +366,8 @@ mod tests {
     }
 
     #[test]
-    fn equal_timestamps_do_not_defeat_the_limits() {
-        let (positions, overview) = run(&[0], &vec![0; 3_000]);
+    fn limits_apply_when_all_timestamps_are_equal() {
+        let (positions, overview) = sample_calls(&[0], &vec![0; 3_000]);
         assert_eq!((positions.len(), overview.operations()), (50, 3_000));
     }
 }

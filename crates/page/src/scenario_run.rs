@@ -37,7 +37,7 @@ pub struct ScenarioRun<'a> {
     pub events: &'a [Event],
     /// The explanation of the violation, if there is one.
     pub explanation: Option<&'a Explanation>,
-    /// The scenario of which this one is an edited copy, if any.
+    /// The original scenario, if `scenario` is an edited copy.
     pub original: Option<&'a Scenario>,
 }
 
@@ -112,7 +112,8 @@ impl<'a> ScenarioRun<'a> {
         }
     }
 
-    /// Returns what the walkthrough needs from the scenario: its clocks and any captions for this run in the file `text`.
+    /// Returns what the walkthrough needs from the scenario: its clock drifts and any captions for this run.
+    /// `text` is the contents of the scenario file.
     pub fn coverage(&self, text: &str) -> Coverage {
         Coverage {
             captions: read_captions(text, &self.variant.name, self.trial.run.fingerprint),
@@ -186,7 +187,8 @@ pub fn node_names(cluster: &Cluster) -> Vec<NodeName> {
     nodes.map(|(name, clock)| NodeName { name: name.clone(), note: clock_note(clock) }).collect()
 }
 
-/// Returns the drift of each clock that starts at zero and runs at a constant rate.
+/// Returns the drift of each node's clock in parts per million, or `None` for a clock that has an offset or
+/// that a fault may change.
 fn clock_drifts(scenario: &Scenario) -> Vec<Option<i32>> {
     let parts = || scenario.faults.iter().flat_map(|scheduled| scheduled.fault.parts());
     let may_change = |index: usize| {

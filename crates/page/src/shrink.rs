@@ -21,7 +21,7 @@ const MAX_RUNS: u64 = 10_000;
 /// Shrinks a failing run and returns the report of the result, with statistics.
 ///
 /// # Errors
-/// Returns an error if the run does not fail.
+/// Returns an error if the run does not fail or the scenario cannot be run.
 pub(crate) fn shrink_run(
     scenario: &Scenario,
     variant: &Variant,

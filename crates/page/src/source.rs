@@ -1,7 +1,7 @@
 //! Decides whether a report can be edited, and embeds its source if so.
 //!
-//! The controls that edit, rerun, shrink or explore all use the WebAssembly module, which knows only the built-in strategies
-//! and models. A report without a source has none of them.
+//! The controls that edit, rerun, shrink or explore all use the WebAssembly module, which supports only the
+//! built-in strategies and models. A report without a source has none of these controls.
 
 use anachron_history::{History, write_json_lines};
 use anachron_report::custom;
@@ -11,7 +11,7 @@ use serde_json::{Value as Json, json};
 
 use crate::Source;
 
-/// The largest history that the WebAssembly module checks.
+/// The maximum number of operations in a history that the WebAssembly module checks.
 pub(crate) const MAX_OPERATIONS: usize = 20_000;
 
 impl Source<'_> {

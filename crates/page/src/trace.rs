@@ -73,7 +73,8 @@ impl TraceData {
     }
 }
 
-/// Returns the time of greatest interest: the end of the numbered operations, the first invariant violation, or the start.
+/// Returns the time on which the report of a long trace focuses: the last return of a numbered operation or,
+/// failing that, the first invariant violation or the start of the run.
 fn focus(input: &ReportInput<'_>, numbered: &[OperationId]) -> VirtualTime {
     let end = numbered.iter().filter_map(|&id| input.history.record(id).returned()).max();
     let violation = || input.events.iter().find(|event| matches!(event.what, EventKind::Broken { .. }));
@@ -86,18 +87,20 @@ struct Message {
     from: Endpoint,
     to: Endpoint,
     sent: VirtualTime,
-    /// The time at which it was delivered or lost.
+    /// The time at which the message was delivered or lost.
     arrived: Option<VirtualTime>,
-    /// The reason for its loss, as an index into `texts`.
+    /// The reason that the message was lost, as an index into `texts`.
     lost: Option<usize>,
     label: usize,
-    /// The type, as an index into `texts`, if it is a node program's message that leads to the counterexample.
+    /// The message type, as an index into `texts`. Set only for a node program's message that leads to the
+    /// counterexample.
     causal_kind: Option<usize>,
-    /// The value that it carries, formatted as in the state bars, as an index into `texts`.
+    /// The index in `texts` of the value that the message carries, formatted as in the state bars.
     value: Option<usize>,
     operations: Vec<OperationId>,
 }
 
+/// Accumulates a [`TraceData`] from the events of a trace.
 struct Builder<'a> {
     input: &'a ReportInput<'a>,
     timebase: Timebase,
@@ -116,6 +119,7 @@ struct Builder<'a> {
     texts: Vec<String>,
     text_indices: BTreeMap<String, usize>,
     data: TraceData,
+    /// The index in `data.faults` of each fault that has not ended, by fault number.
     open_faults: BTreeMap<usize, usize>,
     /// Whether the current event is outside the interval in which all events are shown.
     is_outside_detail: bool,
@@ -213,7 +217,7 @@ impl<'a> Builder<'a> {
         (0..self.bars.len()).filter(|&node| !self.bars[node].is_empty()).map(NodeId::from_index).collect()
     }
 
-    /// Shows the state that the nodes have published before the detailed interval.
+    /// Records each node's accumulated state at `time`, the start of the interval that is shown in detail.
     fn show_states(&mut self, time: VirtualTime) {
         for node in self.started_nodes() {
             let state = &self.states[node.index()];
@@ -225,7 +229,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Forgets a crashed node's state. After a restart, the node publishes everything that it recovered.
+    /// Forgets a crashed node's state. After a restart, the trace reports everything that it recovered.
     fn reset_state(&mut self, node: NodeId) {
         if let Some(state) = self.states.get_mut(node.index()) {
             *state = State::default();
@@ -449,7 +453,8 @@ impl<'a> Builder<'a> {
         (message.arrived, message.lost) = (Some(time), lost);
     }
 
-    /// Shows changes that have been applied to a node's published state.
+    /// Adds a node's state changes to the data and updates its bar. The changes must already have been
+    /// applied to `states`.
     fn show_changes(&mut self, time: VirtualTime, node: NodeId, changed: &[(Property, Option<Datum>)]) {
         let state = &self.states[node.index()];
         let stored = state.get(Property::Value(self.key)).cloned();
@@ -528,6 +533,7 @@ impl<'a> Builder<'a> {
         self.with_key(&value)
     }
 
+    /// Prefixes a value with the name of the displayed object, as in `X=5`.
     fn with_key(&self, value: &str) -> String {
         let name = self.names.key(self.key);
         match &*name {

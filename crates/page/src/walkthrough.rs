@@ -14,7 +14,7 @@ use crate::data::{Timebase, escape_name, object, spans_json};
 use crate::operations::Operations;
 use crate::trace::TraceData;
 
-/// The steps that a scenario specifies for one run.
+/// The captioned walkthrough steps that a scenario specifies for one run, and the signals that they mention.
 #[derive(Clone, Debug, Default)]
 #[cfg_attr(not(feature = "simulation"), allow(dead_code))]
 pub(crate) struct Captions {
@@ -34,11 +34,13 @@ pub(crate) struct Signal {
 }
 
 impl Captions {
+    /// Returns whether the last step is a caption for the verdict.
     pub(crate) fn has_verdict(&self) -> bool {
         self.steps.last().is_some_and(|step| step.event == "verdict")
     }
 
-    /// Replaces `walkthrough` and returns the data of the signals, or explains why the captions do not fit the run.
+    /// Replaces `walkthrough` with the captioned steps and returns the data of the signals. If the captions
+    /// do not match the run, leaves `walkthrough` unchanged and returns the reason.
     pub(crate) fn apply(
         &self,
         input: &ReportInput<'_>,
@@ -78,7 +80,7 @@ pub(crate) fn operations(walkthrough: &Walkthrough) -> impl Iterator<Item = Oper
     walkthrough.operations.iter().chain(in_steps).chain(in_orders).copied()
 }
 
-/// Returns the walkthrough's data, or `null` for a history without a trace.
+/// Returns the walkthrough's data, or `null` if it has no steps, as for a history without a trace.
 pub(crate) fn walkthrough_json(
     input: &ReportInput<'_>,
     timebase: Timebase,

@@ -153,7 +153,7 @@ impl<R: Replica> Cluster<R> {
         }
     }
 
-    /// Prints an effect that is local to the node or is waiting for a sync.
+    /// Prints a timer or journal effect, or a message or response that must wait for a sync.
     fn print_effect(&mut self, node: NodeId, effect: &Effect<R>) {
         let (synced, written) = (self.machine(node).synced, self.machine(node).written);
         match effect {
@@ -239,8 +239,8 @@ impl<R: Replica> Cluster<R> {
         }
     }
 
-    /// Fires the timer whose readable or `Debug` form is `name`. Failing that, `name` may be a variant name
-    /// without its fields, if it matches only one pending timer.
+    /// Fires the pending timer whose transcript or `Debug` form is `name`. If there is none, `name` is
+    /// matched against the timers' variant names, without their fields. Fails if more than one timer matches.
     pub(super) fn fire_timer(&mut self, node: NodeId, name: &str) -> Result<(), String> {
         if !self.require_up(node) {
             return Ok(());

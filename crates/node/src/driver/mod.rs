@@ -14,7 +14,7 @@
 //! | `boot n1`, `boot all` | Starts a node that is down, from the contents of its disk |
 //! | `request n1 c1#1 write x 5` | Delivers request 1 of client c1 to n1. The other operations are `read x`, `delete x`, `cas x 1 2`, `append x a`, `add x a`, `remove x a`, `contains x a`, `increment x 1`, `enqueue x a`, `dequeue x`, `push x a`, `pop x`, `insert x a`, `extract-min x`, `claim x a`, `resign x a`, `acquire l`, `release l`, `release l 7` (by token), `snapshot x y` and `commit 3 r x w y 1` (with reads from the snapshot at index 3) |
 //! | `deliver n1 n2`, `deliver n1 n2 3`, `deliver n1 n2 all` | Delivers the oldest, the third oldest or all of the messages now in flight from n1 to n2 |
-//! | `deliver all` | Delivers messages in the order they were sent, including new ones, until none is in flight |
+//! | `deliver all` | Delivers messages in the order they were sent, including new ones, until none is in flight except on held links |
 //! | `drop n1 n2`, `drop n1 n2 3`, `drop n1 n2 all`, `drop all` | Drops messages in flight |
 //! | `duplicate n1 n2`, `duplicate n1 n2 3` | Appends a copy of the oldest or third oldest message to the link's queue |
 //! | `hold n1 n2`, `hold n1` | Makes `deliver all` skip this link, or all links from and to n1 |
@@ -30,7 +30,7 @@
 //! | `view`, `view n1` | Prints the role, term, commit index and other state |
 //! | `contents`, `contents n1` | Prints the objects that the node stores |
 //! | `links`, `timers` | Prints the messages in flight, or the timers that are set |
-//! | `show everything`, `show answers` | Prints all effects, or only responses, notes and crashes |
+//! | `show everything`, `show answers` | Prints all effects, or only responses, notes, invariant violations and crashes |
 //! | `# …` | A comment, which is copied to the output |
 //!
 //! Nodes are named `n1`, `n2`, … and clients `c1`, `c2`, …. Objects may have any name. A value is an integer,
@@ -131,7 +131,8 @@ impl<R: Replica> Driver<R> {
     /// Runs a script and returns its transcript. The cluster keeps its state between calls.
     ///
     /// # Errors
-    /// Fails at the first invalid command. The effects of earlier commands are not undone.
+    /// Fails at the first command that is invalid or cannot be completed. The effects of earlier commands are
+    /// not undone.
     pub fn run(&mut self, script: &str) -> Result<String, DriverError> {
         for line in script.lines() {
             self.line_number += 1;

@@ -33,11 +33,15 @@ pub(super) enum Selection {
 /// The effect of a crash on the journal's unsynced tail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Tail {
+    /// All unsynced records are lost.
     Lost,
+    /// All unsynced records survive.
     Kept,
+    /// Only this many of the oldest unsynced records survive.
     KeptFirst(usize),
     /// The entire disk is erased, including synced records.
     Wiped,
+    /// The unsynced records, if any, are replaced by one unreadable record.
     Torn,
 }
 
@@ -201,6 +205,7 @@ fn split_words(line: &str) -> Result<Vec<String>, String> {
     if in_quotes { Err("unterminated string".to_owned()) } else { Ok(words) }
 }
 
+/// Parses a one-based name such as `n1` or `c1` into a zero-based index.
 fn parse_id(word: &str, letter: char) -> Option<u32> {
     word.strip_prefix(letter)?.parse::<u32>().ok()?.checked_sub(1)
 }
@@ -240,6 +245,7 @@ fn parse_selection(rest: &[&str]) -> Result<Selection, String> {
     }
 }
 
+/// Parses an operation and returns it with the name of its object, or of its first object if it has several.
 fn parse_operation<'a>(words: &[&'a str]) -> Result<(&'a str, Operation), String> {
     match *words {
         ["read", key] => Ok((key, Operation::Read)),

@@ -48,7 +48,7 @@ pub(super) fn held_by(holder: &str) -> String {
 
 impl Builder<'_> {
     /// Formats the state that an operation wrote or read, as in the bars: `X=10`, `held by C1`. Returns
-    /// `None` for an operation on only part of the state.
+    /// `None` if the operation does not determine the object's entire state.
     pub(super) fn state_label(&self, id: OperationId) -> Option<String> {
         let record = self.input.history.record(id);
         match record.operation {
@@ -150,7 +150,8 @@ impl Builder<'_> {
         output
     }
 
-    /// Names a node in a sentence. A single letter could be mistaken for a client.
+    /// Returns a node's name for use in a sentence. A one-letter name is prefixed with `node`, so that it is
+    /// not mistaken for a client.
     fn node_phrase(&self, node: NodeId) -> String {
         let name = self.names.node(node);
         if name.chars().count() == 1 { format!("node {name}") } else { name.into_owned() }

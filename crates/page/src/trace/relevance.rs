@@ -14,7 +14,7 @@ use anachron_vocabulary::OperationId;
 use super::{Builder, Message, written_value};
 use crate::label::format_value;
 
-/// In a run with at most this many operations, all of them are relevant.
+/// In a run with at most this many operations, every operation is relevant.
 const FEW_OPERATIONS: usize = 9;
 
 /// Without a counterexample, all messages of a node program are drawn if there are at most this many.
@@ -23,8 +23,8 @@ const FEW_MESSAGES: usize = 200;
 impl Builder<'_> {
     /// Like [`relevance`](Self::relevance), for a node program, whose messages have known causes.
     pub(super) fn causal_relevance(&self, numbered: &[OperationId]) -> BTreeMap<usize, u8> {
-        // In a passing run, `numbered` is the linearization. It differs from that only if another property
-        // was checked.
+        // In a passing run, both lists of numbered operations are the linearization. They differ only if a
+        // property other than linearizability was checked.
         let has_counterexample = self.input.explanation.is_some() || numbered != self.contradiction.numbered;
         let level = |message: &Message| {
             if !has_counterexample {
@@ -44,8 +44,8 @@ impl Builder<'_> {
     /// belongs to an operation outside the counterexample.
     ///
     /// An operation's relevant messages are its requests and responses, and the first message on each link
-    /// that replicates it or queries for it. All operations of a small run are considered, but only the
-    /// counterexample of a large one.
+    /// that replicates it or queries for it. In a small run every operation is considered; in a large run,
+    /// only those of the counterexample and any write that overwrote the expected value.
     pub(super) fn relevance(&self) -> BTreeMap<usize, u8> {
         let history = self.input.history;
         // A write that overwrote the expected value is also part of the explanation.

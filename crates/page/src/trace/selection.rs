@@ -1,4 +1,4 @@
-//! Chooses the events that the report of a long run holds.
+//! Chooses the events that the report of a long run includes.
 //!
 //! ```text
 //! trace     ─────────────────────────────✗──────────────────
@@ -14,7 +14,8 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 
 /// The maximum number of events that are shown in detail.
 const MAX_EVENTS: usize = 150_000;
-/// The same limit for a truncated trace. A trace is truncated to save time, so its report must be cheap too.
+/// The maximum number of events that are shown in detail if the trace is truncated. A trace is truncated to
+/// save time, so its report must be quick to build too.
 const MAX_TRUNCATED_EVENTS: usize = 8_000;
 /// The maximum number of major events on each side of the detailed interval.
 const MAX_CONTEXT_EVENTS: usize = 1_000;
@@ -34,7 +35,8 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Selects the events up to shortly after `focus`. `traced` is the interval in which a truncated trace is complete.
+    /// Selects all events or, if there are too many, a range that ends shortly after `focus`. `traced` is the
+    /// interval in which a truncated trace is complete.
     pub(super) fn new(
         events: &[Event],
         traced: Option<(VirtualTime, VirtualTime)>,
@@ -92,7 +94,7 @@ impl Selection {
                 _ => None,
             };
         }
-        // A node's last role event has its commit index at the start of the detailed interval.
+        // Keep each node's last role event, which gives its commit index when the detailed interval starts.
         let roles =
             events[..self.detail.start].iter().enumerate().filter_map(|(index, event)| match event.what {
                 EventKind::Role { node, .. } => Some((node, index)),
@@ -132,7 +134,8 @@ enum Status {
     Paused,
 }
 
-/// Returns the indices of the events that provide context: faults, violations and changes of a node's status.
+/// Returns the indices of the events that provide context: faults, operator commands, invariant violations
+/// and changes of a node's status.
 fn major_events(events: &[Event]) -> Vec<usize> {
     let mut roles = BTreeMap::new();
     let is_major = |&index: &usize| match events[index].what {
@@ -173,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn long_trace_keeps_the_focus_and_lasting_faults() {
+    fn long_trace_keeps_the_focus_and_ongoing_faults() {
         let (nodes, separates, cuts) = (Vec::new(), Vec::new(), Vec::new());
         let fault = EventKind::FaultBegins { fault: 0, label: String::new(), nodes, separates, cuts };
         let pauses = std::iter::repeat_n(EventKind::Paused { node: NodeId(0) }, 5_000);

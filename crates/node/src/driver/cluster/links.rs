@@ -103,6 +103,7 @@ impl<R: Replica> Cluster<R> {
         }
     }
 
+    /// Holds or resumes the link from `from` to `to`, or all links from and to `from` if `to` is `None`.
     pub(in crate::driver) fn set_held(&mut self, from: NodeId, to: Option<NodeId>, on: bool) {
         let links: Vec<(NodeId, NodeId)> = match to {
             Some(to) => vec![(from, to)],

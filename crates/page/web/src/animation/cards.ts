@@ -174,8 +174,9 @@ export function drawNodeCard(
 }
 
 /**
- * Returns an operation's text at `time`. It includes the result once the operation has returned. A client that has
- * started a later operation has stopped waiting for one that never returns.
+ * Returns an operation's text at `time`, which includes the result once the operation has returned. An
+ * operation that never returns is shown as pending while it is the client's latest (`isLast`), and as unknown
+ * after that.
  */
 function operationStatus(
   { requestText, text, end, outcome }: Operation,

@@ -34,8 +34,8 @@ export function openWalkthroughDialog(
 
 /**
  * Replaces the contents of `target` with a walkthrough. `data-variant` selects the run and `data-moment` the
- * initial step, starting at 1. The element emits a `moment` event for each step, and responds to `play` and
- * `go` events.
+ * initial step, starting at 1. The element emits a `moment` event whenever a step is shown. A `play` event
+ * toggles playback, and a `go` event jumps to the step in its `detail`.
  */
 export async function embedWalkthrough(report: Report, target: HTMLElement): Promise<void> {
   const view = report.views.find(({ name }) => name === target.dataset.variant) ?? report.views[report.open];

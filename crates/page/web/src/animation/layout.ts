@@ -1,5 +1,5 @@
-// Layout of the animation: clients on the left and nodes in a ring. On narrow screens, clients are at the
-// top.
+// Layout of the animation: the positions of the cards, and the routes of the messages between them. Nodes are
+// in a ring, with the clients on the left or, on narrow screens, at the top.
 
 import { at, type Fault } from "../data";
 import { segmentIntersectsBox } from "../timeline/message-lines";
@@ -78,7 +78,7 @@ const NARROW_NODE_POSITIONS: Record<number, [number, number][]> = {
 };
 
 /** Returns whether a client's request reaches a node while a fault lasts. */
-const hasClients = (run: Run, node: number, { from, to }: Fault): boolean =>
+const receivesRequest = (run: Run, node: number, { from, to }: Fault): boolean =>
   run.walkthrough.messages.some(([index]) => {
     const message = run.message(index);
     if (message === undefined || message.lost || message.from < 0) return false;
@@ -86,15 +86,16 @@ const hasClients = (run: Run, node: number, { from, to }: Fault): boolean =>
   });
 
 /**
- * Orders the nodes so that the nodes on each side of the first partition are adjacent. Of three nodes, an isolated one
- * with clients goes next to them, so that their messages do not cross the barrier.
+ * Orders the nodes so that the nodes on each side of the first partition are adjacent. In a three-node
+ * cluster, if the last node is isolated and receives requests while the second does not, the two swap places,
+ * so that the clients' messages do not cross the barrier.
  */
 function nodeOrder(run: Run): number[] {
   const partition = run.view.faults.find(({ side }) => side.length > 0);
   if (partition === undefined) return run.nodes;
   const isolated = partition.side;
   if (run.nodes.length === 3 && isolated.includes(0) === isolated.includes(1))
-    return hasClients(run, 2, partition) && !hasClients(run, 1, partition) ? [0, 2, 1] : run.nodes;
+    return receivesRequest(run, 2, partition) && !receivesRequest(run, 1, partition) ? [0, 2, 1] : run.nodes;
   if (run.nodes.length < 4) return run.nodes;
   return [
     ...run.nodes.filter((node) => !isolated.includes(node)),

@@ -8,7 +8,7 @@ import { logLegend } from "./log";
 import { isDown, isPaused, type Message, type Run } from "./run";
 import { drawText, measureText, type Group } from "./shapes";
 
-/** The class of a swatch, which is empty if there is none, and a description. */
+/** A legend entry: the CSS class of its colour swatch (empty for no swatch) and its description. */
 type Entry = [tone: string, description: string];
 
 const [LEFT, GAP, SWATCH_WIDTH] = [40, 20, 18];
@@ -29,7 +29,7 @@ function barrierLegend(run: Run, time: number): string[] {
   return cuts.length === 0 ? [] : [`hatched bar = link down${isOneWay ? " in one direction" : ""}`];
 }
 
-/** Names the last fault or operator command of a step that is not otherwise drawn, such as a clock jump. */
+/** Names a step's last fault or operator command that the scene does not draw, such as a clock jump. */
 function eventLegend(run: Run, stepIndex: number, states: NodeState[]): string[] {
   const step = at(run.steps, stepIndex);
   const isStopped = (node: number): boolean => {

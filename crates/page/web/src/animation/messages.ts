@@ -16,7 +16,10 @@ export interface Barrier {
   halfLength: number;
 }
 
-/** Returns a fault's barriers: a single one if it partitions a small cluster, otherwise one per link. */
+/**
+ * Returns a fault's barriers: a single one if it partitions up to three nodes or splits four nodes evenly,
+ * and otherwise one per link.
+ */
 export function layOutBarriers(fault: Fault, run: Run, { nodes, narrow }: Layout): Barrier[] {
   const downLinks = (fault.cuts ?? []).filter(([a, b]) => nodes.has(a) && nodes.has(b));
   const links = downLinks.filter(([a, b]) => a < b || !downLinks.some(([c, d]) => c === b && d === a));
@@ -87,7 +90,10 @@ export class AnimatedMessage {
     readonly route: Route,
     /** The fraction of the route that the message travels. */
     readonly reach: number,
-    /** The time at which a fault cuts the link. An earlier message then disappears, so that it does not cross the barrier. */
+    /**
+     * The time at which a later fault takes the link down, or `Infinity`. The message is hidden from then on,
+     * so that it does not appear to cross the barrier.
+     */
     private readonly hiddenFrom: number,
     size: number,
     tone: string,
@@ -143,7 +149,7 @@ export class AnimatedMessage {
   }
 }
 
-/** Returns the first time after a message's delivery at which a fault cuts its link, or `Infinity`. */
+/** Returns the first time after a message's delivery at which a fault takes its link down, or `Infinity`. */
 function nextCut({ from, to, ended, lost }: Message, run: Run): number {
   const cutsLink = (fault: Fault): boolean =>
     fault.from > ended && fault.cuts?.some(([a, b]) => a === nodeIndex(from) && b === nodeIndex(to)) === true;
@@ -173,7 +179,7 @@ export function animateMessages(
 
 /**
  * Returns the final position of each message's label: near its route and clear of cards, barriers and other
- * labels.
+ * labels. A label with no free position has no entry.
  */
 export function placeMessageLabels(
   messages: AnimatedMessage[],

@@ -137,7 +137,7 @@ export class MiniTimeline {
     );
   }
 
-  /** Draws each node's state as a bar that is split wherever its value or status changes. */
+  /** Draws each node's state as a bar that is split wherever its first value or its status changes. */
   private drawStateBars(): SVGElement[] {
     const elements: SVGElement[] = [];
     const height = this.nodeRowHeight * 0.62;
@@ -208,7 +208,7 @@ export class MiniTimeline {
     });
   }
 
-  /** Returns the y coordinate of a partition's barrier, next to the nodes that it isolates. */
+  /** Returns the y coordinate of a partition's barrier, if it separates nodes that have a row. */
   private barrierY({ side }: Fault): number | undefined {
     const { nodes } = this;
     const isolatedRows = nodes.filter((node) => side.includes(node)).map((node) => this.rowY(-1 - node));

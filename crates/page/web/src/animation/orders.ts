@@ -89,7 +89,8 @@ function drawStepCard(
 }
 
 /**
- * Draws the orders as rows, or as columns on narrow screens. Returns each element with the index of its step.
+ * Draws the first few orders as rows, or as columns on narrow screens. Returns one element per operation,
+ * with the operation's position in its order as `step`.
  */
 export function drawCandidateOrders(run: Run, narrow: boolean): { element: Group; step: number }[] {
   const orders = run.walkthrough.orders.slice(0, narrow ? 2 : MAX_ORDERS);

@@ -20,7 +20,7 @@ export interface PlayerHost {
   onStep: (stepIndex: number, stepCount: number) => void;
   /** Closes the player. Absent if the player is embedded in a page. */
   close?: () => void;
-  /** The variant to offer at the last step, usually a fix. */
+  /** The variant to offer at the last step, usually one that fixes the anomaly. */
   nextVariant?: { name: string; open: () => void };
   /** Returns the actions that are possible at `time`. Absent if the run cannot be edited. */
   whatIfActions?: (run: Run, time: number) => WhatIfActions | undefined;
@@ -204,7 +204,7 @@ export class Player {
     const onFrame = (now: number): void => {
       const progress = Math.min(Math.max((now - start) / durationMs, 0), 1);
       this.seek(progress);
-      // Update the caption one frame after the final image, because both are expensive.
+      // Update the caption one frame after the last animation frame, because doing both in one frame is slow.
       this.frameId = requestAnimationFrame(progress < 1 ? onFrame : () => this.finishStep());
     };
     this.seek(0);
@@ -317,7 +317,7 @@ export class Player {
     else void document.exitFullscreen();
   }
 
-  /** Handles a keyboard shortcut. Returns whether the key was one. */
+  /** Handles a key press. Returns whether the key is one of the player's shortcuts. */
   handleKey(event: KeyboardEvent): boolean {
     if (event.ctrlKey || event.metaKey || event.altKey) return false;
     const isButton = event.target instanceof HTMLButtonElement;

@@ -28,8 +28,9 @@ export interface Operation {
   /** `o` for ok, `f` for failed, `u` for unknown. */
   outcome: string;
   read: boolean;
-  /** The description without the result. `text` includes the result. */
+  /** The description without the result. */
   requestText: string;
+  /** The description including the result. */
   text: string;
   value: string;
   tone: string;
@@ -53,7 +54,7 @@ export class Run {
   readonly end: number;
   /** Whether log entries show their terms. True if any entry has a term above 1. */
   readonly showsTerms: boolean;
-  /** Whether log entries are marked as synced. True if a node crashes with an unsynced entry. */
+  /** Whether logs show which entries are on disk. True if a node crashes with an unsynced entry. */
   readonly showsDisks: boolean;
   private readonly messages = new Map<number, Message>();
 

@@ -32,7 +32,7 @@ export function hatchPatterns(): SVGDefsElement {
   return svgEl("defs", {}, hatch("bars", 8, 6), hatch("thin", 5, 3.4));
 }
 
-/** If there are more links than this, only those that are down are drawn. */
+/** If there are more links than this, only the links that are down are drawn. */
 const MAX_LINKS = 15;
 
 const ease = (progress: number): number =>
@@ -63,7 +63,7 @@ export class Scene {
     this.clientCards = reusable?.clientCards ?? svgEl("g");
     this.cacheKeys = reusable?.cacheKeys ?? new Map<string, string>();
     const step = at(run.steps, stepIndex);
-    // A valid order would distract from the clients that received no response.
+    // Hide the orders if some client received no response: a valid order would distract from that failure.
     this.showsOrders = step.kind === "orders" && (run.view.unanswered ?? []).length === 0;
     const { width, height, nodes, narrow } = layout;
     const showsVerdict = run.showsVerdict(stepIndex);
