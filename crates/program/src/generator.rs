@@ -35,6 +35,16 @@ pub(crate) struct OperationGenerator<'t> {
 /// check.
 const OPERATIONS_PER_REGISTER: usize = 100;
 
+/// Returns the value of the write with this `index` to a register: 0, 3, 1, 4, 2, then 5, 8, 6, 9, 7 and so on.
+///
+/// The values are unique, which keeps the check fast. They must not only increase, or a node that keeps the
+/// largest value instead of the latest would pass.
+fn register_value(index: usize) -> Value {
+    const BLOCK: [usize; 5] = [0, 3, 1, 4, 2];
+    let position = index % BLOCK.len();
+    Value::Integer(to_i64(index - position + BLOCK[position]))
+}
+
 impl<'t> OperationGenerator<'t> {
     pub(crate) fn new(test: &'t Test) -> Self {
         let active = (0..test.keys).map(|id| ActiveKey { id, writes: 0 }).collect();
@@ -123,16 +133,15 @@ impl<'t> OperationGenerator<'t> {
 
     fn register_operation(&mut self, below: &mut impl FnMut(usize) -> usize) -> (Key, Operation) {
         let slot = below(self.active.len());
-        // The values written to each register are 0, 1, 2 and so on.
         let ActiveKey { id: number, writes: written } = self.active[slot];
-        let (key, new) = (Key::from_index(number), Value::Integer(to_i64(written)));
+        let (key, new) = (Key::from_index(number), register_value(written));
         let operation = match below(6) {
             0..3 => return (key, Operation::Read),
             // Prefer a write for a new key, because a compare-and-set cannot create one.
             kind if kind == 3 || written == 0 && below(4) > 0 => Operation::Write(new),
             // Expect a recently written value, so that the compare-and-set is likely to succeed.
             _ => Operation::CompareAndSet {
-                expected: to_i64(written.saturating_sub(1 + below(2))).into(),
+                expected: register_value(written.saturating_sub(1 + below(2))),
                 new,
             },
         };
@@ -221,8 +230,14 @@ mod tests {
     }
 
     #[test]
+    fn register_values_are_unique() {
+        let values: BTreeSet<Value> = (0..50).map(register_value).collect();
+        assert_eq!(values, (0..50).map(Value::Integer).collect());
+    }
+
+    #[test]
     fn discarded_operations_use_no_values() {
-        let writes = [0, 1, 2, 3, 4].map(|value| Operation::Write(Value::Integer(value)));
+        let writes = [0, 3, 1, 4, 2].map(|value| Operation::Write(Value::Integer(value)));
         assert_eq!(generate(Workload::LinKv, &["write"])[..5], writes);
     }
 }

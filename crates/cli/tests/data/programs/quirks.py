@@ -86,7 +86,8 @@ def read(body):
 def write(body):
     if quirk == "rejects-writes":
         return error(11)
-    registers[body["key"]] = body["value"]
+    if quirk != "keeps-maximum" or body["value"] >= registers.get(body["key"], 0):
+        registers[body["key"]] = body["value"]
     return {}
 
 

@@ -98,6 +98,12 @@ fn values_start_at_zero() {
 }
 
 #[test]
+fn write_may_lower_a_register() {
+    let flags = "-w lin-kv --node-count 1 --time-limit 2 --operations read,write";
+    assert_verdict(flags, "keeps-maximum", 1, "NOT LINEARIZABLE");
+}
+
+#[test]
 fn each_kind_of_operation_must_succeed() {
     let flags = "-w lin-kv --node-count 1 --concurrency 2 --time-limit 1";
     assert_verdict(flags, "", 0, "✓");
