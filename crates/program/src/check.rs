@@ -368,6 +368,19 @@ mod tests {
     }
 
     #[test]
+    fn value_is_not_lost_if_a_concurrent_read_lacks_it() {
+        let mut history = history(vec![
+            (1, Operation::Add(0.into()), Outcome::Unknown),
+            (20, Operation::Read, list([0])),
+            (20, Operation::Read, list([])),
+        ]);
+        // The first read returns at the instant at which the second is called.
+        history.records[1].end = Some(history.records[2].call);
+        let stats = set_stats(Workload::GSet, &history).expect("a set workload");
+        assert_eq!((stats.lost, stats.never_read), (vec![], vec![Value::from(0)]));
+    }
+
+    #[test]
     fn counter_read_must_be_a_possible_sum() {
         let add = Operation::Increment;
         let read = |value_read: i64| (20, Operation::Read, value(value_read));

@@ -93,7 +93,10 @@ pub fn set_stats(workload: Workload, history: &History) -> Option<SetStats> {
         if last_present > last_absent {
             stable.push(millis_until(last_absent));
             stats.stale.extend((millis_until(last_absent) > 0).then(|| value.clone()));
-        } else if known.is_some() && known < last_absent {
+        } else if let (Some((known_at, _)), Some((absent_at, _))) = (known, last_absent)
+            // Operations with equal timestamps are concurrent, so such a read may lack the value.
+            && known_at < absent_at
+        {
             lost.push(millis_until(last_present));
             stats.lost.push(value.clone());
         } else {
