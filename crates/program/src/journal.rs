@@ -153,10 +153,9 @@ pub(crate) struct Origin<'a> {
 pub(crate) struct Journal {
     /// The counts of all messages so far.
     pub(crate) stats: NetStats,
-    /// The counts up to the last message to or from a client.
-    pub(crate) stats_at_last_exchange: NetStats,
-    /// Whether the last operation to end received a response. The nodes run on after that, whereas Maelstrom stops them.
-    pub(crate) ends_with_response: bool,
+    /// The counts when the latest operation ended. Maelstrom stops the nodes after the last operation, whereas
+    /// they keep running here.
+    pub(crate) stats_at_last_return: Option<NetStats>,
     pub(crate) entries: Vec<JournalEntry>,
     /// The remaining memory budget for entries, in bytes. Recording stops when it reaches zero.
     pub(crate) free_bytes: usize,
@@ -172,9 +171,6 @@ impl Journal {
         let NetStats { all, clients, servers } = &mut self.stats;
         for counts in [all, if journal_ref.involves_client { clients } else { servers }] {
             *counter(counts) += 1;
-        }
-        if journal_ref.involves_client {
-            self.stats_at_last_exchange = self.stats;
         }
     }
 
@@ -230,6 +226,7 @@ impl Journal {
     pub(crate) fn observe(&mut self, event: &Event, index: Option<usize>) {
         self.now = (event.time, event.step);
         match &event.what {
+            EventKind::Return { .. } => self.stats_at_last_return = Some(self.stats),
             EventKind::Sent { from: Endpoint::Client(_), summary, operations, .. } => {
                 self.operations.extend(summary.requests.iter().copied().zip(operations.iter().copied()));
             }

@@ -161,9 +161,12 @@ impl SharedState {
     }
 
     /// Returns the numbers of messages sent and received until the last operation ended.
+    ///
+    /// The counts cover the entire run if no operation ended, or if [`RunOptions`](crate::RunOptions) requested
+    /// neither a journal nor progress reports, because operations are then not traced.
     pub fn net_stats(&self) -> NetStats {
         let journal = &self.lock().journal;
-        if journal.ends_with_response { journal.stats_at_last_exchange } else { journal.stats }
+        journal.stats_at_last_return.unwrap_or(journal.stats)
     }
 
     /// Returns the number of messages sent in the entire run, including those after the last operation.

@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_node::{Datum, Property};
 use anachron_sim::{Environment, Run, Workload as ClientWorkload, simulate_until};
 use anachron_trace::{Event, EventKind, NoopObserver, Observer, TraceLevel};
-use anachron_vocabulary::{NodeId, OperationId, Outcome, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};
 
 use crate::check::{commit_regressions, fixed_node};
 use crate::disruption::Disruptions;
@@ -78,8 +78,6 @@ pub fn simulate_with(
         let setup_time = measure_setup(environment, config, interrupted);
         shared.lock().setup_time = Some(setup_time);
     }
-    let last = run.history.records.iter().max_by_key(|record| (record.end.is_none(), record.end));
-    shared.lock().journal.ends_with_response = last.is_some_and(|record| record.outcome != Outcome::Unknown);
     report_malformed_responses(environment, config, (&run, &shared), observer);
     if config.workload == Workload::Kafka {
         let node_name = |client| {

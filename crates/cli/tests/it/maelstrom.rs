@@ -23,6 +23,8 @@ while read -r line; do
     generate)
         [ "$1" = unique ] && id=$src-$request && send lin-tso '"type":"ts","msg_id":1'
         [ "$1" = lingering ] && id=$src-$request && { /bin/sleep 3 && send lin-tso '"type":"ts","msg_id":1' & }
+        [ "$2" = failing ] && [ "$request" != 1 ] &&
+            send "$src" "\"type\":\"error\",\"code\":13,\"in_reply_to\":$request" && continue
         [ "$1" = slow ] && id=$src-$request && /bin/sleep 0.7
         fields=",\"id\":\"$id\"" ;;
     broadcast) value=${line#*'"message":'}; values=$values${values:+,}${value%%[!0-9]*} ;;
@@ -186,8 +188,11 @@ fn messages_after_the_last_operation_are_not_counted() {
     let (dir, flags) = (TestDir::new(), "-w unique-ids --nodes 1 --no-store");
     let Some(output) = test(&dir, &format!("{flags} --log-net-send"), "lingering") else { return };
     output.assert_stdout_has("  sent      n0 → lin-tso  {");
-    let result = test_json(&dir, flags, "lingering").expect("not skipped");
-    assert_eq!(result["net"]["servers"]["sent"], 0);
+    // With `failing`, the last operation ends with an indefinite error.
+    for mode in ["lingering", "lingering failing"] {
+        let result = test_json(&dir, flags, mode).expect("not skipped");
+        assert_eq!(result["net"]["servers"]["sent"], 0, "{mode}");
+    }
 }
 
 #[test]
