@@ -53,6 +53,11 @@ impl ConsistencyModel {
         self.name
     }
 
+    /// Returns whether the model is an isolation level, as opposed to a session guarantee.
+    pub(super) fn is_isolation_level(self) -> bool {
+        self.level.is_some()
+    }
+
     /// Checks a history of transactions. Returns `None` if isolation levels are not defined for it.
     pub(super) fn decide(
         self,

@@ -228,7 +228,8 @@ impl<'a> TestRun<'a> {
                 Decision::OutOfBudget => verdict = Verdict::Undecided,
             }
         }
-        if matches!(verdict, Verdict::Pass)
+        // Every isolation level forbids dirty writes, so they are a violation even if a model is undecided.
+        if self.test.models.iter().any(|model| model.is_isolation_level())
             && let Some(finding) = check_write_order(self.history())
         {
             verdict = Verdict::Incorrect(vec![finding]);

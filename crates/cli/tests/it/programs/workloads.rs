@@ -76,6 +76,9 @@ fn read_uncommitted_forbids_dirty_writes() {
     let flags = "-w txn-rw-register --node-count 1 --concurrency 4 --time-limit 2 --key-count 1 \
                  --consistency-models read-uncommitted";
     assert_verdict(flags, "", 1, "Dirty write (G0)");
+    // PRAM is undecided for this history, and does not itself forbid dirty writes.
+    assert_verdict(&format!("{flags},PRAM"), "", 1, "Dirty write (G0)");
+    assert_verdict(&flags.replace("read-uncommitted", "PRAM"), "", 3, "is not checked directly");
     // A transaction with one step cannot both read and overwrite a value.
     assert_verdict(&format!("{flags} --max-txn-length 1"), "", 0, "✓");
 }
