@@ -53,6 +53,21 @@ impl ConsistencyModel {
         self.name
     }
 
+    /// Returns Elle's name for the model, or the canonical name if Elle has none.
+    ///
+    /// Elle's `session-serializable` and `causal` are different models from Anachron's.
+    pub(super) fn elle_name(self) -> &'static str {
+        match self.name {
+            "session-serializable" => "strong-session-serializable",
+            "session-snapshot-isolation" => "strong-session-snapshot-isolation",
+            "session-read-committed" => "strong-session-read-committed",
+            "session-read-uncommitted" => "strong-session-read-uncommitted",
+            "causal" => "causal-cerone",
+            "pram" => "PRAM",
+            name => name,
+        }
+    }
+
     /// Returns whether the model is an isolation level, as opposed to a session guarantee.
     pub(super) fn is_isolation_level(self) -> bool {
         self.level.is_some()
@@ -104,6 +119,15 @@ impl fmt::Display for ConsistencyModel {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn elle_names_round_trip() {
+        let names = "strong-session-serializable strong-session-snapshot-isolation strong-session-read-committed \
+                     strong-session-read-uncommitted causal-cerone PRAM serializable strong-read-committed";
+        for name in names.split(' ') {
+            assert_eq!(ConsistencyModel::from_name(name).map(ConsistencyModel::elle_name), Some(name));
+        }
+    }
 
     #[test]
     fn accepts_every_model_of_elle() {

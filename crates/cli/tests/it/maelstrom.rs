@@ -245,6 +245,7 @@ fn every_consistency_model_in_a_list_is_checked() {
     dir.anachron("check store/latest/history.edn --expect serializable").run().assert_code(1);
     let strong = check("read-committed,strong-session-serializable").expect("not skipped");
     strong.assert_code(1).assert_stdout_has("This violates session serializability");
+    assert!(dir.read("store/latest/results.edn").contains(":strong-session-serializable"));
     for indirect in ["monotonic-writes", "cursor-stability"] {
         check(indirect).expect("not skipped").assert_code(3).assert_stdout_has("is not checked directly");
         assert!(dir.read("store/latest/results.edn").ends_with(":valid? :unknown}\n"));

@@ -108,7 +108,7 @@ fn workload(run: &TestRun<'_>) -> Edn {
                 let anomaly = violated.explanation.iter().map(|explanation| explanation.kind.name());
                 map! {
                     "anomaly-types" => Edn::vector(anomaly.map(Edn::Keyword)),
-                    "not" => Edn::vector([Edn::Keyword(violated.model.name())]),
+                    "not" => Edn::vector([Edn::Keyword(violated.model.elle_name())]),
                 }
             }
             _ => map! {},
