@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use anachron::programs::{ConsistencyModel, Generator, Nemesis, Ratio, Topology, Workload};
-use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgAction, Args};
 
 use super::Budget;
 use super::values::{
@@ -124,7 +124,7 @@ pub(crate) struct TestArgs {
     /// Consistency models that transactions must satisfy, separated by commas
     ///
     /// Accepts the names used by Elle and by `anachron check`.
-    #[arg(long, value_name = "MODELS", default_value = "strict-serializable", value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
+    #[arg(long, value_name = "MODELS", default_value = "strict-serializable", action = ArgAction::Set, value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
     pub consistency_models: Vec<ConsistencyModel>,
     /// Fraction of operations that must succeed: 0 to 1, or `total`
     #[arg(long, value_name = "FRACTION", value_parser = parse_availability, help_heading = "Workload")]

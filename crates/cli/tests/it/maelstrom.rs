@@ -253,6 +253,14 @@ fn every_consistency_model_in_a_list_is_checked() {
 }
 
 #[test]
+fn last_list_of_consistency_models_applies() {
+    let flags = "-w txn-rw-register --nodes 1 --key-count 1 --no-store \
+                 --consistency-models serializable --consistency-models read-uncommitted,PL-2";
+    let Some(output) = test(&TestDir::new(), flags, "") else { return };
+    output.assert_code(0).assert_stdout_has("satisfy read uncommitted and read committed");
+}
+
+#[test]
 fn node_names_are_combined_and_validated() {
     let dir = TestDir::new();
     dir.write("hosts", "alpha\n\n10.0.0.1\n");
