@@ -225,6 +225,10 @@ pub(crate) struct IgnoredArgs {
 /// Replaces the error for an unknown command with a hint, if Maelstrom has that command.
 pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
     let hints = match error.get(ContextKind::InvalidSubcommand) {
+        Some(ContextValue::String(name)) if name == "analyze" => {
+            "`analyze` is not available: it checks a test that Maelstrom has saved\n\
+             hint: for `lin-kv` and transactions, run the test with `--history FILE`, then run `anachron check FILE`\n"
+        }
         Some(ContextValue::String(name)) if name == "demo" => {
             "`demo` is not available: it tests the programs that come with Maelstrom\n\
              hint: to create and test a working node, run `anachron new my-node --node python`\n\

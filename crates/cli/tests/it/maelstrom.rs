@@ -284,6 +284,7 @@ fn node_names_are_combined_and_validated() {
 }
 
 #[test]
-fn demo_points_to_an_alternative() {
+fn unavailable_commands_point_to_an_alternative() {
+    anachron("analyze").run().assert_code(2).assert_stderr_has("--history FILE");
     anachron("demo").run().assert_code(2).assert_stderr_has("anachron new my-node --node python");
 }
