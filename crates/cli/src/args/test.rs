@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use anachron::programs::{ConsistencyModel, Generator, Nemesis, Ratio, Topology, Workload};
-use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{ArgAction, Args};
 
 use super::Budget;
 use super::values::{
@@ -124,7 +124,7 @@ pub(crate) struct TestArgs {
     /// Consistency models that transactions must satisfy, separated by commas
     ///
     /// Accepts the names used by Elle and by `anachron check`.
-    #[arg(long, value_name = "MODELS", default_value = "strict-serializable", value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
+    #[arg(long, value_name = "MODELS", default_value = "strict-serializable", action = ArgAction::Set, value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
     pub consistency_models: Vec<ConsistencyModel>,
     /// Fraction of operations that must succeed: 0 to 1, or `total`
     #[arg(long, value_name = "FRACTION", value_parser = parse_availability, help_heading = "Workload")]
@@ -225,6 +225,10 @@ pub(crate) struct IgnoredArgs {
 /// Replaces the error for an unknown command with a hint, if Maelstrom has that command.
 pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
     let hints = match error.get(ContextKind::InvalidSubcommand) {
+        Some(ContextValue::String(name)) if name == "analyze" => {
+            "`analyze` is not available: it checks a test that Maelstrom has saved\n\
+             hint: for `lin-kv` and transactions, run the test with `--history FILE`, then run `anachron check FILE`\n"
+        }
         Some(ContextValue::String(name)) if name == "demo" => {
             "`demo` is not available: it tests the programs that come with Maelstrom\n\
              hint: to create and test a working node, run `anachron new my-node --node python`\n\

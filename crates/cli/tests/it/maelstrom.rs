@@ -23,6 +23,8 @@ while read -r line; do
     generate)
         [ "$1" = unique ] && id=$src-$request && send lin-tso '"type":"ts","msg_id":1'
         [ "$1" = lingering ] && id=$src-$request && { /bin/sleep 3 && send lin-tso '"type":"ts","msg_id":1' & }
+        [ "$2" = failing ] && [ "$request" != 1 ] &&
+            send "$src" "\"type\":\"error\",\"code\":13,\"in_reply_to\":$request" && continue
         [ "$1" = slow ] && id=$src-$request && /bin/sleep 0.7
         fields=",\"id\":\"$id\"" ;;
     broadcast) value=${line#*'"message":'}; values=$values${values:+,}${value%%[!0-9]*} ;;
@@ -186,8 +188,11 @@ fn messages_after_the_last_operation_are_not_counted() {
     let (dir, flags) = (TestDir::new(), "-w unique-ids --nodes 1 --no-store");
     let Some(output) = test(&dir, &format!("{flags} --log-net-send"), "lingering") else { return };
     output.assert_stdout_has("  sent      n0 → lin-tso  {");
-    let result = test_json(&dir, flags, "lingering").expect("not skipped");
-    assert_eq!(result["net"]["servers"]["sent"], 0);
+    // With `failing`, the last operation ends with an indefinite error.
+    for mode in ["lingering", "lingering failing"] {
+        let result = test_json(&dir, flags, mode).expect("not skipped");
+        assert_eq!(result["net"]["servers"]["sent"], 0, "{mode}");
+    }
 }
 
 #[test]
@@ -240,10 +245,19 @@ fn every_consistency_model_in_a_list_is_checked() {
     dir.anachron("check store/latest/history.edn --expect serializable").run().assert_code(1);
     let strong = check("read-committed,strong-session-serializable").expect("not skipped");
     strong.assert_code(1).assert_stdout_has("This violates session serializability");
+    assert!(dir.read("store/latest/results.edn").contains(":strong-session-serializable"));
     for indirect in ["monotonic-writes", "cursor-stability"] {
         check(indirect).expect("not skipped").assert_code(3).assert_stdout_has("is not checked directly");
         assert!(dir.read("store/latest/results.edn").ends_with(":valid? :unknown}\n"));
     }
+}
+
+#[test]
+fn last_list_of_consistency_models_applies() {
+    let flags = "-w txn-rw-register --nodes 1 --key-count 1 --no-store \
+                 --consistency-models serializable --consistency-models read-uncommitted,PL-2";
+    let Some(output) = test(&TestDir::new(), flags, "") else { return };
+    output.assert_code(0).assert_stdout_has("satisfy read uncommitted and read committed");
 }
 
 #[test]
@@ -270,6 +284,7 @@ fn node_names_are_combined_and_validated() {
 }
 
 #[test]
-fn demo_points_to_an_alternative() {
+fn unavailable_commands_point_to_an_alternative() {
+    anachron("analyze").run().assert_code(2).assert_stderr_has("--history FILE");
     anachron("demo").run().assert_code(2).assert_stderr_has("anachron new my-node --node python");
 }
