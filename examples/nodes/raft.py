@@ -114,7 +114,7 @@ class Node:
             self.append_entry({})
 
     def tick(self):
-        """Handles the expiry of the timer."""
+        """Handles the timer: replicates the log, retransmits vote requests or starts an election."""
         if self.role == "leader":
             self.replicate()
         elif self.role == "candidate" and time.monotonic() < self.election_deadline:

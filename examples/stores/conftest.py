@@ -1,4 +1,4 @@
-"""Provides the `lab` fixture and the `--lab-*` options. An installed package does not need this file."""
+"""Provides the `lab` fixture and the `--lab-*` options. Not needed if `anachron` is installed with pip."""
 
 import pytest
 

@@ -21,7 +21,7 @@ pytestmark = pytest.mark.skipif(
     not shutil.which("redis-sentinel"), reason="Redis not found; run `apt-get install redis-sentinel`"
 )
 NO_RETRIES = {"retry": Retry(NoBackoff(), 0), "socket_timeout": 1}
-"""Disables retries, which could apply a write twice."""
+"""Sets a timeout and disables retries, which could apply a write twice."""
 
 
 @pytest.fixture
@@ -85,7 +85,7 @@ def test_partitioned_master(lab: an.Lab, servers: list[an.Node]) -> None:
         node.start("redis-sentinel", node.directory / "sentinel.conf")
     sentinel = redis.Redis(port=sentinels[0].port, decode_responses=True)
     wait_until(
-        lambda: (m := sentinel.sentinel_master("m"))["num-other-sentinels"] == 2 and m["num-slaves"] == 2
+        lambda: (master := sentinel.sentinel_master("m"))["num-other-sentinels"] == 2 and master["num-slaves"] == 2
     )
 
     class SentinelClient(Client):

@@ -47,7 +47,8 @@ def check(
     from the operations. `initial` is their value before the first write. `options` are extra arguments for
     `anachron check`.
 
-    Raises `UncertainValue` if pandas may have rounded a number in the history.
+    Raises `InputError` if the history is invalid, or its subclass `UncertainValue` if a type conversion may
+    have altered a value, as when pandas rounds a number.
     """
     arguments = ["check"]
     if model is not None:
@@ -116,7 +117,7 @@ class Verdict(Renderable):
     ) -> None:
         # Output files are written only by the first command, not by those that lazy properties run.
         self.arguments, outputs = _split_output_options(arguments)
-        """The arguments of the `anachron` command, without the history file."""
+        """The arguments of the `anachron` command, without the history file and the options that write files."""
         self._file = file
         self._directory = directory  # Deleted when this object is garbage collected.
         output = self._call([*outputs, "--output", "jsonl"])
@@ -128,7 +129,7 @@ class Verdict(Renderable):
         ]
         """One entry per non-linearizable object, with `headline`, `sentences` and `core` (the counterexample)."""
         self.notes: list[str] = [record["said"] for record in records if record["kind"] in ("note", "hint")]
-        """Notes on how the input was interpreted, and hints about options that change this."""
+        """Notes on how the input was interpreted, and hints about options that would interpret it differently."""
         self.facts: dict[str, Any] = next(record for record in records if record["kind"] == "verdict")
         """The `verdict` record of the JSON output."""
 
@@ -139,7 +140,7 @@ class Verdict(Renderable):
 
     @property
     def anomaly(self) -> str | None:
-        """The kind of the first violation, such as `stale-read`."""
+        """The kind of the first violation, such as `stale-read`, or `None` if there is none."""
         return str(self.explanations[0]["anomaly"]) if self.explanations else None
 
     @property

@@ -48,7 +48,7 @@ class Output:
 
 
 def find() -> str:
-    """Returns the path of the executable: `ANACHRON_PROGRAM` if it is set, otherwise the installed one."""
+    """Returns the executable's path: `ANACHRON_PROGRAM` if set, else the package's copy, else one on `PATH`."""
     return os.environ.get("ANACHRON_PROGRAM") or _find_installed()
 
 
@@ -81,7 +81,7 @@ def call(
     """Runs the executable to completion, in `directory` and `environment` if given.
 
     `on_poll` is called twice per second, and terminates the process by returning `False`. Ctrl-C also stops
-    it. Raises `AnachronError` if the command fails.
+    the process. Raises `AnachronError` unless the exit code is one of `RESULT_CODES`.
     """
     process = subprocess.Popen(
         [find(), *arguments],

@@ -65,7 +65,10 @@ def encode_rows(columns: Sequence[pd.Series[Any]], null_columns: Collection[str]
 
 
 def _encode_column(cells: pd.Series[Any], has_missing: bool) -> Array | None:
-    """Encodes a column as fixed-width values. The bytes for missing cells are unspecified."""
+    """Encodes a column as fixed-width values. Returns `None` if the fast path does not support them.
+
+    The bytes for missing cells are unspecified.
+    """
     import numpy as np
     import pandas as pd
 

@@ -90,7 +90,10 @@ def to_json_lines(frame: pd.DataFrame) -> Iterator[bytes]:
 
 
 def _null_columns(frame: pd.DataFrame) -> Collection[str] | None:
-    """Returns the columns in which a missing cell means `null`, or `None` if that varies by cell."""
+    """Returns the columns in which a missing cell means `null`, or `None` if each cell must be examined.
+
+    That is the case if a key is missing, or if `arg` mixes `None`, which means `null`, with NaN or `NA`.
+    """
     if "key" in frame and frame["key"].isna().any():
         return None
     if "arg" not in frame or frame["arg"].dtype != object:

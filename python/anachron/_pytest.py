@@ -39,7 +39,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    """Sets up either side of `--lab-simulate`."""
+    """Registers the plugin for the parent or the child process of `--lab-simulate`, and validates its options."""
     if directory := config.getoption("--lab-results", default=None):
         config.pluginmanager.register(ResultWriter(config, directory))
     elif config.getoption("--lab-simulate", default=False):

@@ -37,7 +37,7 @@ class Operation:
     """An operation in progress. Set `ret` to its result."""
 
     ret: object
-    """The result. Required for operations such as `read`, `cas` and `dequeue`; `None` means no value."""
+    """The result. Required for operations such as `read`, `cas` and `dequeue`; `None` is recorded as `null`."""
     node: str | None = None
     """The name of the server that responded."""
 
@@ -186,7 +186,7 @@ class Journal:
                 target.unlink()
 
     def write(self, event: str, fields: dict[str, Json], time_field: str) -> int:
-        """Appends an event and returns its timestamp."""
+        """Appends an event and returns its timestamp, which is also written to the field `time_field`."""
         with self._lock:
             now = time.monotonic_ns()
             if self._start is None:

@@ -70,7 +70,7 @@ class Run(Renderable):
 
     @property
     def anomaly(self) -> str | None:
-        """The kind of violation, such as `stale-read`."""
+        """The kind of violation, such as `stale-read`, or `None` if there is none."""
         anomaly: str | None = self.facts["anomaly"]
         return anomaly
 

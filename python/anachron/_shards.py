@@ -46,7 +46,7 @@ class ShardedSweep:
         finally:
             for future in futures:
                 future.cancel()
-            # This cleans up after killed workers. A live worker stops when its file disappears.
+            # Remove the temporary files of killed workers. A live worker stops when its file disappears.
             for temporary in self.directory.glob(f"working-{sweep_id}-*"):
                 temporary.unlink(missing_ok=True)
         return [str(self.file(shard)) for shard in range(1, self.shards + 1)]

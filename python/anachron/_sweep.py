@@ -48,12 +48,12 @@ def sweep(
     """Runs a scenario with many seeds, for every variant or only those in `variant`.
 
     `seeds` is a range, or a count starting from seed 0. `vary` maps fields to the values to try, for example
-    `{"cluster.network.latency": ["1ms", "5ms"]}`, and every combination is run. To run every preset in
-    one of the lists in the scenario's `settings` field, map that list's name to `None`.
+    `{"cluster.network.latency": ["1ms", "5ms"]}`, and every combination is run. The scenario's `settings`
+    field can define named lists of presets. To run every preset in such a list, map its name to `None`.
 
-    `metric` names the metrics to collect, and `define` adds custom ones, for example `{"slow": "took > 50ms
-    where f = read"}`. `inject_bug` names bugs to inject into the strategy. `options` are extra arguments for
-    `anachron sweep`.
+    `metric` names the metrics to collect, and `define` adds custom ones, for example
+    `{"slow": "took > 50ms where f = read"}`. `inject_bug` names bugs to inject into the strategy. `options` are
+    extra arguments for `anachron sweep`.
 
     Results are kept in `directory` if it is given, and repeating the call resumes an interrupted sweep.
 

@@ -84,7 +84,7 @@ def _numpy_to_json(value: Any, location: str, from_frame: bool) -> Json:
 
 
 def reject_rounded_floats(value: Any, location: str) -> None:
-    """Raises unless the value consists of integers that a 32-bit float represents exactly."""
+    """Raises unless the value consists of integers whose magnitude is below `FLOAT32_EXACT_LIMIT`."""
     for item in value if isinstance(value, list) else [value]:
         if isinstance(item, list):
             reject_rounded_floats(item, location)

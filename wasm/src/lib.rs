@@ -1,5 +1,5 @@
-//! Exposes the simulator and the checker to JavaScript. Requests and responses are byte buffers, and there
-//! are no imports.
+//! Exposes the simulator and the checker to JavaScript. Requests and responses are byte buffers, and the
+//! WebAssembly module has no imports.
 //!
 //! ```js
 //! const { memory, input, run, answer } = instance.exports;

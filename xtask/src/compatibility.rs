@@ -1,7 +1,10 @@
 //! Checks that Rust programs outside the workspace, including those written for the last release, still compile.
 //!
-//! `cargo semver-checks` compares the public API of every crate with [`RELEASE`]. It would rebuild each
-//! crate's dependencies, so the rustdoc JSON that it reads is generated here, once per workspace.
+//! `cargo semver-checks` compares the public API of every crate with [`RELEASE`]. By default it rebuilds the
+//! dependencies for each crate, so this module generates the rustdoc JSON for it, once per workspace.
+//!
+//! This module also lints the repository's separate workspaces, and tests the examples that are outside the main
+//! workspace.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +14,7 @@ use crate::cargo_tests::run_tests;
 use crate::step::{Counts, run_command};
 use crate::{cargo, target_dir, tools};
 
-/// The commit whose API must keep working.
+/// The commit of the last release, whose API must keep working.
 const RELEASE: &str = "8f4f13f";
 
 /// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
@@ -60,7 +63,7 @@ fn find_semver_checks(root: &Path, work_dir: &Path) -> Result<Option<PathBuf>, S
     if !tools::may_install() {
         return Ok(None);
     }
-    // An optimized build would take longer than it saves.
+    // Build without optimizations, which would cost more compile time than they save at run time.
     let mut install = cargo(root);
     install.args([
         "install",
@@ -137,7 +140,8 @@ fn external_cargo(root: &Path, subcommand: &str, manifest: &Path) -> Command {
     command
 }
 
-/// Lints the benchmarks against other tools, the fuzzer and the WebAssembly module.
+/// Checks the formatting and lints of the separate workspaces: the comparison benchmarks, the fuzz targets and
+/// the WebAssembly module.
 pub(crate) fn check_separate_workspaces(root: &Path, counts: &mut Counts) -> Result<(), String> {
     for workspace in ["comparisons/checkers", "comparisons/simulators", "fuzz", "wasm"] {
         let manifest = root.join(workspace).join("Cargo.toml");
@@ -154,8 +158,10 @@ pub(crate) fn check_separate_workspaces(root: &Path, counts: &mut Counts) -> Res
     Ok(())
 }
 
-/// Builds the library with selected features, and programs outside the workspace that depend on it. Unlike in
-/// a workspace build, Cargo does not unify their features with those of the CLI crate.
+/// Compiles the library with selected features, lints and tests the `raft-rs` and `omnipaxos` examples, and
+/// compiles the programs that were written for the last release.
+///
+/// Unlike in a workspace build, Cargo does not unify their features with those of the CLI crate.
 pub(crate) fn check_dependents(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let cargo_command = |subcommand: &str, manifest: &Path| external_cargo(root, subcommand, manifest);
     // The default features are covered by the examples below.

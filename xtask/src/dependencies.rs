@@ -1,7 +1,8 @@
 //! Enforces the dependency policy.
 //!
 //! `cargo deny` checks licences, duplicate versions and sources against `deny.toml`. Security advisories need
-//! the network and change over time, so only the CI workflow checks them.
+//! the network and change over time, so only the CI workflow checks them. In addition, every third-party
+//! workspace dependency must be used by some crate and listed in `ARCHITECTURE.md`.
 
 use std::fs;
 use std::path::Path;

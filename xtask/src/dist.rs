@@ -1,7 +1,7 @@
 //! `cargo xtask dist`: builds the release archive and the Python packages for this platform.
 //!
-//! Maturin compiles the binary once, with the `dist` profile, and the archive takes it from the wheel. On Linux
-//! it links with Zig against glibc 2.17, and rejects a binary that needs anything newer.
+//! Maturin compiles the binary once, with the `dist` profile, and the archive takes it from the wheel. On Linux,
+//! maturin links with Zig against glibc 2.17, and rejects a binary that needs anything newer.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -22,7 +22,7 @@ pub(crate) const THIRD_PARTY_LICENCES: &str = "LICENSE-THIRD-PARTY";
 /// The extension of the archive, and the Python module that creates it.
 const ARCHIVE_FORMAT: (&str, &str) = if cfg!(windows) { ("zip", "zipfile") } else { ("tar.gz", "tarfile") };
 
-/// Each shell, with the file name under which it looks for completions.
+/// Each shell, with the conventional file name of its completion script.
 const COMPLETIONS: [(&str, &str); 5] = [
     ("bash", "anachron.bash"),
     ("elvish", "anachron.elv"),
@@ -49,7 +49,7 @@ pub(crate) fn build(root: &Path) -> Result<Distribution, String> {
     create_empty_dir(&staging)?;
     let builds_sdist = cfg!(all(target_os = "linux", target_arch = "x86_64"));
     let sdist = builds_sdist.then(|| build_sdist(root, &scripts, &out_dir)).transpose()?;
-    // `pyproject.toml` adds every `LICENSE-*` file in the root to the wheel. Git ignores this one.
+    // `pyproject.toml` adds every `LICENSE-*` file in the root to the wheel. This one is generated, so Git ignores it.
     write(&root.join(THIRD_PARTY_LICENCES), &third_party_licences(root)?)?;
     let wheel = build_wheel(root, &scripts, &out_dir)?;
 

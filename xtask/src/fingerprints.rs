@@ -1,4 +1,5 @@
-//! Replays the runs listed in `reports/stories.md` with the optimized binary, and compares their fingerprints.
+//! Replays the runs listed in `reports/stories.md` with the optimized binary, and compares their verdicts and
+//! fingerprints with the recorded ones.
 //!
 //! The slow tests check the same report in another Cargo profile, and the CI workflow runs this step on every
 //! platform. Together they show that a run depends on neither the profile nor the platform.

@@ -28,7 +28,7 @@ pub(crate) fn check_crates(root: &Path, counts: &mut Counts) -> Result<(), Strin
     let work_dir = env::temp_dir().join(format!("anachron-packages-{}", std::process::id()));
     create_empty_dir(&work_dir)?;
     let result = install_from_crates(root, &work_dir).and_then(|anachron| {
-        run_first_scenario(&mut Command::new(&anachron))?;
+        run_smoke_test(&mut Command::new(&anachron))?;
         command_output(Command::new(&anachron).current_dir(&work_dir).arg("catalogue"))
     });
     let _ = fs::remove_dir_all(&work_dir);
@@ -74,7 +74,7 @@ pub(crate) fn check_archive_and_wheel(root: &Path, counts: &mut Counts) -> Resul
     create_empty_dir(&work_dir)?;
 
     let anachron = install_archive(&distribution, &scripts, &work_dir)?;
-    run_first_scenario(Command::new(&anachron).env("PATH", ""))?;
+    run_smoke_test(Command::new(&anachron).env("PATH", ""))?;
     check_wheel(&distribution.wheel, &work_dir.join("venv"))?;
     counts.passed += 2;
     if let Some(sdist) = &distribution.sdist {
@@ -98,11 +98,12 @@ fn install_archive(distribution: &Distribution, scripts: &Path, dir: &Path) -> R
     Ok(contents.join(binary::file_name()))
 }
 
-/// Installs the wheel in a new virtual environment, and uses it with nothing else on `PATH`.
+/// Installs the wheel in a new virtual environment, and tests its binary and Python package with nothing else on
+/// `PATH`. Also checks that the wheel includes the third-party licences.
 fn check_wheel(wheel: &Path, venv: &Path) -> Result<(), String> {
     let scripts = tools::create_venv(venv)?;
     run_command(tools::pip_install(&scripts).env("PATH", &scripts).arg("--no-index").arg(wheel))?;
-    run_first_scenario(Command::new(scripts.join("anachron")).env("PATH", &scripts))?;
+    run_smoke_test(Command::new(scripts.join("anachron")).env("PATH", &scripts))?;
     let mut python = Command::new(scripts.join("python"));
     python.current_dir(venv).env("PATH", &scripts).env_remove(binary::PROGRAM_VAR).arg("-c");
     let verdict =
@@ -118,8 +119,8 @@ fn check_wheel(wheel: &Path, venv: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that the source distribution is a valid workspace, and that it contains the embedded files, which are
-/// behind symbolic links in the checkout.
+/// Checks that the source distribution is a valid workspace, and that it contains an embedded scenario. In
+/// the checkout, the embedded files are reached through symbolic links.
 fn check_sdist(sdist: &Path, scripts: &Path, dir: &Path) -> Result<(), String> {
     extract(sdist, scripts, dir)?;
     let sources = dir.join(format!("anachron-{VERSION}"));
@@ -145,13 +146,14 @@ fn check_old_glibc(root: &Path, anachron: &Path, counts: &mut Counts) -> Result<
     };
     let libraries = prefix.join("x86_64-conda-linux-gnu/sysroot/lib64");
     let mut loader = Command::new(libraries.join("ld-linux-x86-64.so.2"));
-    run_first_scenario(loader.arg("--library-path").arg(&libraries).arg(anachron))?;
+    run_smoke_test(loader.arg("--library-path").arg(&libraries).arg(anachron))?;
     counts.passed += 1;
     Ok(())
 }
 
-/// Runs [`SCENARIO`] in an empty directory outside the checkout, and checks its verdict and report.
-fn run_first_scenario(anachron: &mut Command) -> Result<(), String> {
+/// Runs [`SCENARIO`] in an empty directory outside the checkout, and checks that it finds a violation and writes a
+/// complete HTML report.
+fn run_smoke_test(anachron: &mut Command) -> Result<(), String> {
     let dir = env::temp_dir().join(format!("anachron-installed-{}", std::process::id()));
     create_empty_dir(&dir)?;
     anachron.current_dir(&dir).args(["run", SCENARIO, "--report", "run.html"]).stderr(Stdio::inherit());

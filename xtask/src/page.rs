@@ -1,7 +1,7 @@
-//! Tests the HTML report: type checks, lints, whether the bundle is up to date, and keyboard and visual tests
-//! in a browser.
+//! Tests the HTML report and the website: runs the type checker and the linter, checks that the bundle is up to
+//! date, and runs the browser tests.
 //!
-//! This step requires Node.js, npm and Chromium. If one is missing, it is skipped with a notice, so
+//! This step requires Node.js, npm and Chromium. If one is missing, the step is skipped with a notice, so
 //! contributors need them only to work on the report.
 
 use std::fmt::Write as _;
@@ -13,7 +13,8 @@ use crate::step::{Counts, record_skip, run_command};
 use crate::tools::Tool;
 use crate::{binary, target_dir, tools};
 
-/// The scenarios whose reports are tested: one from each family, and one whose nodes store sibling values.
+/// The scenarios for which a full report is generated: one from each family, and one whose nodes store sibling
+/// values.
 const SCENARIOS: [&str; 6] = [
     "lost-acked-write-on-failover",
     "lamport-1-5-1",

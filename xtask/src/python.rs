@@ -1,5 +1,5 @@
-//! Tests the Python package: types, lints, data frames, real servers, a Dask cluster and the notebook in
-//! `docs/`.
+//! Lints, type-checks and tests the Python package. The tests cover data frames, real servers, a Dask cluster and
+//! the notebook in `docs/`.
 //!
 //! This step requires Python 3.10 or later with `venv`, and installs the libraries in a virtual environment
 //! under `target/`. Unless `ANACHRON_INSTALL=1`, it is skipped if Python or the package index is unavailable.
@@ -40,7 +40,8 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
         command.current_dir(root).args(arguments);
         command
     };
-    tools::ensure_installed(&SERVERS); // Installs them if requested. The tests report any that are missing.
+    // Installs the servers if `ANACHRON_INSTALL=1`. The tests report any that are missing.
+    tools::ensure_installed(&SERVERS);
     run_command(&mut python(&["-m", "ruff", "check", "--quiet"]))?;
     run_command(&mut python(&["-m", "ruff", "format", "--quiet", "--check"]))?;
     run_command(&mut python(&["-m", "mypy"]))?;

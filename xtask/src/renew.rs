@@ -1,4 +1,4 @@
-//! `cargo xtask renew`: regenerates all generated files.
+//! `cargo xtask renew`: regenerates the generated files that are committed to the repository.
 //!
 //! The order matters: HTML reports embed the script bundle and the WebAssembly module, and the golden files
 //! contain the binary's output. Machine-dependent measurements are not regenerated here; each such report
@@ -40,7 +40,7 @@ const STEPS: &[Step] = &[
     Step {
         name: "long-running reports: mutants, campaign, reproductions",
         hint: "to regenerate one report, run the command at the top of it",
-        run: long_reports,
+        run: regenerate_long_reports,
     },
 ];
 
@@ -70,7 +70,7 @@ pub(crate) fn run(root: &Path, filters: &[&str]) -> ExitCode {
     }
 }
 
-fn long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
+fn regenerate_long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
     let anachron = binary::find_or_build(root)?;
     for arguments in [
         "reproduce --report reports/reproductions.md",

@@ -55,7 +55,7 @@ pub(crate) fn record_skip(message: &str) {
     SKIPPED.lock().expect("the lock is not poisoned").push(message.to_owned());
 }
 
-/// Steps that run in order, while a child process runs the `background` steps.
+/// A group of steps. `steps` run in order, while a child process runs the `background` steps concurrently.
 pub(crate) struct Phase<'a> {
     pub(crate) steps: Vec<&'a Step>,
     pub(crate) background: Vec<&'a Step>,

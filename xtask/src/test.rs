@@ -146,8 +146,8 @@ const EXTRA_STEPS: &[Step] = &[
     },
 ];
 
-/// Runs the quick tier, the slow tier (`--slow`), or the steps whose names contain one of `arguments`, until
-/// a step fails.
+/// Runs the quick tier, the slow tier (`--slow`), or the steps whose names contain one of `arguments`. Stops at
+/// the first step that fails.
 ///
 /// The last line of output gives the numbers of passed, failed and skipped tests.
 pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {

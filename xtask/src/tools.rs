@@ -28,7 +28,7 @@ pub(crate) fn ensure_installed(tools: &[Tool]) -> Option<String> {
     (!still_missing.is_empty()).then(|| still_missing.join(" "))
 }
 
-/// Tries to install Debian packages, if the user allows it.
+/// Tries to install Debian packages if `ANACHRON_INSTALL=1`. Failures are ignored.
 fn apt_install(packages: &[&str]) {
     if may_install() && is_installed("apt-get") {
         println!("   installing {}", packages.join(" "));
@@ -57,7 +57,8 @@ pub(crate) fn find_or_install(
 
 /// Returns a directory under `target/` with these conda-forge packages, but not their dependencies.
 ///
-/// If it does not exist, creates it if `ANACHRON_INSTALL=1` and `micromamba` is available, or else returns `None`.
+/// A missing environment is created if `ANACHRON_INSTALL=1` and `micromamba` is available. Otherwise the result
+/// is `None`.
 pub(crate) fn conda_environment(root: &Path, packages: &[&str]) -> Result<Option<PathBuf>, String> {
     let prefix = target_dir(root).join("tools").join(packages[0].replace('=', "-"));
     // Use a marker file, because the directory also exists after a failed download.
@@ -103,7 +104,7 @@ pub(crate) fn pip_install(scripts: &Path) -> Command {
     command
 }
 
-/// Returns whether the user allows steps to install the tools that they need.
+/// Returns whether steps may install the tools that they need, which the user allows with `ANACHRON_INSTALL=1`.
 pub(crate) fn may_install() -> bool {
     env::var_os("ANACHRON_INSTALL").is_some_and(|value| value == "1")
 }

@@ -1,8 +1,9 @@
 //! Validation of an environment before it is run.
 //!
 //! Scenario files are validated when they are parsed, with line and column numbers. An environment that is
-//! built in code skips that step, and an unknown node in a list of endpoints would be silently treated as a
-//! client. This module rejects such input with a message that names the invalid part.
+//! built in code skips that step, so a mistake could go unnoticed: for example, an unknown node in a list of
+//! endpoints would be treated as a client. This module rejects invalid input with a message that names the
+//! invalid part.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;

@@ -12,7 +12,7 @@ OPTIONS: dict[str, Any] = {"socket_timeout": 1, "socket_connect_timeout": 1, "re
 class Store:
     def __init__(self, index: int) -> None:
         with Redis(f"redis{index % 3 + 1}", 26379, decode_responses=True, **OPTIONS) as sentinel:
-            sentinel.execute_command("SENTINEL", "CKQUORUM", "main")  # Fails until it has found its peers.
+            sentinel.execute_command("SENTINEL", "CKQUORUM", "main")  # Fails until Sentinel has a quorum.
             host, port = sentinel.execute_command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main")
         self.redis: Any = Redis(host, int(port), **OPTIONS)
 

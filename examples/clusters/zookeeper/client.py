@@ -14,7 +14,8 @@ class Store:
 
     def read(self, key: str) -> object:
         if os.environ["READS"] == "quorum":
-            # A write brings this server up to date. `sync` would not, if a deposed leader answered it.
+            # A dummy write brings this server up to date. `sync` does not guarantee that, because a
+            # deposed leader can answer it.
             self.zk.set_async("/", b"").get(timeout=1)
         try:
             return self.zk.get_async(f"/{key}").get(timeout=1)[0]

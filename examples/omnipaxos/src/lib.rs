@@ -1,8 +1,8 @@
 //! A key-value store built on [`omnipaxos`], adapted to run in Anachron's simulator.
 //!
 //! Reads and writes both go through the log. OmniPaxos assumes FIFO links that lose messages only when a session breaks, so the
-//! adapter numbers its messages, drops any that arrive out of order or were sent before a restart, and reports each gap as a
-//! reconnection.
+//! adapter numbers its messages, drops any that arrive after a later one or were addressed to a previous incarnation, and reports
+//! each gap as a reconnection.
 
 mod storage;
 
@@ -43,9 +43,10 @@ impl<T: Debug> Hash for Hashed<T> {
     }
 }
 
-/// A message with its position in the link: the sender's boot count, and a sequence number within that boot.
+/// An OmniPaxos message with the numbers that the receiver needs to detect losses, reordering and restarts.
 #[derive(Clone, Hash, Debug)]
 pub struct Packet {
+    /// The sender's boot count, and a sequence number within that boot.
     position: (usize, u64),
     /// The receiver's boot count, as far as the sender knows.
     receiver_boot: usize,
@@ -67,6 +68,7 @@ pub struct Kv {
     /// The number of times that this node has booted.
     boots: usize,
     paxos: OmniPaxos<Command, Log>,
+    /// The storage writes that have not been appended to the disk yet. Shared with the `Log`.
     unwritten: Rc<RefCell<Vec<Write>>>,
     /// The position of the latest packet to each node.
     sent: Vec<(usize, u64)>,
@@ -194,7 +196,8 @@ impl Replica for Kv {
 }
 
 impl Kv {
-    /// Writes the step's changes to disk, and sends its messages and responses once they are durable.
+    /// Writes the step's changes to disk and applies newly decided entries. Messages and responses are sent once the changes
+    /// are durable.
     fn flush(&mut self, cx: &mut Context<'_, Self>) {
         let writes = self.unwritten.take();
         if !writes.is_empty() {

@@ -16,7 +16,7 @@ use anachron::strategy::{
 const PRIMARY: NodeId = NodeId(0);
 const BACKUP: NodeId = NodeId(1);
 
-/// If more writes than this are unacknowledged, the primary resends the next one on each new acknowledgement.
+/// If more writes than this are unacknowledged, the primary resends the oldest of them on each new acknowledgement.
 const MAX_BACKLOG: u64 = 20;
 
 /// The nodes that serve reads.

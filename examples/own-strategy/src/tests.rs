@@ -1,4 +1,4 @@
-//! Checks the scenario files' expectations, and that the guide matches this example.
+//! Tests the scenario files' expected verdicts, the validation of options, and that the guide matches this example.
 
 use std::panic::catch_unwind;
 use std::sync::atomic::AtomicBool;

@@ -50,7 +50,7 @@ pub enum Bug {
     ReplyBeforeCommit,
     /// Sends votes and append responses before the state that they describe is durable.
     SendBeforeSync,
-    /// Keeps the election timeouts that `raft` samples from `thread_rng`.
+    /// Keeps the election timeouts that `raft` samples from `thread_rng`, which makes runs non-deterministic.
     ThreadRng,
 }
 
@@ -61,7 +61,7 @@ pub struct Kv {
     store: Store,
     /// The index of the last entry that was applied.
     applied: u64,
-    /// The configuration as of that entry.
+    /// The cluster membership as of the last applied entry.
     members: ConfState,
     /// The election timeout in ticks, and the term for which it was sampled.
     election_timeout: Option<(usize, u64)>,
@@ -250,7 +250,8 @@ impl Kv {
         self.node.raft.raft_log.applied >= self.applied
     }
 
-    /// Replaces the timeout that `raft` sampled from `thread_rng` with one from the simulator. Only `tick` reads it.
+    /// Replaces the timeout that `raft` sampled from `thread_rng` with one from the simulator. Only `RawNode::tick` reads the
+    /// timeout, so it is enough to do this before each tick.
     fn override_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
         let term = self.node.raft.term;
         let ticks = match self.election_timeout {

@@ -5,7 +5,8 @@ use raft::prelude::{ConfChangeSingle, ConfChangeType, ConfChangeV2, ConfState};
 
 use crate::raft_id;
 
-/// Returns the change that implements a command, or `None` if there is nothing to do.
+/// Returns the change that implements a command, or `None` if there is nothing to do. `RemoveNode` is ignored unless there
+/// are more than two voters.
 ///
 /// `raft` uses joint consensus for a change of more than one node.
 pub fn conf_change(command: &OperatorCommand, current: &ConfState) -> Option<ConfChangeV2> {
@@ -28,9 +29,9 @@ pub fn conf_change(command: &OperatorCommand, current: &ConfState) -> Option<Con
         }
         _ => Vec::new(),
     };
-    let single =
+    let to_change =
         |&(change_type, node_id): &_| ConfChangeSingle { change_type, node_id, ..Default::default() };
-    let changes: Vec<ConfChangeSingle> = changes.iter().map(single).collect();
+    let changes: Vec<ConfChangeSingle> = changes.iter().map(to_change).collect();
     (!changes.is_empty()).then(|| ConfChangeV2 { changes: changes.into(), ..Default::default() })
 }
 

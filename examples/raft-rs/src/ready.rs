@@ -87,7 +87,7 @@ impl Kv {
                 cx.reply(id, Answer::Ok(Reply::Done));
             }
         }
-        // Take a snapshot after every configuration change, because a new member accepts only one that includes it.
+        // Take a snapshot after every configuration change, because a new member rejects a snapshot that does not list it.
         if is_conf_change || entry.index >= self.node.store().snapshot_index() + SNAPSHOT_INTERVAL {
             let snapshot = new_snapshot(entry.index, entry.term, self.members.clone(), self.store.to_bytes());
             self.append(Record::Compaction(Proto(snapshot)), cx);

@@ -35,6 +35,7 @@ impl Storage {
         storage
     }
 
+    /// Applies a record to the in-memory state.
     pub fn add(&mut self, record: &Record) {
         match record {
             Record::Entry(Proto(entry)) => {

@@ -61,9 +61,9 @@ class ClientPool:
             threading.Thread(target=self._run, args=(index,), daemon=True) for index in range(count)
         ]
         self.errors: Counter[str] = Counter()
+        """The number of occurrences of each error message."""
         self.unanswered = 0
         """The number of operations that raised an error. Unlike `errors`, this omits failures to connect."""
-        """The number of occurrences of each error message."""
         self.fatal_error: BaseException | None = None
         """The first unclassified exception, which indicates a bug in the test."""
 
@@ -156,7 +156,7 @@ class _Worker:
         return True
 
     def execute(self, request: Request) -> bool:
-        """Executes one operation and returns whether it received a response."""
+        """Executes and records one operation. Returns `False` if the client cannot connect or the call raises."""
         if (connection := self._connect()) is None:
             return False
         responded = False

@@ -69,7 +69,7 @@ class Connection:
 
     def _event_loop(self) -> EventLoop:
         if self._loop is None:
-            from .event_loop import EventLoop  # Blocking clients do not pay for importing asyncio.
+            from .event_loop import EventLoop  # Imported here, so that blocking clients skip asyncio.
 
             self._loop = EventLoop()
         return self._loop
@@ -84,7 +84,7 @@ class Connection:
             self._loop = None
 
     def warn_if_retrying(self) -> None:
-        """Warns if the client has a redis-py connection that retries commands after a timeout."""
+        """Warns if the client has a redis-py or valkey-py connection that retries commands after a timeout."""
         for value in getattr(self.client, "__dict__", {}).values():
             package = type(value).__module__.split(".")[0]
             if package not in ("redis", "valkey") or not hasattr(value, "get_retry"):
@@ -102,7 +102,7 @@ class Connection:
 def inspect_client(factory: ClientFactory, classifier: Classifier) -> tuple[frozenset[str], Classifier]:
     """Returns a client's operations, and `classifier` extended with the exception types that it declares.
 
-    Connects one client briefly, since `factory` can be any callable.
+    Creates and closes one client, because `factory` can be any callable and does not reveal the client's class.
     """
     connection = Connection(factory, 0)
     try:

@@ -39,7 +39,7 @@ class FaultLog:
         self._active: set[str] = set()
         self._lock = threading.Lock()
         self.intervals: list[dict[str, object]] = []
-        """One entry per fault, with its `node` and the times `began` and `ended` in nanoseconds."""
+        """One entry per fault, with its name (`fault`), its `node`, and the times `began` and `ended` in nanoseconds."""
 
     def record_start(self, fault: str, *nodes: Node) -> None:
         """Records the start of a fault, unless it is already active."""
@@ -115,7 +115,10 @@ class PeriodicFaults:
 def generate_plan(
     seed: int, periodic: Sequence[PeriodicFaults], one_shot: Sequence[tuple[float, Fault]], until: float
 ) -> list[list[Injection]]:
-    """Generates a deterministic fault plan. The lists run concurrently, and each list runs in order."""
+    """Generates a deterministic fault plan. Each one-shot fault and each periodic set gets its own list.
+
+    The lists run concurrently, and the injections within a list run in order.
+    """
     plan = []
     for index, (at, fault) in enumerate(one_shot):
         target = random.Random(f"{seed} once {index}").choice(fault.nodes)

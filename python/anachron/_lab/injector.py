@@ -24,7 +24,10 @@ class Injector:
         self._one_shot: list[tuple[float, Fault]] = []
 
     def every(self, period: Duration, *faults: Fault) -> None:
-        """Injects one of `faults` in each `period` of a workload. The seed determines the fault and its target."""
+        """Injects one of `faults` in each `period` of a workload. The seed determines the fault and its target.
+
+        These faults never overlap each other: a long one postpones the next.
+        """
         self._periodic.append(PeriodicFaults(to_seconds(period), faults))
 
     def at(self, time: Duration, fault: Fault) -> None:
@@ -33,7 +36,7 @@ class Injector:
 
     @keyword_aliases("duration")
     def pause(self, nodes: Targets, duration: Duration = "1s") -> Fault:
-        """Suspends one of `nodes`, as a long garbage collection would. Its connections stay open."""
+        """Returns a fault that suspends one of `nodes`, like a long GC pause. Its connections stay open."""
 
         def inject(node: Node) -> Callable[[], None]:
             node.pause()
@@ -42,7 +45,7 @@ class Injector:
         return Fault("pause", _as_tuple(nodes), to_seconds(duration), inject)
 
     def kill(self, nodes: Targets, restart: Duration = "1s") -> Fault:
-        """Kills one of `nodes` and restarts it after `restart`, with its data intact."""
+        """Returns a fault that kills one of `nodes` and restarts it after `restart`, with its data intact."""
 
         def inject(node: Node) -> Callable[[], None]:
             def restart_node() -> None:
@@ -64,7 +67,7 @@ class Injector:
         clients: bool = False,
         one_way: bool = False,
     ) -> Fault:
-        """Isolates one of `nodes` from all other nodes, or only from those in `peers`.
+        """Returns a fault that isolates one of `nodes` from all other nodes, or only from those in `peers`.
 
         Clients can still reach it unless `clients` is true. With `one_way`, only its incoming traffic is
         blocked.
@@ -82,7 +85,10 @@ class Injector:
         peers: Targets | None = None,
         clients: bool = False,
     ) -> Fault:
-        """Delays the traffic to and from one of `nodes` by `delay`, plus a random amount up to `jitter`."""
+        """Returns a fault that delays the traffic to and from one of `nodes`.
+
+        The delay is `delay` plus a random amount up to `jitter`. `peers` and `clients` are as in `partition`.
+        """
         return self._network_fault(
             "slow", nodes, duration, peers, clients, False, delay=to_seconds(delay), jitter=to_seconds(jitter)
         )
@@ -97,7 +103,10 @@ class Injector:
         peers: Targets | None = None,
         clients: bool = False,
     ) -> Fault:
-        """Drops each packet to or from one of `nodes` with `probability`. TCP retransmits it after a delay."""
+        """Returns a fault that drops each packet to or from one of `nodes` with `probability`.
+
+        TCP retransmits a dropped packet after a delay. `peers` and `clients` are as in `partition`.
+        """
         return self._network_fault("lose", nodes, duration, peers, clients, False, loss=probability)
 
     @keyword_aliases("duration")

@@ -39,7 +39,7 @@ MAX_ERROR_RATE = 0.9
 
 
 class NotLinearizable(AssertionError):
-    """Raised when `Lab.check` does not pass. The message has the explanation and the paths of the artifacts."""
+    """Raised when `Lab.check` does not pass. The message explains why."""
 
 
 class Lab(Injector):
@@ -54,8 +54,8 @@ class Lab(Injector):
             lab.clients(6, Client, seconds=20)  # Client has `read` and `write` methods.
             lab.check()
 
-    All servers are killed on exit. The directory is kept, with the history, the HTML report and the server
-    logs.
+    All servers are killed on exit. The directory is kept, with the history, the server logs and, if `check`
+    rejected the history, an HTML report.
     """
 
     @keyword_aliases("directory")
@@ -180,7 +180,7 @@ class Lab(Injector):
     def check(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
     ) -> Verdict:
-        """Raises `NotLinearizable` unless the history is linearizable and enough operations succeeded.
+        """Raises `NotLinearizable` unless the history is linearizable and at least 10% of operations returned.
 
         To require an isolation level instead, pass `options=["--expect", "snapshot-isolation"]`.
         """

@@ -71,7 +71,7 @@ class Namespaces:
         return ["nsenter", f"--net=/proc/{self._holders[node].pid}/ns/net", *ids, "--"]
 
     def add_rule(self, request: dict[str, Any]) -> int:
-        """Activates a rule and returns its ID."""
+        """Activates a rule and returns its ID. A delay affects everything that the source nodes send."""
         if request.get("delay") or request.get("jitter"):
             for node in {*request["from"]} - {CLIENTS}:
                 delay, jitter = (f"{request.get(name, 0) * 1000:.0f}ms" for name in ("delay", "jitter"))

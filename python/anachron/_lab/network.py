@@ -54,7 +54,7 @@ class Connection:
     """The source and destination ports."""
     target: str
     source: str | None = field(default=None)
-    """The node that opened the connection. Looked up when a rule first needs it."""
+    """The node that opened the connection, or `CLIENTS`. Looked up when a rule first needs it."""
 
 
 class Proxies:
@@ -80,7 +80,7 @@ class Proxies:
         return "127.0.0.1"
 
     def command_prefix(self, _node: str, _user: str | None) -> list[str]:
-        """Returns an empty command prefix."""
+        """Returns an empty command prefix, since servers run in the host's network namespace."""
         return []
 
     async def expose_port(self, node: str, listen: int) -> int:
@@ -151,7 +151,7 @@ class Proxies:
             async with self._changed:
                 await self._changed.wait()
 
-    async def _delay(self, connection: Connection, inbound: bool) -> float:
+    async def _sample_delay(self, connection: Connection, inbound: bool) -> float:
         delay = 0.0
         for rule in await self._rules_for(connection, inbound):
             delay += rule.delay + rule.jitter * self._random.random()
@@ -164,7 +164,7 @@ class Proxies:
     async def _forward(
         self, connection: Connection, listen: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        """Connects to the server and forwards data in both directions until both sides have closed."""
+        """Connects to the server and forwards data in both directions until both sides close or one fails."""
         try:
             await self._wait_until_healed(connection, True)
             server_reader, server_writer = await asyncio.open_connection(
@@ -200,7 +200,7 @@ class Proxies:
         """Reads chunks from one side and queues each with its delivery time. An empty chunk marks the end."""
         while True:
             data = await reader.read(CHUNK_BYTES)
-            deliver_at = asyncio.get_running_loop().time() + await self._delay(connection, inbound)
+            deliver_at = asyncio.get_running_loop().time() + await self._sample_delay(connection, inbound)
             await in_flight.put((deliver_at, data))
             if not data:
                 return

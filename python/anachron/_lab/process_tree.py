@@ -47,7 +47,7 @@ class ProcessTree:
         self._libc.prctl(PR_SET_PDEATHSIG, signal.SIGKILL, 0, 0, 0)
 
     def descendants(self) -> dict[psutil.Process, str | None]:
-        """Maps every descendant of the supervisor to its node, with one scan of the process table."""
+        """Maps each descendant of the supervisor to its node, or to `None`. Scans the process table once."""
         nodes = {child.pid: name for name, child in self._children.items() if child.poll() is None}
         owners: dict[psutil.Process, str | None] = {}
         for process in psutil.Process().children(recursive=True):  # Parents come first.
@@ -105,8 +105,8 @@ class ProcessTree:
     def connection_owners(self) -> dict[tuple[int, int], str]:
         """Maps the local and remote port of each connection to the node that opened it.
 
-        New connections wait for this lookup during a fault, so it must be fast. On Linux, most of the time
-        goes into reading the system-wide connection table, so it is read only once.
+        New connections wait for this lookup during a fault, so it must be fast. On Linux, reading the
+        system-wide connection table takes most of the time, so the table is read once for all processes.
         """
         nodes = {process: name for process, name in self.descendants().items() if name}
         names = {process.pid: name for process, name in nodes.items()}

@@ -1,4 +1,4 @@
-"""The side of `pytest --lab-simulate` that runs on the simulated host, and saves the results of one test."""
+"""The child process of `pytest --lab-simulate`, which runs on the simulated host and saves the results of one test."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ class ResultWriter:
             )
 
     def pytest_sessionfinish(self) -> None:
-        """Writes both files, unless the test did not run to completion."""
+        """Writes `RESULTS_FILE` and `SUMMARY_FILE`, unless the test did not run to completion."""
         if not any(report.when == "teardown" for report in self._reports):
             return
         reports = [

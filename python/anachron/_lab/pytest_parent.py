@@ -1,4 +1,4 @@
-"""The side of `pytest --lab-simulate` that starts the simulator and reports the results.
+"""The parent process of `pytest --lab-simulate`, which starts the simulator and reports the results.
 
 Each test that uses `lab` runs in a child pytest, which is the client of a cluster with no servers. The lab, its
 proxies and its servers therefore share one simulated host, and run the same code as in real time.
@@ -33,8 +33,9 @@ FIRST_LINE = json.dumps({"client": 0, "f": "write", "arg": "", "call": 0, "retur
 test never ends."""
 
 INITIAL_ENVIRONMENT = dict(os.environ)
-"""The environment when the plugin was loaded. A later change to a search path, such as by another test's
-`conftest.py`, would alter the run, and the replay command would not repeat that change."""
+"""The environment variables at the time the plugin was loaded, with which the simulator is started. Another
+test's `conftest.py` may later change a search path. That would alter the run, and the replay command would not
+reproduce it."""
 
 INHERITED_VARIABLES = ("PYTEST_PLUGINS", "PYTEST_DISABLE_PLUGIN_AUTOLOAD")
 
@@ -137,7 +138,7 @@ class Simulation:
         )
 
     def _load_results(self) -> list[pytest.TestReport]:
-        """Returns the child's reports with real paths, and repeats its warnings."""
+        """Returns the child's reports with simulated paths replaced by real ones, and reissues its warnings."""
         text = (self._disk / RESULTS_FILE).read_text(encoding="utf-8")
         results = json.loads(text.replace(json.loads(text)["disk"], json.dumps(str(self._disk))[1:-1]))
         for category, message, file, line in results["warnings"]:
@@ -170,7 +171,7 @@ class Simulation:
         return pytest.TestReport(item.nodeid, item.location, {}, "failed" if error else "passed", error, when)
 
     def _describe(self, record: dict[str, Any]) -> str:
-        """Returns the location of the artifacts and the command that replays the run."""
+        """Returns the details for a failure report: the artifacts, the fingerprint and the replay command."""
         options = ["--lab-simulate", f"--lab-seed={self._seed}", *self._options]
         lines = [f"files        {self._directory}"]
         if record.get("unsupported"):

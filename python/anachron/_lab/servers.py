@@ -89,7 +89,10 @@ class SupervisorHandle:
 
 
 def _enter_namespace(namespace_fd: int) -> None:
-    """Moves this thread, and any thread or process that it starts, into a network namespace."""
+    """Moves this thread, and any thread or process that it starts, into a network namespace.
+
+    Closes `namespace_fd` on success.
+    """
     if ctypes.CDLL(None, use_errno=True).setns(namespace_fd, 0) != 0:
         raise AnachronError(f"cannot enter the lab's network namespace: {os.strerror(ctypes.get_errno())}")
     os.close(namespace_fd)
@@ -291,7 +294,11 @@ def _to_argv(command: tuple[object, ...]) -> list[str]:
 
 
 def _prepare_user(name: str | None, directory: Path) -> str | None:
-    """Returns the user to run the server as, if a switch is needed, and gives that user the data directory."""
+    """Returns the user to run the server as, or `None` if no user is given or this process is not root.
+
+    Makes that user the owner of the data directory, and makes its parents within the temporary directory
+    traversable.
+    """
     if name is None or os.geteuid() != 0:
         return None
     shutil.chown(directory, name, name)

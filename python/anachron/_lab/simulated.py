@@ -141,7 +141,7 @@ def _inspect_when_available(
 
 @contextmanager
 def _deadline(problem: str, errors: Counter[str], pool: ClientPool | None = None) -> Iterator[None]:
-    """Exits if the block takes longer than `AVAILABILITY_TIMEOUT`, even if a client is blocked in a call."""
+    """Exits the process if the block takes longer than `AVAILABILITY_TIMEOUT`, even if a client is blocked."""
 
     def expire() -> None:
         if pool is not None and pool.fatal_error is not None:

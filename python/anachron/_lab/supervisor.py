@@ -42,7 +42,7 @@ SIGNALS = {"pause": signal.SIGSTOP, "resume": signal.SIGCONT, "kill": signal.SIG
 
 
 def create_process_backend() -> Servers:
-    """Returns the process backend for this host. psutil cannot be used on a simulated one."""
+    """Returns `ProcessGroups` on a simulated host, where psutil cannot be used, and `ProcessTree` otherwise."""
     if is_simulated():
         return ProcessGroups()
     if __package__:

@@ -42,10 +42,10 @@ WEIGHTS = {
     "pop": 1,
     "acquire": 1,
 }
-"""The relative frequency of each operation. A `release` always follows a successful `acquire`."""
+"""The relative frequency of each operation. `release` has none: it follows each successful `acquire`."""
 
 HAS_RESULT = frozenset({"read", "cas", "contains", "dequeue", "pop", "txn", "acquire", "remove"})
-"""Operations whose result is checked."""
+"""The operations whose result is recorded in the history."""
 
 DEFAULT_KEYS = ("x", "y", "z")
 
@@ -108,7 +108,7 @@ class RequestGenerator:
         self._held_lock: str | None = None
 
     def next(self) -> Request:
-        """Returns a random request."""
+        """Returns a `release` if this client holds a lock, and otherwise a random request."""
         if self._held_lock is not None:
             return Request("release", self._held_lock, (self._held_lock,), None)
         names = sorted(self._workload.operations & WEIGHTS.keys())
@@ -160,7 +160,7 @@ class RequestGenerator:
             self._held_lock = None
 
     def final_reads(self) -> list[Request]:
-        """Returns requests that read every key, to be issued after all faults have ended."""
+        """Returns requests that read every key after all faults have ended, or none if the client cannot read."""
         if "read" in self._workload.operations:
             return [Request("read", key, (key,), None) for key in self._workload.keys]
         if "txn" in self._workload.operations:
@@ -170,7 +170,10 @@ class RequestGenerator:
 
 
 def normalize_result(result: object) -> object:
-    """Converts numeric strings and bytes to integers, recursively, for databases that return values as text."""
+    """Converts numeric strings and bytes to integers, recursively, for databases that return values as text.
+
+    Other bytes become strings, and tuples and sets become lists.
+    """
     if isinstance(result, (bytes, bytearray, memoryview)):
         result = bytes(result).decode()
     if isinstance(result, str):
