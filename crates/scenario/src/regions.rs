@@ -33,7 +33,8 @@ impl Regions {
         self.members.iter().find(|(_, members)| members.contains(&endpoint)).map(|(name, _)| &**name)
     }
 
-    /// Maps each member through `mapping`. Removes the members that map to `None` and any regions left empty.
+    /// Maps each member through `mapping`. Removes the members that map to `None`, any regions left empty, and
+    /// the round-trip times of those regions. If no round-trip times remain, clears `published` and `jitter`.
     pub fn map_members(&mut self, mapping: &dyn Fn(Endpoint) -> Option<Endpoint>) {
         for members in self.members.values_mut() {
             *members = members.iter().filter_map(|&endpoint| mapping(endpoint)).collect();
@@ -46,7 +47,7 @@ impl Regions {
         }
     }
 
-    /// Returns every link between two regions, with its latency.
+    /// Returns every directed link between regions that have a round-trip time, with its one-way latency.
     fn links(&self) -> Vec<((Endpoint, Endpoint), Distribution)> {
         let mut links = Vec::new();
         for ((first, second), rtt) in &self.round_trips {

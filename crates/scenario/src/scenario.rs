@@ -18,7 +18,7 @@ const STEP_LIMIT: u64 = 200_000_000;
 /// To build one, start from [`Scenario::new`] and modify its fields, because future versions may add more.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Scenario {
-    /// The kebab-case ID, which is also the file name without `.json`.
+    /// The kebab-case ID. By convention, it is also the file name without `.json`.
     pub id: String,
     /// The engine version that the scenario was written for. Omitted fields take that version's defaults.
     /// `None` means the current version.
@@ -62,7 +62,7 @@ pub struct Scenario {
     pub keys: Vec<String>,
     /// The nodes, network, clocks and disks.
     pub cluster: Cluster,
-    /// The clients, by [`ClientId`]. Never empty.
+    /// The clients, indexed by [`ClientId`]. Never empty in a parsed scenario.
     pub clients: Vec<ClientPlan>,
     /// The scheduled faults, sorted by start time.
     pub faults: Vec<ScheduledFault>,
@@ -155,7 +155,8 @@ impl Scenario {
     /// A variant without `expect` is expected to be linearizable.
     ///
     /// # Errors
-    /// Returns all errors in the file, except that parsing stops at a syntax error.
+    /// Returns the errors found in the file. Validation continues after most errors, but stops early at a
+    /// syntax error or a malformed declaration of a node, region or client.
     pub fn parse(text: &str) -> Result<Self, ScenarioErrors> {
         Self::parse_named(text, crate::resolve::DEFAULT_ID)
     }
@@ -168,8 +169,8 @@ impl Scenario {
         crate::resolve::parse(text, name)
     }
 
-    /// Serializes the scenario as formatted JSON, omitting defaults. [`parse`](Self::parse) returns an equal
-    /// scenario for the result.
+    /// Serializes the scenario as formatted JSON, omitting defaults. Passing the result to
+    /// [`parse`](Self::parse) returns an equal scenario.
     ///
     /// # Errors
     /// Returns an error if the file format cannot represent the scenario. This never happens for a scenario
@@ -191,8 +192,8 @@ impl Scenario {
             .collect()
     }
 
-    /// Returns an error for each value that a caption hard-codes although it depends on the seed. `text` is
-    /// the source of this scenario.
+    /// Returns an error for each seed-dependent value that is hard-coded in a caption. `text` is the contents
+    /// of the file that this scenario was parsed from.
     pub fn lint_captions(&self, text: &str) -> Vec<ScenarioError> {
         crate::caption_lint::lint(text, self)
     }

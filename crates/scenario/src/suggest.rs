@@ -4,8 +4,9 @@ use crate::json::excerpt;
 
 /// Returns the candidate that is most similar to a mistyped word, ignoring case and the choice of `-`, `_` or a space.
 ///
-/// The edit distance may be at most a third of the word's length. A two-character word such as `n4` therefore
-/// allows no edits: `n1` and `n2` would be equally good guesses.
+/// Returns `None` if the word is longer than 64 characters, or if the edit distance to every candidate exceeds
+/// a third of the word's length. A two-character word such as `n4` therefore allows no edits: `n1` and `n2`
+/// would be equally good guesses.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let normalize = |word: &str| word.to_lowercase().replace(['_', ' '], "-");
     let word = normalize(word);

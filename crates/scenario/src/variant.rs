@@ -147,7 +147,7 @@ pub struct Bounds {
 pub enum Quantity {
     /// A duration.
     Time(VirtualDuration),
-    /// A count, or a fraction from 0 to 1, in millionths.
+    /// A number without a unit, such as a count or a ratio, in millionths.
     Millionths(u64),
 }
 
@@ -276,15 +276,15 @@ pub struct SeedRange {
     pub occurs: Occurs,
 }
 
-/// The seeds of a range for which an expectation must hold.
+/// How often an expectation must hold across a range of seeds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Occurs {
-    /// Every seed, and the variant's default seed.
+    /// It must hold for every seed, including the variant's default seed.
     #[default]
     Always,
-    /// At least one seed. It must also hold for the variant's default seed.
+    /// It must hold for at least one seed in the range, and for the variant's default seed.
     Within,
-    /// No seed, not even the variant's default seed.
+    /// It must not hold for any seed, including the variant's default seed.
     Never,
 }

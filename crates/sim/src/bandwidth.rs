@@ -3,7 +3,7 @@
 //! At 100 bytes per second, two 50-byte messages sent at 0 s and 0.1 s depart at 0.5 s and 1 s.
 //!
 //! The size of a message is the number of bytes that it feeds to a hasher. Strategies therefore need not
-//! report message sizes, and a snapshot takes as long to send as the entries that it contains.
+//! report message sizes, and the time to send a snapshot grows with the data that it contains.
 
 use std::hash::{Hash, Hasher};
 
@@ -39,7 +39,8 @@ impl ThrottledLinks {
         }
     }
 
-    /// Queues a message of `size` bytes and returns the time at which it finishes transmitting.
+    /// Queues a message of `size` bytes and returns the time at which it finishes transmitting. Returns `now`
+    /// if the link has no active limit.
     pub(crate) fn transmit(&mut self, now: VirtualTime, link: (usize, usize), size: u64) -> VirtualTime {
         let Some(state) = self.0.get_mut(&link) else { return now };
         let Some(&rate) = state.bytes_per_second.iter().min() else { return now };

@@ -1,7 +1,8 @@
 //! The client state machine: node selection, timeouts and retries.
 //!
-//! A timeout has an *unknown* outcome, and a definite rejection is a *failure*. An operation with an
-//! unresolved attempt is never reported as failed, even if later attempts are rejected.
+//! A timeout has an *unknown* outcome, and a definite rejection is a *failure*. An attempt is *unresolved* if
+//! it may still take effect without the client's knowledge. An operation with an unresolved attempt is never
+//! reported as failed, even if later attempts are rejected.
 
 use anachron_node::{Answer, Random, Refusal, RequestId};
 use anachron_vocabulary::{
@@ -210,8 +211,8 @@ impl<'w> Client<'w> {
         if request.serial != self.serial || request.client != self.session {
             return Action::Nothing;
         }
-        // A node program may forward a request, and the other node then responds. If the client never retries,
-        // that response must belong to its only attempt.
+        // A node program may forward a request to another node, which then responds to the client directly. If
+        // the client never retries, that response must belong to its only attempt.
         let is_forwarded_error = self.plan.retry.attempts == 1
             && matches!(response, Answer::Unknown | Answer::Refused(Refusal::Unsupported));
         let is_current = current.target == Some(from) || is_forwarded_error;

@@ -35,6 +35,7 @@ pub(crate) struct Journal {
     durable: usize,
     /// The number of records lost so far. It is added to positions so that they are never reused.
     lost: u64,
+    /// Whether a partially written record follows the readable ones.
     torn_tail: bool,
     /// The indices of corrupted records, and whether a booting node detects each.
     corrupted: Vec<(usize, Corruption)>,
@@ -64,6 +65,7 @@ impl Journal {
         Position(self.count as u64 + self.lost)
     }
 
+    /// Returns the position after the last durable record.
     pub(crate) fn durable(&self) -> Position {
         Position(self.durable as u64 + self.lost)
     }
@@ -80,7 +82,8 @@ impl Journal {
         self.durable = self.durable.max(count.min(self.count));
     }
 
-    /// Discards the records that are lost in a crash and returns their number.
+    /// Discards the records that are lost in a crash and returns their number. `tail` determines which
+    /// unsynced records survive. With `wipe`, all records are lost, including durable ones.
     pub(crate) fn crash(
         &mut self,
         records: &mut dyn Records,

@@ -72,8 +72,9 @@ impl Flapping {
 
 /// The random sample that decides, on arrival, whether a message is dropped.
 ///
-/// It holds either the sample or, if sending needed no randomness, the index of the block in the link's
-/// stream to take it from. Both forms share one integer because most messages never use it.
+/// The integer holds either the sample itself or, if sending needed no randomness, the index of the block in
+/// the link's stream from which to compute it. Both forms are packed into one integer to keep messages small,
+/// because most messages never need the sample.
 #[derive(Clone, Copy)]
 pub(crate) struct DropSample(u64);
 
@@ -199,7 +200,8 @@ impl Network {
         nodes
     }
 
-    /// Sends a message. If the network duplicates it, the copy is stored in [`duplicate`](Self::duplicate).
+    /// Samples the arrival time and drop sample of a message sent at `now`. If the network duplicates the
+    /// message, those of the copy are stored in [`duplicate`](Self::duplicate).
     #[inline]
     pub(crate) fn send(&mut self, now: VirtualTime, from: usize, to: usize) -> Transit {
         let index = self.index(from, to).expect("at least one endpoint is a node");
@@ -238,7 +240,8 @@ impl Network {
         Some(Transit { arrival: state.schedule_arrival(&condition.link, now + latency), drop_sample })
     }
 
-    /// Sends a message over the link at `index`, which may drop, duplicate or reorder it.
+    /// Slow path of [`send`](Self::send), for a link that may drop, duplicate, reorder or further delay the
+    /// message. `index` is the link's index in `links`.
     #[inline(never)]
     fn send_slow(&mut self, now: VirtualTime, from: usize, to: usize, index: usize) -> Transit {
         let state = &mut self.links[index];

@@ -1,4 +1,4 @@
-//! Catches panics in replicas, with their location and without printing them.
+//! Catches panics in replicas and records their message and location instead of printing them.
 //!
 //! ```
 //! let panic = anachron_sim::catch_panic(|| assert_eq!(1 + 1, 3, "bad sum")).unwrap_err();
@@ -6,8 +6,8 @@
 //! assert!(panic.location.is_some());
 //! ```
 //!
-//! Only a panic hook sees a panic's location, so the first call wraps the process's hook. The wrapper
-//! forwards every panic that occurs outside [`catch_panic`] to the original hook.
+//! Only a panic hook sees a panic's location, so the first call to [`catch_panic`] wraps the process's
+//! hook. The wrapper forwards every panic that occurs outside [`catch_panic`] to the original hook.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -28,7 +28,8 @@ thread_local! {
 pub struct Panic {
     /// The panic message, on one line.
     pub message: String,
-    /// The source position as `file:line:column`. It is missing if the program has since replaced the panic hook.
+    /// The source position as `file:line:column`. It is `None` if other code has replaced the panic hook that
+    /// [`catch_panic`] installs.
     pub location: Option<String>,
 }
 

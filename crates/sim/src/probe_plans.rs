@@ -7,12 +7,12 @@ use crate::{
     ScriptedOperation, Workload,
 };
 
-/// The maximum number of the run's clients that are probed. The first ones are chosen.
+/// The maximum number of clients that get a probe of their own. Those with the lowest IDs are chosen.
 const MAX_PROBED_CLIENTS: usize = 100;
 
 /// The client plans of the final probes. Each probe uses a different key.
 pub(crate) struct ProbePlans {
-    /// Tries every node in turn while the remaining faults are still active.
+    /// Tries every node in turn before healing, while the faults that outlast the workload are still active.
     pub(crate) during_faults: ClientPlan,
     /// Tries every node in turn after healing.
     pub(crate) after_healing: ClientPlan,

@@ -9,8 +9,8 @@
 //! - *Near* events, at most 32, are due no later than the horizon and are kept in a sorted array. In most
 //!   simulations, almost all events are near.
 //! - *Far* events are kept in a radix heap (Ahuja et al. 1990) with six-bit digits, which is equivalent to an
-//!   eleven-level timing wheel. An event's slot is given by the most significant digit in which its time
-//!   differs from the heap's *base*.
+//!   eleven-level timing wheel. An event's level is the position of the most significant digit in which its
+//!   time differs from the heap's *base* time, and its slot in that level is the value of that digit.
 //!
 //! When the near array is empty, it is refilled from the first non-empty slot. A slot with too many events is
 //! first redistributed to the lower levels. When the near array is full, its later half moves to the heap.
@@ -256,8 +256,8 @@ impl HandleQueue {
         self.near_count += 1;
     }
 
-    /// Moves the later half of the near events to the heap. They are older than far events with the same
-    /// time, so they go in front.
+    /// Moves the later half of the near events to the heap. They were inserted before any far events with the
+    /// same time, so they go at the front of their slots' lists.
     fn spill_near(&mut self) {
         for index in 0..BATCH {
             let NearEvent { time, id } = self.near[index];
@@ -395,8 +395,8 @@ mod tests {
 
     #[test]
     fn pops_by_time_then_insertion_order() {
-        // Compare with a list that is sorted before each pop. The widths produce both many ties and long
-        // delays.
+        // Compare with a list that is sorted before each pop. `width` bounds the delay of each event: small
+        // values produce many ties, and large values produce long delays.
         let mut random = Random::new(1, 1);
         for width in [1, 20, 5_000, 1 << 40] {
             let mut queue = Queue::new();

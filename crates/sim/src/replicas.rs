@@ -55,11 +55,12 @@ pub(crate) type Response = (RequestId, Answer);
 
 /// The type-erased replicas of a cluster, which all run the same strategy.
 pub(crate) trait Replicas {
-    /// Runs one step of `node` and applies its effects. Returns whether invariants are being traced and the
-    /// node's [`Status`] changed.
+    /// Runs one step of `node` and applies its effects. Returns whether the node's [`Status`] changed, which is
+    /// always false unless invariants are being traced.
     fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool;
 
-    /// Returns the node's status after its last traced step, and its log.
+    /// Returns the node's status after its last traced step, and its log if the strategy exposes one. Returns
+    /// `None` if the node is down or none of its steps has been traced since it booted.
     fn status(&self, node: NodeId) -> Option<(&Status, Option<&dyn AuditedLog>)>;
 
     /// Drops the replica of a crashed node. Returns its records so that the caller can discard the lost ones.
@@ -359,7 +360,7 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
         if !self.coverage.is_empty() {
             self.coverage
                 .drain(..)
-                .for_each(|(state, is_reached)| simulation.observer.sometimes(state, is_reached));
+                .for_each(|(point, is_reached)| simulation.observer.sometimes(point, is_reached));
         }
         if !self.effects.is_empty() {
             self.apply_effects(node, local, simulation);

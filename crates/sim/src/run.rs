@@ -52,7 +52,7 @@ pub enum Ending {
 /// Event and message counts for a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Statistics {
-    /// Events processed: deliveries, timers, syncs, client wakeups, faults and boots.
+    /// Events processed, such as deliveries, timers, syncs, client wakeups, faults and boots.
     pub steps: u64,
     /// Messages sent, including duplicates and messages to and from clients.
     pub sent: u64,
@@ -145,15 +145,15 @@ pub enum Stage {
     Starting,
     /// The workload is running.
     Running,
-    /// The run is over.
+    /// The workload has finished, which ends the run.
     Finished,
 }
 
 /// Like [`simulate_until`], for replicas that run their own workload and take an unknown time to start it.
 ///
 /// The times of the faults and operator actions, and the duration, are measured from the step after which `stage` first
-/// returns [`Stage::Running`]. The run ends when it returns [`Stage::Finished`], or if it still returns [`Stage::Starting`]
-/// after `start_limit`. The environment's clients and final probes are not run.
+/// returns [`Stage::Running`]. The run ends when `stage` returns [`Stage::Finished`], or if `stage` still returns
+/// [`Stage::Starting`] after `start_limit`. The environment's clients and final probes are not run.
 ///
 /// # Panics
 /// Panics in the same cases as [`simulate`].
@@ -187,8 +187,8 @@ fn run<R: Replica>(
         panic!("{error}");
     }
     let probes = env.afterwards.as_ref().map(|settings| ProbePlans::new(env, settings));
-    for state in R::SOMETIMES {
-        observer.sometimes(state, false);
+    for coverage_point in R::SOMETIMES {
+        observer.sometimes(coverage_point, false);
     }
     let mut replicas = TypedReplicas::<R>::new(config, env.nodes);
     let gap_policy = if R::RECORDS_STAND_ALONE { GapPolicy::Skip } else { GapPolicy::Truncate };

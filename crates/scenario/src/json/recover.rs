@@ -9,21 +9,22 @@ use super::{Kind, Node, Origin, decode};
 use crate::path::{Path, Segment};
 
 /// The maximum number of decoding attempts, which bounds the work spent on a file with very many errors.
-const MAX_RESTARTS: usize = 200;
+const MAX_ATTEMPTS: usize = 200;
 
 /// An error's byte offset, its path as the file spells it, and its message.
 pub(crate) type LocatedError = (usize, Path, String);
 
-/// Decodes the valid parts of `tree` and marks the others as rejected. The value is `None` if nothing usable remains.
+/// Decodes the valid parts of `tree` and marks the invalid parts as rejected. Returns the value and the errors
+/// found. The value is `None` if nothing usable remains or the attempts run out.
 ///
-/// `prepare` runs before the first attempt, and again whenever a misspelled field has been corrected.
+/// `prepare` runs before the first attempt, and again whenever an unknown field has been renamed or removed.
 pub(crate) fn decode_all<T: DeserializeOwned>(
     tree: &mut Node,
     prepare: impl Fn(&mut Node),
 ) -> (Option<T>, Vec<LocatedError>) {
     let mut errors = Vec::new();
     prepare(tree);
-    for _ in 0..MAX_RESTARTS {
+    for _ in 0..MAX_ATTEMPTS {
         let error = match decode(tree) {
             Ok(value) => return (Some(value), errors),
             Err(error) => error,
@@ -53,7 +54,8 @@ pub(crate) fn decode_all<T: DeserializeOwned>(
     (None, errors)
 }
 
-/// Renames a misspelled field to the intended one, so that its value is validated too. Removes any other unknown field.
+/// Renames the unknown field `name` to `intended`, so that its value is validated too. Removes the field instead
+/// if there is no intended name or the object already has a field with that name.
 fn correct_field(object: &mut Node, name: &str, intended: Option<&str>) {
     let intended = intended.filter(|intended| object.field(intended).is_none());
     let Kind::Object(members) = &mut object.kind else { return };

@@ -43,7 +43,7 @@ pub(crate) struct File {
     pub(crate) why: Option<String>,
     pub(crate) rule: Option<String>,
     pub(crate) cure: Option<String>,
-    /// Only validated here: see [`Claims::parse`].
+    /// Decoded here only to validate it. [`Claims::parse`] reads the value.
     #[serde(rename = "claims", default)]
     pub(crate) _claims: Claims,
     #[serde(default)]

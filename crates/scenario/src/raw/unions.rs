@@ -10,7 +10,7 @@ use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Unexpecte
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Scalar(pub(crate) Value);
 
-/// A type that is written as a scalar, or optionally as an array or an object.
+/// A type that can be deserialized from a scalar. Implementations may also accept an array or an object.
 trait FromScalar: Sized {
     const EXPECTED: &'static str;
 

@@ -104,7 +104,7 @@ pub(crate) struct Bounds {
     pub(crate) most: Option<QuantityText>,
 }
 
-/// `"20ms"`, `"1/100"`, `"0.01"` or `"3"`.
+/// A bound on a metric, written as a duration or a number: `"20ms"`, `"1/100"`, `"0.01"` or `"3"`.
 pub(crate) struct QuantityText(pub(crate) Quantity);
 
 impl<'de> Deserialize<'de> for QuantityText {

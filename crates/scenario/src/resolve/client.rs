@@ -21,8 +21,8 @@ use crate::raw::{
 use crate::suggest::{join_or, suggestion, suggestion_or_all};
 
 pub(crate) const DEFAULT_TIMEOUT: VirtualDuration = VirtualDuration::millis(100);
-/// Enough attempts to find the leader through rejections, which are safe to retry because they have no
-/// effect.
+/// Enough attempts for a client to find the leader by trying nodes until one accepts the request. A rejected
+/// request has no effect, so it is safe to retry.
 pub(crate) const DEFAULT_ATTEMPTS: u32 = 10;
 pub(crate) const DEFAULT_BACKOFF: Distribution = Distribution::Constant(VirtualDuration::millis(5));
 pub(crate) const DEFAULT_THINK_TIME: Distribution =
@@ -443,6 +443,7 @@ pub(crate) fn workload_key(model: Model) -> &'static str {
     if model == Model::Transactions { "x" } else { model.default_key() }
 }
 
+/// Interns the keys of a generated workload, and returns each one with its sampling weight.
 fn weighted_keys(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, raw: &raw::Workload) -> Vec<(u32, Key)> {
     let list_path = path.field("keys");
     let default_key = workload_key(keys.model);

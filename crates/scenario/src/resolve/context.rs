@@ -110,7 +110,7 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Checks that a name has the form `stale-read-2`, because it appears in commands and file names.
+    /// Checks that a name is in kebab-case, like `stale-read-2`, because it appears in commands and file names.
     pub(crate) fn check_kebab_case(&mut self, path: &Path, name: &str) {
         if !is_kebab_case(name) {
             self.schema_error(
@@ -174,7 +174,7 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Returns whether `name` has the form `stale-read-2` and is at most 80 bytes long.
+/// Returns whether `name` is in kebab-case, like `stale-read-2`, and is at most 80 bytes long.
 pub(crate) fn is_kebab_case(name: &str) -> bool {
     let is_word =
         |word: &str| !word.is_empty() && word.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit());

@@ -43,6 +43,8 @@ pub(super) fn id_from_file_stem(stem: &str) -> String {
 }
 
 /// Infers the model from the clients' operations: the first model that supports as many of them as possible.
+///
+/// Records an error if that model is `list`, because `key-value` supports the same operations.
 pub(super) fn infer_model(cx: &mut Context<'_>, clients: &[Client]) -> Model {
     let scripted = clients.iter().flat_map(|client| client.operations.iter().flatten()).map(|step| step.f.0);
     let mixes = clients.iter().filter_map(|client| client.workload.as_ref()?.mix.as_ref());
@@ -71,7 +73,8 @@ pub(super) fn infer_duration(cx: &Context<'_>) -> VirtualDuration {
 /// Returns the latest point in time that `node` mentions, in nanoseconds.
 fn latest_time(node: &Node) -> u64 {
     let time = |field| node.field(field).map_or(0, max_duration);
-    // Outside `available`, `by` is an offset rather than a point in time.
+    // `by` is a deadline only in an entry of `expect.available`, which has a `completes` field. Elsewhere it
+    // is an offset.
     let deadline = if node.field("completes").is_some() { time("by") } else { 0 };
     let end = time("at").saturating_add(time("lasting"));
     let times = ["start", "from", "until", "restart"].map(time).into_iter().chain([deadline, end]);

@@ -200,7 +200,10 @@ fn fault_duration(cx: &mut Context<'_>, path: &Path, node: &Node) -> Option<Dist
     Some(lasting)
 }
 
-/// Reads the fault's action. Also returns the name of the action's own end-time field, if it has one.
+/// Reads the fault's action: the value of the field that names its type, such as `crash`. Also returns the name
+/// of the action's own end-time field, if it has one.
+///
+/// An action that mentions `leader` is read once per node, with that node as the leader.
 fn read_action<'c>(
     cx: &mut Context<'c>,
     path: &Path,
@@ -256,7 +259,8 @@ fn kind_names() -> impl Iterator<Item = &'static str> {
     Fault::KINDS.iter().map(|(kind, _)| *kind)
 }
 
-/// Checks that no fault crashes a node that is already down.
+/// Checks that no fault crashes a node that is already down. Only crashes of named nodes at fixed times are
+/// compared.
 fn check_overlapping_crashes(cx: &mut Context<'_>, faults: &[(Path, ScheduledFault)]) {
     let crashed_nodes = |fault: &Fault| -> Vec<NodeId> {
         let node = |part: &Fault| if let Fault::Crash { node, .. } = part { Some(*node) } else { None };

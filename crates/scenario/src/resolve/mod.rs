@@ -36,7 +36,7 @@ use crate::path::Path;
 use crate::raw::{self, File};
 use crate::{InPractice, Model, Recovery, Scenario, ScenarioError, ScenarioErrors, Variant};
 
-/// Parses and validates the text of a scenario file.
+/// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID.
 pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> {
     parse_with_diagnostics(text, name).map_err(|diagnostics| {
         ScenarioErrors::new(diagnostics.into_iter().map(|(error, _is_schema_error)| error).collect())

@@ -23,7 +23,8 @@ const MAX_CLIENTS: usize = 10_000;
 /// The symbol table for nodes, clients and groups.
 #[derive(Clone, Default)]
 pub(crate) struct Names {
-    /// The endpoints for each name: one for a node or client, and several for a group, `nodes` or `clients`.
+    /// The endpoints for each name. The name of a node or client has one. The name of a group, a region or a
+    /// client with streams, and the names `nodes` and `clients`, can have several.
     members: BTreeMap<String, Vec<Endpoint>>,
     nodes: Vec<NodeId>,
     node_name_by_id: Vec<String>,
@@ -118,7 +119,7 @@ impl Names {
         let mut members = Vec::new();
         for stream in 1..=streams.unwrap_or(1) {
             let full_name = streams.map_or_else(|| name.to_owned(), |_| format!("{name}.{stream}"));
-            let member = Endpoint::Client(self.next_client(full_name.clone()));
+            let member = Endpoint::Client(self.assign_client_id(full_name.clone()));
             if streams.is_some() {
                 self.add(cx, path, &full_name, vec![member]);
             }
@@ -128,13 +129,13 @@ impl Names {
         members
     }
 
-    fn next_client(&mut self, name: String) -> ClientId {
+    fn assign_client_id(&mut self, name: String) -> ClientId {
         let id = ClientId::from_index(self.client_name_by_id.len());
         self.client_name_by_id.push(name);
         id
     }
 
-    /// Binds `name` to `members`, unless it is reserved or already in use.
+    /// Validates `name` and binds it to `members`. Records an error instead if it is reserved or already in use.
     pub(crate) fn add(&mut self, cx: &mut Context<'_>, path: &Path, name: &str, members: Vec<Endpoint>) {
         cx.check_name(path, name);
         if RESERVED.contains(&name) {
@@ -219,8 +220,8 @@ impl Names {
         nodes
     }
 
-    /// Resolves a list of names to endpoints, rejecting duplicates. Group names, `nodes` and `clients` expand
-    /// to their members.
+    /// Resolves a list of names to endpoints, rejecting duplicates. Group names, region names, `nodes` and
+    /// `clients` expand to their members.
     pub(crate) fn endpoints<'a>(
         &self,
         cx: &mut Context<'_>,

@@ -67,8 +67,8 @@ pub(crate) fn resolve(
     Some(FaultPlan { kinds, from, until, max_nodes_down, max_nodes_crashed })
 }
 
-/// A group of fault kinds: its field name, a predicate for the kinds it allows, and a function that wraps a
-/// kind so that it targets the leader or the clients.
+/// A group of fault kinds: its field name, a predicate for the kinds it allows, and a function that applies
+/// the group's target (the leader or the clients), if it has one, to a kind.
 type Group = (&'static str, fn(&str) -> bool, fn(FaultKind) -> FaultKind);
 
 const GROUPS: [Group; 3] = [

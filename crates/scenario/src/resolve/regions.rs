@@ -86,7 +86,7 @@ fn resolve_round_trips(cx: &mut Context<'_>, path: &Path, regions: &mut Regions,
 fn pairs(regions: &Regions) -> Vec<(String, String)> {
     let names: Vec<&String> = regions.members.keys().collect();
     let indices =
-        (0..names.len()).flat_map(|index| (index + 1..names.len()).map(move |second| (index, second)));
+        (0..names.len()).flat_map(|first| (first + 1..names.len()).map(move |second| (first, second)));
     indices.map(|(first, second)| pair_key(names[first], names[second])).collect()
 }
 

@@ -26,7 +26,7 @@ pub(crate) fn validate(cx: &mut Context<'_>, path: &Path, raw: &Map<String, Json
     }
 }
 
-/// Rejects group names that `--set` and `--vary` could mistake for a path.
+/// Checks that a group name is valid and has no `.`, so that `--set` and `--vary` cannot mistake it for a path.
 fn check_group_name(cx: &mut Context<'_>, path: &Path, group: &str) {
     cx.check_name(path, group);
     if group.contains('.') {

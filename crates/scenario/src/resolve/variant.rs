@@ -15,7 +15,7 @@ use crate::{Available, Bounds, Expectation, ExpectedVerdict, SeedRange, Strategy
 
 /// The seed of a variant that does not specify one.
 pub(crate) const DEFAULT_SEED: u64 = 1;
-/// The maximum size of a seed range, far above any practical one.
+/// The maximum number of seeds in an expectation's range, far more than a scenario needs in practice.
 const MAX_SEEDS: u64 = 10_000_000;
 
 pub(crate) fn resolve(

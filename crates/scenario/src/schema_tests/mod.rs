@@ -108,8 +108,8 @@ fn collect_pointers(value: &Value, pointer: &str, out: &mut Vec<String>) {
 
 /// Splits a sample into smaller scenarios, each with the JSON pointer of the subtree to mutate.
 ///
-/// Each scheduled fault and each random fault kind gets its own scenario, so that a mutation does not require
-/// validating all the others again.
+/// Each scheduled fault and each random fault kind gets its own scenario, so that mutating one fault does not
+/// require validating all the other faults again.
 fn split_sample(mut sample: Value) -> Vec<(Value, String)> {
     let mut take = |list: &str| sample.as_object_mut().and_then(|fields| fields.remove(list));
     let (faults, plan) = (take("faults"), take("fault_plan"));

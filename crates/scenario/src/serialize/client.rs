@@ -41,7 +41,8 @@ pub(crate) fn to_json(scenario: &Scenario, names: &Names<'_>) -> Vec<Json> {
 }
 
 /// Merges consecutive entries that differ only in their numeric suffix (`c1`, `c2`, … or `A.1`, `A.2`, …).
-/// Scripted clients are never merged.
+/// The merged entry stores their number in `field`. Scripted clients are never merged, nor are entries whose
+/// name without the suffix is already taken.
 fn merge_groups(
     entries: Vec<Entry>,
     field: &str,

@@ -1,4 +1,4 @@
-//! Serializes nodes, links, clocks and disks, omitting defaults.
+//! Serializes nodes, regions, links, clocks and disks, omitting defaults.
 
 use std::collections::BTreeMap;
 

@@ -58,7 +58,7 @@ pub(crate) fn to_json(scheduled: &ScheduledFault, names: &Names<'_>) -> Result<J
         .into())
 }
 
-/// The serialized form of a fault's action.
+/// The serialized form of a fault's action: its type, targets and parameters, without its timing or label.
 struct Action {
     kind: &'static str,
     fields: Object,
@@ -71,9 +71,9 @@ struct Action {
 enum Targets {
     /// The targets are the entire value.
     Value(Json),
-    /// The entire value if the fault has no other fields, and otherwise its `nodes` field.
+    /// The targets are the entire value if the fault has no other fields. Otherwise they go in a `nodes` field.
     Nodes(Json),
-    /// The fields `from`, `to` and `both_ways`.
+    /// The targets go in the fields `from`, `to` and `both_ways`.
     Links(Object),
 }
 
@@ -160,8 +160,8 @@ fn leader_template(per_leader: &[Fault]) -> Option<Fault> {
     // Replace every occurrence of the leader's ID. This is correct unless the fault also names that node
     // explicitly.
     let by_id = nodes().zip(per_leader).filter_map(|(leader, fault)| substitute(fault, leader, LEADER_ID));
-    // Compare two expansions, and replace the positions at which each has its own leader. This is correct
-    // unless deduplication has removed an endpoint from either.
+    // Compare the expansions for two consecutive leaders. Wherever both name their own leader, the template
+    // has `leader`. This is correct unless deduplication has removed an endpoint from either expansion.
     let by_position =
         nodes().zip(per_leader).zip(nodes().zip(per_leader).skip(1)).filter_map(|(left, right)| {
             let leader_positions: Vec<bool> = (left.1.endpoints().iter().zip(right.1.endpoints()))

@@ -1,5 +1,5 @@
-//! A JSON pretty-printer that keeps short values on one line and puts each object of an array on its own
-//! line.
+//! A JSON pretty-printer that keeps short values on one line, except that an array of several multi-field
+//! objects is always written with one object per line.
 //!
 //! ```text
 //! "operations": [

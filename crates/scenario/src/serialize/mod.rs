@@ -76,7 +76,7 @@ impl From<Object> for Json {
     }
 }
 
-/// Returns the text of the scenario's file.
+/// Serializes the scenario, and checks that the text parses back to an equal scenario.
 pub(crate) fn write(scenario: &Scenario) -> Result<String, WriteError> {
     // Keys are numbered in order of first use by default. Write a `keys` field only if that order does not
     // round-trip.

@@ -40,7 +40,8 @@ impl<'s> Names<'s> {
         }
     }
 
-    /// Serializes endpoints as one name or an array, abbreviating complete sets to `nodes` and `clients`.
+    /// Serializes endpoints as one name or an array, abbreviating the list of all nodes to `nodes` and the
+    /// list of all clients to `clients`.
     pub(crate) fn endpoints(&self, endpoints: &[Endpoint]) -> Json {
         let is_client = |endpoint: &&Endpoint| matches!(endpoint, Endpoint::Client(_));
         let first_client =

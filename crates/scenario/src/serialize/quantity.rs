@@ -78,7 +78,8 @@ pub(crate) fn distribution(distribution: &Distribution) -> Json {
     }
 }
 
-/// Formats a number as a short decimal if possible, and otherwise as the simplest fraction that equals it.
+/// Formats a number as a short decimal if possible, and otherwise as the simplest fraction that rounds to it.
+/// Falls back to the long decimal if no such fraction is found.
 fn fraction(number: f64) -> String {
     let decimal = number.to_string();
     if decimal.len() <= 10 {
@@ -97,8 +98,8 @@ fn simplest_fraction(number: f64) -> Option<String> {
     let mut rest = number;
     for _ in 0..40 {
         let integer = rest.floor();
+        // The result of the cast is used only if `integer` is in range.
         #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-        // the result is used only if it is in range
         let term = (0.0..4e9).contains(&integer).then_some(integer as u64)?;
         let next = (term * current.0 + previous.0, term * current.1 + previous.1);
         let (numerator, denominator) = (u32::try_from(next.0).ok()?, u32::try_from(next.1).ok()?);

@@ -92,7 +92,7 @@ impl Simulation<'_> {
     pub(super) fn begin_session(&mut self, client: ClientId) {
         let index = client.index();
         let old = self.clients[index].session;
-        // If session IDs overflow 32 bits, keep the last one.
+        // If session IDs overflow 32 bits, keep the current session ID.
         let new = old.0.checked_add(self.client_count()).map_or(old, ClientId);
         self.trace_state.new_session(client, new);
         let action = self.clients[index].begin_session(self.now, new);
@@ -115,6 +115,7 @@ impl Simulation<'_> {
         }
     }
 
+    /// Schedules a client's wakeup. Does nothing if `time` is `None` or the client is down.
     pub(super) fn schedule_wakeup(&mut self, index: usize, time: Option<VirtualTime>) {
         if let Some(time) = time
             && self.clients[index].crash_faults == 0

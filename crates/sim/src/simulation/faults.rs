@@ -20,7 +20,8 @@ fn is_network_fault(fault: &Fault) -> bool {
 }
 
 impl Simulation<'_> {
-    /// Starts or ends the fault at `index` in the schedule.
+    /// Starts or ends the fault at `index` in the schedule. Does nothing if the fault is already in that state,
+    /// or if it would start after the schedule is over.
     pub(super) fn set_fault_active(&mut self, replicas: &mut dyn Replicas, index: usize, begins: bool) {
         if self.active_faults[index] == begins || (begins && self.schedule_over) {
             return;
@@ -273,8 +274,8 @@ impl Simulation<'_> {
         let mut random = self.streams.crash(node, self.now);
         let process = &mut self.processes[node.index()];
         process.crash_faults += 1;
-        // The node may already be down, or waiting for a pause to end before it boots. One that crashes at
-        // time zero has never run, but its crash is still reported.
+        // The node may already be down, or waiting for a pause to end before it boots. A node that crashes at
+        // time zero has not booted yet either, but its crash is still reported.
         let at_start = process.crash_faults == 1 && self.now == VirtualTime::ZERO;
         if !process.is_up && !at_start {
             if wipe {
@@ -359,8 +360,8 @@ impl Simulation<'_> {
         drifts.max_by_key(|&(at, _)| at).map_or(configured, |(_, ppm)| ppm)
     }
 
-    /// Processes a node's deferred events in arrival order. They bypass the queue, where they would run after
-    /// other events with the current time.
+    /// Processes a node's deferred events in arrival order, until none remain or the node becomes busy again.
+    /// They bypass the event queue, where they would run after other events with the current time.
     pub(super) fn resume(&mut self, replicas: &mut dyn Replicas, node: NodeId) {
         loop {
             let process = &mut self.processes[node.index()];

@@ -75,8 +75,9 @@ impl<'w> Simulation<'w> {
         self.has_succeeded(id)
     }
 
-    /// Probes each client that had a successful operation during the run. Skips a client whose last success
-    /// was acquiring a lock, because it may still hold the lock and cannot acquire it again.
+    /// Probes each client that has a plan in `plans` and had a successful operation during the run, and records
+    /// those whose probe does not succeed. Skips a client whose last success was acquiring a lock, because it
+    /// may still hold the lock and cannot acquire it again.
     fn probe_clients(
         &mut self,
         replicas: &mut dyn Replicas,
@@ -126,8 +127,8 @@ impl<'w> Simulation<'w> {
         if index < self.clients.len() {
             self.cancel_wakeup(index);
             self.clients[index] = client;
-            // Report any pending operation as returned, so that the observer never sees one client with two
-            // in progress.
+            // Report any pending operation as returned, so that the observer never sees a client with two
+            // operations in progress.
             let client_id = ClientId::from_index(index);
             let last = self.history_records.iter().rposition(|record| record.client == client_id);
             if let Some(pending) = last.filter(|&position| self.history_records[position].end.is_none()) {
