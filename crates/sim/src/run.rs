@@ -152,8 +152,9 @@ pub enum Stage {
 /// Like [`simulate_until`], for replicas that run their own workload and take an unknown time to start it.
 ///
 /// The times of the faults and operator actions, and the duration, are measured from the step after which `stage` first
-/// returns [`Stage::Running`]. The run ends when `stage` returns [`Stage::Finished`], or if `stage` still returns
-/// [`Stage::Starting`] after `start_limit`. The environment's clients and final probes are not run.
+/// returns [`Stage::Running`]. The run ends when that duration has elapsed, when `stage` returns [`Stage::Finished`], or if
+/// `stage` still returns [`Stage::Starting`] after `start_limit`. The environment's clients and final probes
+/// are not run.
 ///
 /// # Panics
 /// Panics in the same cases as [`simulate`].
