@@ -43,7 +43,7 @@ impl Streams {
         self.stream(Purpose::Link, from, to as u64)
     }
 
-    /// Returns the stream for a node's sync latencies. Each sync uses one block.
+    /// Returns the stream for a node's sync latencies. Each sync uses one [`Block`].
     pub(crate) fn syncs(self, node: NodeId) -> Random {
         self.stream(Purpose::Disk, node.index(), 0)
     }
@@ -190,9 +190,9 @@ pub(crate) fn block(stream: Random, index: u64) -> Block {
     BlockBuffer::containing(stream, index).block(index)
 }
 
-/// Derives the random bits for the `n`-th of several delays that share one block.
+/// Derives the random bits for the `n`-th of several samples, such as delays, that share the same `bits`.
 ///
-/// The mapping is a bijection (the SplitMix64 finalizer) that mixes well enough for the delays to be
+/// The mapping is a bijection (the SplitMix64 finalizer) that mixes well enough for the samples to be
 /// practically independent. For `n` = 0, it returns `bits` unchanged.
 pub(crate) fn derive_bits(bits: [u64; 2], n: usize) -> [u64; 2] {
     if n == 0 {

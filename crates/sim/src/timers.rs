@@ -1,9 +1,9 @@
 //! The timers of one incarnation of a node. Timers are identified by slot, and their strategy-specific values
 //! are stored with the [replicas](crate::replicas).
 //!
-//! Resetting a timer queues no new event if one is already due by the new deadline. That event is requeued if
-//! it turns out to be early. The most common case, resetting an election timeout on every heartbeat,
-//! therefore costs only two stores.
+//! Resetting a timer queues no new event if one is already queued for the new deadline or earlier. An event
+//! that fires before the deadline is requeued. The most common case, resetting an election timeout on every
+//! heartbeat, therefore only updates the deadline.
 
 use anachron_vocabulary::VirtualTime;
 
@@ -34,7 +34,8 @@ pub(crate) struct Timers {
 struct Timer {
     /// The deadline on the node's monotonic clock, or `None` if the timer is not set.
     deadline: Option<VirtualTime>,
-    /// The true time of the timer's valid queued event. Events with other times are stale.
+    /// The time of the event that is currently queued for this timer, in simulation time rather than on the
+    /// node's clock. An event for this timer at any other time is stale.
     queued: Option<VirtualTime>,
 }
 
@@ -117,8 +118,8 @@ impl Timers {
 }
 
 impl Timer {
-    /// Returns the true time at which to queue an event, or `None` if the timer is not set, the clock is
-    /// frozen, or an event is already queued for that time or earlier.
+    /// Records and returns the simulation time for which the caller must queue an event. Returns `None` if
+    /// the timer is not set, the clock is frozen, or an event is already queued for that time or earlier.
     #[inline]
     fn schedule(&mut self, now: VirtualTime, clock: &Clock) -> Option<VirtualTime> {
         let fire_at = clock.true_time_of(self.deadline?)?.max(now);

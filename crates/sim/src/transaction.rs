@@ -17,7 +17,7 @@ use anachron_vocabulary::{Clause, Interactive, Operation, Reply, Value};
 pub(crate) struct Transaction {
     plan: Arc<[Clause]>,
     /// The result of each step that is being committed: the value read, or null for a write.
-    values_read: Vec<Value>,
+    step_results: Vec<Value>,
 }
 
 /// The client's next step after a reply.
@@ -33,7 +33,7 @@ impl Transaction {
     pub(crate) fn from_operation(operation: &Operation) -> Option<Self> {
         match operation {
             Operation::Interactive(Interactive::Plan(plan)) => {
-                Some(Self { plan: Arc::clone(plan), values_read: Vec::new() })
+                Some(Self { plan: Arc::clone(plan), step_results: Vec::new() })
             }
             _ => None,
         }
@@ -51,7 +51,7 @@ impl Transaction {
     pub(crate) fn on_reply(&mut self, request: &Operation, reply: &Reply) -> NextStep {
         let Operation::Interactive(Interactive::Snapshot(registers)) = request else {
             return NextStep::Complete(Reply::Value(
-                std::mem::take(&mut self.values_read).into_iter().collect(),
+                std::mem::take(&mut self.step_results).into_iter().collect(),
             ));
         };
         let Reply::Value(Value::List(snapshot)) = reply else {
@@ -66,7 +66,7 @@ impl Transaction {
             position.map_or(Value::Null, |index| values[index].clone())
         };
         let (steps, read) = evaluate_plan(&self.plan, value_of);
-        self.values_read = read;
+        self.step_results = read;
         NextStep::Send(Operation::Interactive(Interactive::Commit {
             snapshot: *log_index,
             steps: steps.into(),

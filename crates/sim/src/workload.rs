@@ -25,7 +25,7 @@ pub(crate) struct OperationSource<'w> {
     /// The number of operations issued so far.
     issued: usize,
     /// The number of unique values generated so far.
-    unique_values: i64,
+    unique_value_count: i64,
     /// The locks that this client holds or may hold, in acquisition order.
     held_locks: Vec<Key>,
 }
@@ -39,7 +39,7 @@ impl<'w> OperationSource<'w> {
             random,
             bits: [0; 8],
             issued: 0,
-            unique_values: 0,
+            unique_value_count: 0,
             held_locks: Vec::new(),
         }
     }
@@ -165,12 +165,12 @@ impl<'w> OperationSource<'w> {
         Operation::Interactive(Interactive::Plan(plan.collect()))
     }
 
-    /// Picks a value that the object may contain. With unique values, a fresh one would never match, so it
-    /// picks from those that this client has generated, plus one that is never written.
+    /// Picks a value that the object may contain. With unique values, a fresh value would never match, so the
+    /// candidates are the values that this client has already generated, plus one that is never written.
     fn existing_value(&mut self, values: Values, bits: u64) -> Value {
         match values {
             Values::Unique => {
-                let offset = below(self.unique_values.unsigned_abs() + 1, bits);
+                let offset = below(self.unique_value_count.unsigned_abs() + 1, bits);
                 Value::Integer(self.unique_base() + offset)
             }
             Values::Below(_) => self.generate_value(values, bits),
@@ -184,8 +184,8 @@ impl<'w> OperationSource<'w> {
     fn generate_value(&mut self, values: Values, bits: u64) -> Value {
         match values {
             Values::Unique => {
-                self.unique_values += 1;
-                Value::Integer(self.unique_base() + self.unique_values)
+                self.unique_value_count += 1;
+                Value::Integer(self.unique_base() + self.unique_value_count)
             }
             Values::Below(count) => Value::Integer(below(u64::from(count.max(1)), bits)),
         }

@@ -1,4 +1,4 @@
-//! The simulator, instantiated once for each built-in strategy.
+//! The simulator and the model checker's cluster, instantiated once for each built-in strategy.
 //!
 //! ```ignore
 //! let run = Raft::simulate(&environment, &config, &mut NoopObserver, &interrupted);

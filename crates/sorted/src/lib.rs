@@ -1,4 +1,4 @@
-//! Small maps and sets backed by sorted vectors.
+//! Small maps and sets backed by sorted vectors, and a stable sort ([`by_key`]) that generates little code.
 //!
 //! ```
 //! use anachron_sorted::SortedMap;
@@ -8,9 +8,9 @@
 //! assert_eq!(last_heard.keys().collect::<Vec<_>>(), [&1, &2, &3]);
 //! ```
 //!
-//! They mirror the API of `BTreeMap` and `BTreeSet`. A B-tree is monomorphized into thousands of instructions
-//! for each key and value type. A sorted vector needs a tenth of the code and is as fast for up to a few
-//! hundred entries.
+//! [`SortedMap`] and [`SortedSet`] mirror the API of `BTreeMap` and `BTreeSet`. A B-tree is monomorphized
+//! into thousands of instructions for each key and value type. A sorted vector needs a tenth of the code and
+//! is as fast for up to a few hundred entries.
 //!
 //! An insertion shifts all later entries. Use these types for collections that are small, that grow at the
 //! end (such as a log keyed by index), or that are built once. Otherwise, use a B-tree.

@@ -159,7 +159,7 @@ impl<K: Ord, V> SortedMap<K, V> {
         self.search(key).ok().map(|index| self.entries.remove(index).1)
     }
 
-    /// Returns a key's entry, for inserting a value if it is missing.
+    /// Returns a key's entry, which can be used to insert a value if the key is missing.
     pub fn entry(&mut self, key: K) -> Entry<'_, K, V> {
         let position = self.search(&key);
         Entry { entries: &mut self.entries, key, position }
@@ -210,12 +210,12 @@ impl<K: Ord, V> SortedMap<K, V> {
 }
 
 impl<'a, K, V> Entry<'a, K, V> {
-    /// Returns the entry's value, inserting `value` if it is vacant.
+    /// Returns the entry's value, inserting `value` if the entry is vacant.
     pub fn or_insert(self, value: V) -> &'a mut V {
         self.or_insert_with(|| value)
     }
 
-    /// Returns the entry's value, inserting the result of `value` if it is vacant.
+    /// Returns the entry's value, inserting the result of calling `value` if the entry is vacant.
     pub fn or_insert_with(self, value: impl FnOnce() -> V) -> &'a mut V {
         let Self { entries, key, position } = self;
         let (Ok(index) | Err(index)) = position;
@@ -225,7 +225,7 @@ impl<'a, K, V> Entry<'a, K, V> {
         &mut entries[index].1
     }
 
-    /// Returns the entry's value, inserting the default if it is vacant.
+    /// Returns the entry's value, inserting the default if the entry is vacant.
     pub fn or_default(self) -> &'a mut V
     where
         V: Default,

@@ -10,8 +10,9 @@ use std::cmp::Ordering;
 /// assert_eq!(names, ["Al", "Bo", "Cleo"]);
 /// ```
 ///
-/// The standard library's sort is monomorphized for every key. This one is compiled once, because it sorts
-/// indices through a `dyn` comparator. It takes about twice as long, so avoid it on hot paths.
+/// The standard library's sort is monomorphized for every key function. Here the sorting algorithm is
+/// compiled only once, because it sorts indices through a `dyn` comparator. It takes about twice as long, so
+/// avoid it on hot paths.
 pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
     sort_by(items, |left, right| key(left).cmp(&key(right)));
 }

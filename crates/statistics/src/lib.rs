@@ -51,7 +51,7 @@ impl Estimate {
 
     /// Estimates `self - other`, given the correlation of the two estimates (Zou and Donner 2008).
     ///
-    /// An estimate without an interval is treated as a constant.
+    /// An estimate without an interval is treated as a constant. If neither has one, nor does the result.
     #[must_use]
     pub fn minus(self, other: Self, correlation: f64) -> Self {
         let value = self.value - other.value;

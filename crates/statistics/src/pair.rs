@@ -40,7 +40,7 @@ impl Pair {
     }
 
     /// Estimates `first - second` from their separate intervals and their correlation. `estimate`
-    /// is [`Ratio::proportion`] or [`Ratio::ratio`].
+    /// is [`Ratio::proportion`] or [`Ratio::ratio`]. Returns `None` if either ratio has no runs.
     pub fn difference(
         &self,
         first: &Ratio,
@@ -51,9 +51,12 @@ impl Pair {
         Some(a.minus(b, self.correlation(first, a.value, second, b.value)))
     }
 
-    fn correlation(&self, first: &Ratio, a: f64, second: &Ratio, b: f64) -> f64 {
-        let products = to_f64(self.total_total) - b * to_f64(self.total_of) - a * to_f64(self.of_total)
-            + a * b * to_f64(self.of_of);
+    /// Returns the correlation of the two ratio estimates, or 0 if either variance is zero or unknown.
+    fn correlation(&self, first: &Ratio, first_value: f64, second: &Ratio, second_value: f64) -> f64 {
+        let products = to_f64(self.total_total)
+            - second_value * to_f64(self.total_of)
+            - first_value * to_f64(self.of_total)
+            + first_value * second_value * to_f64(self.of_of);
         let covariance = products * first.bessel_correction() / to_f64(first.of) / to_f64(second.of);
         let scale = first.variance().zip(second.variance()).map_or(0.0, |(a, b)| (a * b).sqrt());
         if scale > 0.0 { (covariance / scale).clamp(-1.0, 1.0) } else { 0.0 }

@@ -41,7 +41,7 @@ impl Rate {
 /// # Panics
 /// Panics if there are more hits than trials.
 pub fn wilson(hits: u64, trials: u64) -> Rate {
-    assert!(hits <= trials, "{hits} hits among {trials} trials");
+    assert!(hits <= trials, "the number of hits ({hits}) exceeds the number of trials ({trials})");
     if trials == 0 {
         return Rate { estimate: 0.0, low: 0.0, high: 1.0 };
     }
@@ -131,8 +131,8 @@ impl Ratio {
         runs / (runs - 1.0).max(1.0)
     }
 
-    /// Estimates a ratio that may exceed 1, such as messages per operation. If it is the same in every run,
-    /// the sample variance is zero and no interval is given.
+    /// Estimates a ratio that may exceed 1, such as messages per operation. Returns `None` if there are no
+    /// runs. The estimate has no interval if there is only one run, or if the ratio is the same in every run.
     pub fn ratio(&self) -> Option<Estimate> {
         let value = self.value()?;
         let interval = self.variance().filter(|variance| *variance > 0.0).map(|variance| {
@@ -142,13 +142,15 @@ impl Ratio {
         Some(Estimate { value, interval })
     }
 
-    /// Estimates the proportion of trials that are hits.
+    /// Estimates a ratio that is a proportion: the denominator counts trials and the numerator counts hits.
+    /// Returns `None` if there are no runs.
     ///
     /// With one trial per run, the interval is the ordinary Wilson interval. With more, it uses the effective
     /// sample size (Korn and Graubard 1998). If the variance is zero, that size is unknown and each run
     /// counts as one trial.
     pub fn proportion(&self) -> Option<Estimate> {
         let (value, runs) = (self.value()?, to_f64(self.runs.into()));
+        // The sum of squares equals the sum only if every run has exactly one trial.
         if self.of_of == self.of {
             return Some(Estimate { value, interval: Some(score_interval(value, runs)) });
         }

@@ -3,10 +3,11 @@
 //! Buckets have a relative width of at most 1/128. Each stores the sum of its values, so a constant is
 //! represented exactly.
 //!
-//! A percentile's confidence interval is derived from that of the proportion of values up to it (Woodruff
-//! 1952), clustered by run. For one run, let `c` be the cumulative count up to a bucket and `n` the total
-//! count. The interval needs the sums of `c²` and `c · n` over runs, and each bucket stores its increment to
-//! both. They are step functions, so adding a run updates only the buckets that contain its values.
+//! A percentile's confidence interval is derived from the interval for the proportion of values at or below
+//! the percentile (Woodruff 1952), clustered by run. For one run, let `c` be the cumulative count up to a
+//! bucket and `n` the total count. The interval needs the sums of `c²` and `c · n` over runs. Each bucket
+//! stores the amount by which these sums exceed those for the previous bucket. Because `c` changes only at
+//! buckets that contain some of the run's values, adding a run updates only those buckets.
 
 use std::collections::BTreeMap;
 
@@ -120,7 +121,7 @@ impl Sample {
         self.buckets.values().map(step).collect()
     }
 
-    /// Estimates the `q`-quantile.
+    /// Estimates the `q`-quantile, or returns `None` if there are no values.
     ///
     /// There is no interval if there is only one run or all values are in one bucket. The upper bound is
     /// infinite if too few values exceed the quantile to bound it.
@@ -128,16 +129,16 @@ impl Sample {
         // The maximum of n values exceeds the quantile with probability `1 − qⁿ`. That reaches 97.5% when
         // `(1 − q) · n` is about this large.
         const MIN_TAIL_COUNT: f64 = 3.69;
-        let bucket = self.quantile_bucket(q)?;
-        let cumulative = self.sums_up_to(bucket.0);
+        let (index, value) = self.quantile_bucket(q)?;
+        let cumulative = self.sums_up_to(index);
         let interval = (self.mean.runs > 1 && self.buckets.len() > 1).then(|| {
             let effective_size = self.effective_sample_size(cumulative);
             let (low, high) = score_interval(q, effective_size);
             let is_bounded = (1.0 - q) * effective_size >= MIN_TAIL_COUNT;
-            let bound = |q| self.quantile_bucket(q).map_or(bucket.1, |(_, value)| value);
-            (bound(low).min(bucket.1), if is_bounded { bound(high).max(bucket.1) } else { f64::INFINITY })
+            let bound = |q| self.quantile_bucket(q).map_or(value, |(_, mean)| mean);
+            (bound(low).min(value), if is_bounded { bound(high).max(value) } else { f64::INFINITY })
         });
-        Some(Estimate { value: bucket.1, interval })
+        Some(Estimate { value, interval })
     }
 
     /// Estimates the proportion of values that are at least `threshold`. This is exact for thresholds below
@@ -167,6 +168,7 @@ impl Sample {
         reached.or_else(|| self.buckets.last_key_value()).map(|(index, bucket)| (*index, bucket.mean()))
     }
 
+    /// Adds up `count`, `square` and `product` over the buckets up to and including `last`. `sum` stays zero.
     fn sums_up_to(&self, last: u32) -> Bucket {
         let mut sums = Bucket::default();
         for bucket in self.buckets.range(..=last).map(|(_, bucket)| bucket) {

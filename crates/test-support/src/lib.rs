@@ -8,7 +8,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{env, process, thread};
 
-/// Reports that the current test, or a part of it, cannot run here.
+/// Reports that the current test, or a part of it, cannot run here. Prints the reason and, if
+/// `ANACHRON_SKIPPED` is set, appends a line to the file that the variable names.
 pub fn report_skip(reason: &str) {
     println!("skipped: {reason}");
     let Some(path) = env::var_os("ANACHRON_SKIPPED") else { return };

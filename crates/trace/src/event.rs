@@ -14,9 +14,9 @@ pub struct MessageId(pub u64);
 /// An event in a run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Event {
-    /// The true time of the event.
+    /// The simulation time of the event, as opposed to a reading of a node's clock.
     pub time: VirtualTime,
-    /// The simulation step: the number of events taken from the simulator's queue so far.
+    /// The simulation step: the number of deliveries, timers, faults and other inputs processed so far.
     pub step: u64,
     /// The kind of event and its data.
     pub what: EventKind,
@@ -57,9 +57,9 @@ const ALLOCATION_OVERHEAD: usize = 64;
 /// The reason a message was not delivered, determined at its arrival time.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Loss {
-    /// The link dropped it at random.
+    /// The link dropped the message at random.
     Dropped,
-    /// The link was down at its arrival time.
+    /// The link was down when the message was due to arrive.
     Cut,
     /// The receiver was down.
     ReceiverDown,
@@ -84,7 +84,7 @@ pub enum EventKind {
         client: ClientId,
         /// The operation's index in the history.
         id: OperationId,
-        /// The object.
+        /// The key of the object that the operation acts on.
         key: Key,
         /// The operation.
         operation: Operation,
@@ -180,19 +180,19 @@ pub enum EventKind {
         term: u64,
         /// The number of log entries that the node knows to be committed.
         commit: u64,
-        /// Whether at most one node may have this role in a term.
+        /// Whether this is a leader role, which at most one node may have in each term.
         leads: bool,
     },
-    /// A node advanced in the sequence of updates that all nodes must apply.
+    /// A node applied updates to its state machine. All nodes must apply the same updates in the same order.
     Applied {
         /// The node.
         node: NodeId,
-        /// The number of updates that it has applied.
+        /// The total number of updates that the node has applied.
         changes: u64,
         /// An order-dependent digest of the updates.
         digest: u64,
     },
-    /// Other state of a node changed, such as a value, its log, its version vector or a lease.
+    /// Properties of a node's state changed, such as a stored value, its log, its version vector or a lease.
     Facts {
         /// The node.
         node: NodeId,
@@ -200,7 +200,7 @@ pub enum EventKind {
         /// them.
         changed: Vec<Change>,
     },
-    /// A replica emitted a note.
+    /// A replica emitted a note: a human-readable message that explains what it is doing.
     Note {
         /// The node.
         node: NodeId,
@@ -224,9 +224,9 @@ pub enum EventKind {
         label: String,
         /// The affected nodes. Empty if the fault affects only clients.
         nodes: Vec<NodeId>,
-        /// The nodes that it isolates from the rest, such as the smaller side of a partition.
+        /// The nodes that the fault isolates from the rest, such as the smaller side of a partition.
         separates: Vec<NodeId>,
-        /// The directed links between nodes that it takes down.
+        /// The directed links between nodes that the fault takes down.
         cuts: Vec<(NodeId, NodeId)>,
     },
     /// A fault ended.

@@ -3,7 +3,7 @@
 //! The state has two 64-bit lanes. Each word is combined with the first lane by XOR, and the result is
 //! multiplied by an odd constant. The upper half of the 128-bit product is mixed into the second lane, the
 //! lower half plus a constant replaces the first, and the lanes are swapped. For a given word this is a
-//! bijection on states, so equal input never cancels an earlier difference.
+//! bijection on states, so two states that differ still differ after hashing the same word.
 //!
 //! Integers are widened to 64 bits, so the hash does not depend on the width of `usize` or on byte order. It
 //! detects accidental divergence and is not cryptographic.
@@ -82,6 +82,7 @@ impl FingerprintHasher {
     }
 }
 
+/// Implements `Hasher` methods that widen an integer to 64 bits and mix it in as one word.
 macro_rules! widened {
     ($($method:ident: $integer:ty),*) => {
         $(

@@ -1,7 +1,7 @@
 //! Trace events, their observers, and the run fingerprint.
 //!
 //! A history contains only what clients observe. Explaining a response also requires the messages, crashes
-//! and role changes behind it, which the trace records. The checker never sees a trace.
+//! and role changes that led to it, which the trace records. The checker never sees a trace.
 //!
 //! - [`Fingerprint`] is a 128-bit hash of every event of a run, in order. The same engine version, scenario,
 //!   variant and seed give the same fingerprint with any thread count or build profile.

@@ -64,8 +64,9 @@ pub trait Observer {
         let _ = (state, is_reached);
     }
 
-    /// Handles a node's log after each of its steps, if it has a log. Called at [`TraceLevel::Invariants`]
-    /// and above.
+    /// Inspects a node's log, if it has one, after a step and just before a crash. Called at
+    /// [`TraceLevel::Invariants`] and above. At that lowest level, a step is skipped if the node's status is
+    /// unchanged, unless its term is older than the latest leader's.
     fn audit(&mut self, audit: &Audit<'_>) {
         let _ = audit;
     }
@@ -74,7 +75,7 @@ pub trait Observer {
 /// A node's log and clocks after a step.
 #[derive(Clone, Copy)]
 pub struct Audit<'a> {
-    /// The true time of the step.
+    /// The simulation time of the step.
     pub time: VirtualTime,
     /// The node.
     pub node: NodeId,
@@ -100,8 +101,8 @@ pub enum TraceLevel {
     /// The events needed for invariants and metrics: faults, crashes, pauses, roles, terms, committed and
     /// applied entries, and reported violations.
     ///
-    /// No text is formatted. There are no message events, but message sizes are available through
-    /// [`Observer::weigh`].
+    /// There are no notes and no events for messages, timers or journal records, but message sizes are
+    /// available through [`Observer::weigh`].
     Invariants,
     /// Adds the nodes' structured state.
     State,

@@ -20,8 +20,8 @@ pub struct Recorder {
     pub events: Vec<Event>,
 }
 
-/// The maximum number of events that a [`Recorder`] stores, about a gigabyte. Beyond it the run continues
-/// unchanged, but is not recorded.
+/// The number of events (about a gigabyte) at which a [`Recorder`] asks for tracing to stop. The run then
+/// continues unchanged, but is not recorded.
 pub const MAX_EVENTS: usize = 5_000_000;
 
 impl Recorder {
@@ -104,8 +104,8 @@ impl BoundedRecorder {
         Trace { events: self.events, part: interval }
     }
 
-    /// Updates the node's last seen role and returns whether `event` is major. Call once per event.
-    fn is_major(&mut self, event: &Event) -> bool {
+    /// Returns whether `event` is major, and updates the node's last seen role. Call once per event.
+    fn track_and_check_major(&mut self, event: &Event) -> bool {
         match event.what {
             EventKind::Role { node, role, term, leads, .. } => {
                 let index = node.index();
@@ -152,7 +152,7 @@ impl Observer for BoundedRecorder {
         if event.time < self.since {
             return;
         }
-        let is_major = self.is_major(&event);
+        let is_major = self.track_and_check_major(&event);
         if self.until.is_none() {
             self.bytes += event.estimated_size();
             if self.events.len() < self.limits.events && self.bytes <= self.limits.bytes {
@@ -169,7 +169,7 @@ impl Observer for BoundedRecorder {
 
 impl Trace {
     /// Combines the major events of this trace with `detail`, a full recording of one interval of the same
-    /// run. Returns `detail` unchanged if it is complete.
+    /// run. Returns `detail` unchanged if its recorder never reached the limits.
     #[must_use]
     pub fn splice(self, detail: Self) -> Self {
         let Some((from, until)) = detail.part else { return detail };
@@ -177,7 +177,7 @@ impl Trace {
         let (before, rest): (Vec<Event>, Vec<Event>) = self
             .events
             .into_iter()
-            .filter(|event| recorder.is_major(event))
+            .filter(|event| recorder.track_and_check_major(event))
             .partition(|event| event.time < from);
         let after = rest.into_iter().filter(|event| event.time > until);
         Self { events: before.into_iter().chain(detail.events).chain(after).collect(), part: detail.part }

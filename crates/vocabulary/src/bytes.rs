@@ -21,7 +21,7 @@ pub enum DecodeError {
     Truncated,
     /// The input continues after the value.
     TrailingBytes,
-    /// An enum has this unknown tag.
+    /// The given tag does not match any variant of the enum being decoded, or a `bool` is neither 0 nor 1.
     UnknownTag(u8),
     /// A string is not valid UTF-8.
     InvalidUtf8,
@@ -202,7 +202,7 @@ impl<T: Codec> Codec for Arc<[T]> {
             return Err(DecodeError::TooDeep);
         }
         input.depth += 1;
-        // The length may be corrupt, so no memory is reserved for it.
+        // The length may be corrupt, so do not use it to preallocate the list.
         let items = (0..u32::decode(input)?).map(|_| T::decode(input)).collect();
         input.depth -= 1;
         items

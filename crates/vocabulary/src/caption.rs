@@ -56,7 +56,8 @@ pub enum OperationFact {
 }
 
 impl OperationFact {
-    /// The keyword for each property. A placeholder without a keyword refers to the result.
+    /// The keyword that selects each property in a placeholder. [`Answer`](Self::Answer) has none, because it
+    /// is the default.
     pub const WORDS: [(&'static str, Self); 4] =
         [("when", Self::When), ("took", Self::Took), ("by", Self::By), ("stamp", Self::Stamp)];
 }

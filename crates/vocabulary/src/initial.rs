@@ -21,8 +21,8 @@ impl Initial {
     }
 }
 
-/// Messages that carry objects contribute this hash to the run's fingerprint. Without overrides, it equals
-/// the hash of the default value alone.
+/// This hash becomes part of the run's fingerprint when a message contains an `Initial`. Without overrides,
+/// it equals the hash of the default value alone.
 impl Hash for Initial {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.usual.hash(state);

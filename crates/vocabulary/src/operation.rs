@@ -43,7 +43,7 @@ impl From<&str> for Value {
     }
 }
 
-/// Strings are quoted only if they would otherwise be ambiguous.
+/// A string is quoted unless it is a single word that cannot be mistaken for a number or `null`.
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -84,7 +84,7 @@ pub enum Operation {
     Read,
     /// Replaces the object's value.
     Write(Value),
-    /// Replaces the value with `new` if it equals `expected`, and returns whether it did.
+    /// Replaces the value with `new` if the current value equals `expected`. Returns whether it was replaced.
     CompareAndSet {
         /// The required current value.
         expected: Value,
@@ -105,9 +105,10 @@ pub enum Operation {
     MultiWrite(Arc<[(Arc<str>, Value)]>),
     /// Releases the lock that was acquired with this fencing token.
     ReleaseToken(i64),
-    /// Makes the candidate the leader unless there is another, and returns whether it is now the leader.
+    /// Makes the given candidate the leader, unless another candidate already is. Returns whether the given
+    /// candidate is the leader afterwards.
     Claim(Value),
-    /// Ends the candidate's leadership, and returns whether it was the leader.
+    /// Makes the given candidate give up leadership. Returns whether that candidate was the leader.
     Resign(Value),
     /// Adds an element at the tail of a queue.
     Enqueue(Value),
@@ -117,13 +118,13 @@ pub enum Operation {
     Push(Value),
     /// Removes and returns the top of a stack, or [`Value::Null`] if it is empty.
     Pop,
-    /// Adds an element to a set or multiset. May return whether it was new.
+    /// Adds an element to a set or multiset. The reply may say whether the element was new.
     Add(Value),
-    /// Removes one occurrence of an element. May return whether it was present.
+    /// Removes one occurrence of an element. The reply may say whether the element was present.
     Remove(Value),
     /// Returns whether an element is present.
     Contains(Value),
-    /// Adds a number to a counter. May return the new value.
+    /// Adds a number to a counter. The reply may contain the new value.
     Increment(i64),
     /// Inserts an element into a priority queue. Smaller values come first.
     Insert(Value),
@@ -160,9 +161,9 @@ pub enum Operation {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum End {
-    /// The first element.
+    /// The front, where the first element is.
     Front,
-    /// The last element.
+    /// The back, where the last element is.
     Back,
 }
 
@@ -285,8 +286,8 @@ pub enum Reply {
     Done,
     /// A value, such as the result of a read or dequeue, a fencing token, or a counter after an increment.
     Value(Value),
-    /// A boolean, such as whether a compare-and-set succeeded or an element was present. `false` is also an
-    /// observation of the object's state.
+    /// A boolean, such as whether a compare-and-set succeeded or an element was present. `false` does not
+    /// mean that the operation failed: the operation ran, and the reply constrains the object's state.
     Answer(bool),
 }
 

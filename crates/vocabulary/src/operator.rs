@@ -41,7 +41,7 @@ pub enum OperatorCommand {
 }
 
 impl OperatorCommand {
-    /// Returns every node that the command refers to.
+    /// Returns the nodes that the command names as arguments.
     pub fn nodes(&self) -> &[NodeId] {
         match self {
             Self::Promote => &[],

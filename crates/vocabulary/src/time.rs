@@ -36,22 +36,22 @@ impl VirtualDuration {
     /// A duration of zero.
     pub const ZERO: Self = Self(0);
 
-    /// `n` nanoseconds.
+    /// Creates a duration of `n` nanoseconds.
     pub const fn nanos(n: u64) -> Self {
         Self(n)
     }
 
-    /// `n` microseconds.
+    /// Creates a duration of `n` microseconds.
     pub const fn micros(n: u64) -> Self {
         Self(n * 1_000)
     }
 
-    /// `n` milliseconds.
+    /// Creates a duration of `n` milliseconds.
     pub const fn millis(n: u64) -> Self {
         Self(n * 1_000_000)
     }
 
-    /// `n` seconds.
+    /// Creates a duration of `n` seconds.
     pub const fn secs(n: u64) -> Self {
         Self(n * 1_000_000_000)
     }

@@ -6,8 +6,8 @@
 //! commit r bob, w alice=off      second request: becomes one log entry
 //! ```
 //!
-//! The history records the executed steps, `[["r","bob",null],["w","alice","off"]]`, and that the read
-//! returned `on`.
+//! The history records the executed steps, `[["r","bob",null],["w","alice","off"]]`, together with the value
+//! that the read returned, `on`.
 
 use std::fmt;
 use std::sync::Arc;
@@ -202,7 +202,7 @@ impl Interactive {
         }
     }
 
-    /// Returns the phase's name in traces.
+    /// Returns the name under which this phase appears in traces.
     pub(crate) fn name(&self) -> &'static str {
         match self {
             Self::Plan(_) => "txn",

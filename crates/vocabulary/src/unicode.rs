@@ -5,8 +5,8 @@
 ///
 /// `char::is_alphanumeric` may reject such a character, and `char::escape_debug` escapes it.
 pub fn extends_previous(c: char) -> bool {
-    // Reuse the standard library's Unicode table: these are exactly the characters that it escapes alone but
-    // not after another character.
+    // Reuse the standard library's Unicode table: these are exactly the characters that `escape_debug`
+    // escapes on their own, but leaves unchanged when they follow another character.
     let mut pair = [b'a'; 5];
     let length = 1 + c.encode_utf8(&mut pair[1..]).len();
     let pair = std::str::from_utf8(&pair[..length]).expect("two encoded characters are valid UTF-8");

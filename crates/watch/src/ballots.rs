@@ -113,7 +113,8 @@ fn check_single_ballot_quorum(cluster: &ClusterState, observation: &Observation<
         Observation::Claim { node, claim: &Claim::Chosen { place: slot, value, acceptors } } => {
             (node, slot, value, acceptors)
         }
-        // Detect the miscount immediately, because the value may be validly chosen soon afterwards.
+        // Check each acceptance as the proposer counts it. By the time the value is reported as chosen, a
+        // real majority may have accepted it, which would hide the miscount.
         Observation::Claim { node, claim: &Claim::Counts { ballot, place: slot, acceptor } } => {
             let has_accepted = cluster
                 .accepted

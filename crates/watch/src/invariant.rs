@@ -47,7 +47,8 @@ static BY_KIND: LazyLock<[Vec<Invariant>; ObservationKind::COUNT]> = LazyLock::n
     by_kind
 });
 
-/// Returns the invariants that apply to `observation`.
+/// Returns the invariants that apply to `observation`. Debug builds also assert that no other invariant
+/// reports a violation for it.
 pub(super) fn applicable_to(cluster: &ClusterState, observation: &Observation<'_>) -> &'static [Invariant] {
     let kind = observation.kind();
     let others =
@@ -84,8 +85,9 @@ impl fmt::Display for InvariantViolation {
 
 /// Returns the title to display for the invariant called `name`.
 ///
-/// Names are stable identifiers, used in scenario files and JSON output. Titles may change between releases. An invariant without a
-/// separate title, such as one reported by a custom strategy, is displayed by its name.
+/// Names are stable identifiers, used in scenario files and JSON output. Titles may change between releases.
+/// An invariant without a separate title, such as one reported by a custom strategy, is displayed by its
+/// name.
 ///
 /// ```
 /// use anachron_watch::invariant_title;

@@ -4,7 +4,8 @@
 //! faulty step itself, such as a second vote in one term, a committed entry that is not durable on a
 //! majority, or a fencing token with two holders. The `run`, `sweep` and `campaign` commands all use it.
 //!
-//! The monitor has three inputs. All are structured data, so monitoring adds little to the cost of a run:
+//! The monitor has four inputs. All are structured data, so monitoring adds little to the cost of a run:
+//! - trace events for crashes, role changes and applied updates;
 //! - each node's log after each step ([`AuditedLog`](anachron_node::AuditedLog));
 //! - the protocol facts that each message asserts, such as a vote or a promise ([`Claim`]);
 //! - the violations that replicas detect themselves
@@ -59,7 +60,7 @@ impl InvariantMonitor {
     }
 
     /// Returns the first violation of each invariant. Commit index monotonicity is included only if
-    /// `monotonic_commits` is true, because not every strategy has a true commit index.
+    /// `monotonic_commits` is true, because some strategies allow the reported commit index to decrease.
     pub fn into_violations(self, monotonic_commits: bool) -> Vec<InvariantViolation> {
         let applies =
             |violation: &InvariantViolation| monotonic_commits || violation.invariant != COMMIT_MONOTONICITY;
@@ -118,7 +119,8 @@ impl InvariantMonitor {
         }
     }
 
-    /// Updates the shadow log to match the node's log, checking each new entry.
+    /// Updates the shadow log (the monitor's copy) to match the node's log. Checks each new entry, and any
+    /// truncation or change of voters.
     #[inline(never)]
     fn sync_log(&mut self, audit: &Audit<'_>) {
         let Audit { time, node, log, ref outline, .. } = *audit;
@@ -160,7 +162,7 @@ impl InvariantMonitor {
         }
     }
 
-    /// Checks each of a leader's match indices that has changed.
+    /// Updates the monitor's copy of a leader's match indices, and checks each follower's index that changed.
     #[inline(never)]
     fn sync_match_indices(&mut self, audit: &Audit<'_>) {
         let Audit { time, node: leader, log, .. } = *audit;

@@ -74,8 +74,8 @@ fn check_match_index(cluster: &ClusterState, observation: &Observation<'_>) -> O
         // A follower that has moved to a later term need not keep the old leader's entries.
         Observation::Matched { leader, follower, index } => {
             let (leader_state, follower_state) = (cluster.node(leader), cluster.node(follower));
-            // Entries covered by a snapshot cannot be compared, but a match index cannot exceed the leader's
-            // last index.
+            // The leader's term at `index` is unknown if the entry is in its snapshot, which is accepted, or
+            // beyond the end of its log, which is a violation.
             let is_stored = match leader_state.log.term(index) {
                 Some(term) => follower_state.log.is_durable(index, term),
                 None => index <= leader_state.log.last_index(),
@@ -121,6 +121,7 @@ fn check_commit_durability(cluster: &ClusterState, observation: &Observation<'_>
         !is_majority(voters.iter().filter(|voter| is_durable_on(voter)).count(), voters.len())
     };
     let find_failing_set = |voters: &'_ anachron_node::Voters| voters.iter().find(lacks_majority).cloned();
+    // The commit is a violation only if it lacks a majority in every configuration that may have made it.
     let mut failing_sets = log.commit_configurations(index).map(find_failing_set);
     let voters = failing_sets.next()??;
     if failing_sets.any(|failing| failing.is_none()) {
@@ -148,8 +149,8 @@ fn check_one_change_at_a_time(cluster: &ClusterState, observation: &Observation<
             "{name} appends a membership change at index {index} before the change at index {previous} is committed"
         ));
     }
-    // The commit index may refer to an entry from this same step that is not in the shadow log yet. That is
-    // this entry or a later one, so it belongs to the current term.
+    // The commit index may refer to an entry that was appended in this step and is not in the shadow log yet.
+    // Such an entry is at `index` or later, so it belongs to the current term.
     let is_commit_from_earlier_term =
         leader.log.term(leader.commit_index).is_some_and(|term| term != leader.term);
     is_commit_from_earlier_term.then(|| {

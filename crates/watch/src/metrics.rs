@@ -13,7 +13,7 @@ pub struct TraceMetrics {
     pub has_led: bool,
     /// The total time without a running, reachable leader, after the first one was elected.
     pub leaderless: VirtualDuration,
-    /// The duration of each leaderless interval. An unfinished one lasts until the end of the run.
+    /// The duration of each leaderless interval. An unfinished interval is cut off at the end of the run.
     pub elections: Vec<VirtualDuration>,
     /// The number of messages between nodes.
     pub messages: u64,
@@ -21,7 +21,8 @@ pub struct TraceMetrics {
     pub bytes: u64,
     /// For each operation, the node that its last request was sent to, or [`NO_NODE`] if there was none.
     pub asked: Vec<NodeId>,
-    /// For each operation first requested during a partition, the side of the node that it was sent to.
+    /// For each operation whose first request was sent during a partition, the side of the partition that
+    /// the request was sent to.
     pub sides: SortedMap<OperationId, Side>,
 }
 

@@ -17,6 +17,7 @@ pub(super) struct LoggedEntry {
 /// The terms and configurations of a node's log.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ShadowLog {
+    /// The last index that the node's snapshot covers, or 0 if there is no snapshot.
     base: u64,
     /// The terms at `base` and at each later index. Empty until the node's log is first observed.
     terms: Vec<u64>,
@@ -65,16 +66,16 @@ impl ShadowLog {
         self.configurations.last().map_or(&[], |(_, voters)| voters)
     }
 
-    /// Returns the configurations that may have committed the entry at `index`. These are the latest one and,
-    /// if that follows the entry, its predecessor, because the latest may have been appended in the step that
-    /// committed the entry.
+    /// Returns the configurations under which the entry at `index` may have been committed. The latest
+    /// configuration is always included. If it comes after `index` in the log, it may have been appended in
+    /// the step that committed the entry, so the previous configuration is included too.
     pub(super) fn commit_configurations(&self, index: u64) -> impl Iterator<Item = &Voters> {
         let newest_first = self.configurations.iter().rev();
         let predecessor_count = newest_first.clone().take_while(|(start, _)| *start > index).take(1).count();
         newest_first.take(1 + predecessor_count).map(|(_, voters)| voters)
     }
 
-    /// Returns the index of the latest configuration before `index`.
+    /// Returns the index of the latest configuration before `index`, or 0 if there is none.
     pub(super) fn previous_configuration_index(&self, index: u64) -> u64 {
         let earlier = self.configurations.iter().rev().find(|(start, _)| *start < index);
         earlier.map_or(0, |(start, _)| *start)
@@ -89,8 +90,8 @@ impl ShadowLog {
             && self.terms.last() == Some(&outline.last_term)
     }
 
-    /// Returns the last index up to which `log` matches this copy, or `None` if they have no index in common,
-    /// as after installing a snapshot.
+    /// Returns the last index up to which `log` matches this copy, or `None` if there is no such index, as
+    /// after the node installs a snapshot.
     pub(super) fn last_common_index(&self, log: &dyn AuditedLog, outline: &LogOutline) -> Option<u64> {
         let (first, last) = (self.base.max(outline.base), self.last_index().min(outline.last));
         let is_same = |index: u64| self.term(index) == Some(log.term(index));

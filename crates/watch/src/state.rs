@@ -13,7 +13,7 @@ use super::shadow_log::{LoggedEntry, ShadowLog};
 /// An event at a node that invariants are checked against.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Observation<'a> {
-    /// A node has a role that at most one node may have in a term.
+    /// A node has a leader role, which at most one node may have in each term.
     Leader { node: NodeId, role: &'static str, term: u64 },
     /// A node sent a message that asserts a protocol fact, such as a vote.
     Claim { node: NodeId, claim: &'a Claim },
@@ -31,7 +31,7 @@ pub(super) enum Observation<'a> {
     CommitDecreased { node: NodeId, before: u64, commit: u64 },
     /// A node has applied `update_count` updates. The digest covers all of them.
     Applied { node: NodeId, update_count: u64, digest: u64 },
-    /// A node would serve a read under its lease.
+    /// A node would still serve a read under its lease, although a later term has a leader.
     HoldsLease { node: NodeId, term: u64 },
 }
 
@@ -97,7 +97,7 @@ pub(super) struct NodeState {
 pub(super) struct CommittedEntry {
     pub(super) index: u64,
     pub(super) term: u64,
-    /// The term of the first node that reported it as committed, normally the leader.
+    /// The term that the first node to report the commit (normally the leader) was in at the time.
     pub(super) commit_term: u64,
 }
 
@@ -115,7 +115,7 @@ pub(super) struct ClusterState {
     /// The first entry with each index and term, and the node that stored it.
     pub(super) entries: SortedMap<(u64, u64), (LoggedEntry, NodeId)>,
     pub(super) last_committed: Option<CommittedEntry>,
-    /// For each number of applied updates, their digest and the first node to apply them.
+    /// Maps a count of applied updates to the digest of those updates and the first node to report it.
     pub(super) applied: SortedMap<u64, (u64, NodeId)>,
     /// The nodes that have promised each ballot.
     pub(super) promised: SortedMap<AuditedBallot, Vec<NodeId>>,

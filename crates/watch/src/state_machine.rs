@@ -5,8 +5,8 @@ use anachron_node::Claim;
 use super::invariant::Invariant;
 use super::state::{ClusterState, Observation, ObservationKind};
 
-/// The name of the commit index invariant, which only strategies with a true commit index guarantee. Some
-/// others report their applied index instead, which can decrease without any data being lost.
+/// The name of the commit index invariant, which only strategies that track a commit index guarantee. Some
+/// strategies report their applied index instead, which can decrease without any data being lost.
 pub(super) const COMMIT_MONOTONICITY: &str = "What is committed stays committed";
 
 pub(super) const INVARIANTS: &[Invariant] = &[

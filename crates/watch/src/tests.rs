@@ -40,7 +40,7 @@ fn violated(monitor: InvariantMonitor) -> Vec<&'static str> {
 #[derive(Clone, Default)]
 struct Log {
     terms: Vec<u64>,
-    /// The digest of every entry.
+    /// The digest that is reported for each entry. All entries share it.
     digest: u64,
     durable: u64,
     committed: u64,
@@ -106,7 +106,7 @@ fn audit_log(monitor: &mut InvariantMonitor, node: u16, term: u64, log: &Log) {
 }
 
 #[test]
-fn invariants_have_unique_names_and_descriptions() {
+fn invariants_have_a_unique_name_a_statement_and_a_source() {
     let all: Vec<&Invariant> = INVARIANTS.iter().copied().flatten().collect();
     let mut names: Vec<&str> = all.iter().map(|invariant| invariant.name).collect();
     names.sort_unstable();

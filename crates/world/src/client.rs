@@ -67,7 +67,7 @@ impl Workload {
 pub struct ScriptedOperation {
     /// The earliest time of the call.
     pub at: VirtualTime,
-    /// The object.
+    /// The key of the object that the operation acts on.
     pub key: Key,
     /// The operation.
     pub operation: Operation,
@@ -177,7 +177,8 @@ impl OperationKind {
         }
     }
 
-    /// Returns whether this kind is neither a read nor a lock operation. Those never use a generated value.
+    /// Returns `false` for reads and lock operations, which never use a generated value, and `true` for all
+    /// other kinds. That includes some without an argument, such as `Delete` and `Dequeue`.
     pub fn takes_value(self) -> bool {
         !matches!(self, Self::Read | Self::Acquire | Self::Release | Self::Lock)
     }
@@ -227,8 +228,9 @@ pub struct Retry {
     pub backoff: Distribution,
     /// The action to take after an attempt times out.
     pub after_timeout: AfterTimeout,
-    /// The interval at which to retry an acquire while the lock is held. These retries use a new request ID
-    /// each, and are limited by `deadline` but not by `attempts`. If `None`, the acquire fails instead.
+    /// The interval at which to retry an acquire while another client holds the lock. Each retry uses a new
+    /// request ID. Retries are limited by `deadline` but not by `attempts`. If `None`, the acquire fails
+    /// instead.
     pub ask_again_for_lock: Option<VirtualDuration>,
     /// The time limit for an operation, including all attempts, or `None` for no limit.
     pub deadline: Option<VirtualDuration>,

@@ -43,7 +43,8 @@ pub struct LinkOverride {
 pub struct ClockSettings {
     /// The wall clock minus true time at the start, in nanoseconds.
     pub offset: i64,
-    /// The drift rate of both clocks, in parts per million. A positive rate makes them run fast.
+    /// The drift rate of the wall and monotonic clocks, in parts per million. A positive rate makes them run
+    /// fast.
     pub drift_ppm: i32,
 }
 
@@ -52,6 +53,6 @@ pub struct ClockSettings {
 pub struct DiskSettings {
     /// The time to write one record. Writes delay the next sync, but do not block the node.
     pub write: Distribution,
-    /// The additional time that a sync takes.
+    /// The time that a sync takes, in addition to the time for the writes since the previous sync.
     pub sync: Distribution,
 }

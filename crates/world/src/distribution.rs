@@ -56,8 +56,8 @@ pub enum Distribution {
 /// Two uniformly random words, which is enough to sample any distribution.
 type RandomWords = [u64; 2];
 
-/// The limit on a sample, in nanoseconds (about 32 years). It is longer than any practical run, and small
-/// enough that sums do not overflow.
+/// The limit on a sample from an unbounded distribution, in nanoseconds (about 32 years). It is longer than
+/// any practical run, and small enough that sums do not overflow.
 const MAX_SAMPLE: f64 = 1e18;
 
 impl Distribution {

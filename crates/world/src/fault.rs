@@ -29,8 +29,8 @@ pub enum Fault {
         /// The sides of the partition.
         groups: Vec<Vec<Endpoint>>,
     },
-    /// Drops messages between these endpoints and all other nodes and clients. They can still reach each
-    /// other.
+    /// Drops messages between these endpoints and all other nodes and clients. The isolated endpoints can
+    /// still reach each other.
     Isolate {
         /// The isolated endpoints.
         alone: Vec<Endpoint>,
@@ -102,7 +102,7 @@ pub enum Fault {
         duplicate: Ratio,
     },
     /// Duplicates messages from one set of nodes to another with this probability, and delivers all the
-    /// copies when the fault ends. If it never ends, they are never delivered.
+    /// copies when the fault ends. If the fault never ends, the copies are never delivered.
     DelayedDuplicates {
         /// The senders.
         from: Vec<Endpoint>,
@@ -203,8 +203,8 @@ pub enum Fault {
         /// The extra latency.
         extra: Distribution,
     },
-    /// Makes a node's syncs complete without making anything durable. This is outside the fault model of
-    /// every protocol, and shows what happens when that assumption fails.
+    /// Makes a node's syncs complete without making anything durable. Every protocol assumes that synced
+    /// data is durable, and this fault shows what happens when that assumption fails.
     LyingSync {
         /// The node.
         node: NodeId,
@@ -216,9 +216,9 @@ pub enum Fault {
         /// The node.
         node: NodeId,
     },
-    /// Fails a write, which the node discovers when its next sync would complete. It stops there, with an
-    /// arbitrary unsynced record missing, and restarts when the fault ends. Has no effect if no sync would
-    /// complete before then.
+    /// Fails a write, which the node discovers when its next sync would complete. The node then crashes,
+    /// with an arbitrary unsynced record missing, and restarts when the fault ends. Has no effect if no sync
+    /// would complete before then.
     FailingWrite {
         /// The node.
         node: NodeId,
@@ -235,8 +235,8 @@ pub enum Fault {
     /// Several simultaneous faults, such as both directions of a link or a power failure. `Together` cannot
     /// be nested.
     Together(Vec<Fault>),
-    /// A fault that targets the leader at its start time. Entry `i` is the fault to inject if node `i` is the
-    /// leader. Has no effect if there is no leader.
+    /// A fault that targets whichever node is the leader when the fault starts. Entry `i` is the fault to
+    /// inject if node `i` is the leader. Has no effect if there is no leader.
     AtLeader(Vec<Fault>),
     /// A fault that is triggered once nodes have acknowledged a number of writes or other updates to clients.
     Acknowledged {
@@ -536,7 +536,7 @@ impl Fault {
         !self.parts().is_empty() && self.parts().iter().all(is_instantaneous)
     }
 
-    /// Returns the node that this fault may crash.
+    /// Returns the node that this fault may crash. Does not look inside faults that wrap other faults.
     pub(crate) fn crash_target(&self) -> Option<NodeId> {
         match self {
             Self::Crash { node, .. }

@@ -15,8 +15,8 @@ pub enum FaultKind {
     Isolate,
     /// Takes one directed link down.
     OneWay,
-    /// Makes the links between two nodes flap, given the period and the fraction of it for which they are
-    /// down.
+    /// Makes the links between two nodes flap. The arguments are the period and the fraction of each period
+    /// for which the links are down.
     Flapping(VirtualDuration, Ratio),
     /// Partitions the nodes into two sides, with one node that reaches both.
     Bridge,
@@ -28,8 +28,8 @@ pub enum FaultKind {
     Duplicating(Ratio),
     /// Reorders messages on every link between nodes, with this probability.
     Reordering(Ratio),
-    /// Crashes and restarts one node. If `None`, the effect on its unsynced records is chosen at random each
-    /// time.
+    /// Crashes and restarts one node. The argument is the effect on its unsynced records, or `None` to choose
+    /// one at random each time.
     Crash(Option<UnsyncedTail>),
     /// Pauses one node.
     Pause,
@@ -48,8 +48,8 @@ pub enum FaultKind {
     /// Crashes one node just before its next sync completes, if any, and restarts it. The argument is as for
     /// `Crash`.
     CrashSyncing(Option<UnsyncedTail>),
-    /// Crashes all nodes simultaneously and restarts them simultaneously. If `None`, the effect on unsynced
-    /// records varies between nodes.
+    /// Crashes all nodes simultaneously and restarts them simultaneously. If the argument is `None`, the
+    /// effect on unsynced records varies between nodes.
     CrashAll(Option<UnsyncedTail>),
     /// Fills one node's disk.
     DiskFull,
@@ -74,11 +74,11 @@ pub enum FaultKind {
     AtLeader(Box<FaultKind>),
     /// Targets clients or their links. The kind must be in [`AT_CLIENTS`](Self::AT_CLIENTS).
     AtClients(Box<FaultKind>),
-    /// Omits a kind from some runs. With this probability the kind is omitted, and independently with the
-    /// same probability so is its [family](Self::family).
+    /// Omits a kind from some runs. The kind is omitted with this probability. Independently, its whole
+    /// [family](Self::family) is omitted with the same probability.
     ///
-    /// Runs that omit some kinds find more bugs than runs that all include every kind (Groce et al. 2012,
-    /// "Swarm Testing").
+    /// Varying the set of kinds between runs finds more bugs than including every kind in every run (Groce et
+    /// al. 2012, "Swarm Testing").
     Sometimes(Ratio, Box<FaultKind>),
 }
 

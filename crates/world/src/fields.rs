@@ -30,14 +30,14 @@ pub trait Fields {
     fn unsynced(&mut self) -> Option<UnsyncedTail>;
     /// Declares that this field, instead of `until`, specifies when the fault ends.
     fn ends(&mut self, field: &'static str);
-    /// Reads the target nodes from the `nodes` field, or from the entire value.
+    /// Reads the target nodes from the `nodes` field, or from the fault's value if that lists them directly.
     fn nodes(&mut self) -> Vec<NodeId>;
-    /// Reads the entire value as a list of nodes and clients.
+    /// Reads the fault's value, which has no named fields, as a list of nodes and clients.
     fn endpoints(&mut self) -> Vec<Endpoint>;
-    /// Reads the entire value as groups of nodes and clients.
+    /// Reads the fault's value, which has no named fields, as groups of nodes and clients.
     fn groups(&mut self) -> Vec<Vec<Endpoint>>;
-    /// Reads senders and receivers from `from` and `to`. With `both_ways`, also returns the opposite
-    /// direction.
+    /// Reads senders and receivers from `from` and `to`. If the `both_ways` field is true, also returns the
+    /// opposite direction.
     fn links(&mut self) -> Vec<(Vec<Endpoint>, Vec<Endpoint>)>;
     /// Records an error in a field, or in the fault's targets if `field` is empty.
     fn wrong(&mut self, field: &'static str, message: &str);

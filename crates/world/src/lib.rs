@@ -44,8 +44,8 @@ pub use schedule::{ScheduledFault, UnsyncedTail};
 use anachron_vocabulary::{Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime};
 pub use renamed::root::*;
 
-/// The environment of one run. The same environment, including its seed, and the same strategy always produce
-/// the same events.
+/// The environment of one run. Running the same strategy in the same environment, including its seed, always
+/// produces the same events.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Environment {
     /// The seed of all random streams.

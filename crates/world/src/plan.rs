@@ -2,7 +2,7 @@
 //!
 //! Each kind of fault is a renewal process with a separate random stream. Durations and the intervals between
 //! starts are exponentially distributed, and targets are chosen uniformly. A kind's stream depends only on
-//! the seed and its index in the plan, so a run that omits one kind samples the same faults for the others.
+//! the seed and its index in the plan, so omitting one kind does not change the faults of the other kinds.
 //! The limits on crashed and down nodes are applied afterwards, across all kinds.
 
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
@@ -20,7 +20,7 @@ pub struct FaultPlan {
     /// The time by which every fault ends.
     pub until: VirtualTime,
     /// The maximum number of nodes that are down or paused at the same time. A crash or pause that would
-    /// exceed it is omitted.
+    /// exceed this limit is omitted.
     pub max_nodes_down: u16,
     /// The maximum number of distinct nodes that crash. Once it is reached, only those nodes crash again.
     pub max_nodes_crashed: u16,
@@ -100,7 +100,8 @@ impl FaultPlan {
             let duration = Distribution::Exponential { mean: planned.mean_duration };
             let (mut last_start, mut last_end) = (self.from, self.from);
             loop {
-                // Add a nanosecond to each, so that a mean of zero cannot cause an infinite loop.
+                // Add a nanosecond to the interval and the duration, so that time advances even if their
+                // means are zero.
                 let at =
                     last_end.max(last_start + interval.sample([rng.bits(), 0])) + VirtualDuration::nanos(1);
                 let until =
@@ -131,7 +132,7 @@ impl FaultPlan {
 
 /// Resolves `Sometimes` for one seed: returns the kind to inject, or `None` if this run omits it.
 fn enabled_kind(kind: &FaultKind, seed: u64, index: usize) -> Option<&FaultKind> {
-    /// The stream index of the first family, which is above that of any kind in a plan.
+    /// The stream index of the first family, which is higher than the stream index of any kind in a plan.
     const FIRST_FAMILY_INDEX: usize = 1 << 23;
     let FaultKind::Sometimes(omission_probability, kind) = kind else { return Some(kind) };
     let family_index = FIRST_FAMILY_INDEX + kind.family() as usize;
@@ -167,8 +168,8 @@ fn limit_nodes_crashed(plan: &FaultPlan, nodes: u16, schedule: &mut Vec<Schedule
         }
         crashed.contains(&node)
     });
-    // A crash that targets the leader takes effect only if the leader is in `crashed`, so add nodes up to the
-    // limit.
+    // A crash that targets the leader may take effect only if the leader is in `crashed`. Fill `crashed` up
+    // to the limit with other nodes, so that as few of these crashes as possible are disabled.
     let others: Vec<NodeId> = (0..nodes).map(NodeId).filter(|node| !crashed.contains(node)).collect();
     crashed.extend(others.into_iter().take(limit.saturating_sub(crashed.len())));
     for scheduled in schedule {

@@ -1,4 +1,4 @@
-//! The links that a fault takes down and the nodes that it isolates, for drawing partitions.
+//! The links that a fault takes down and the nodes that it isolates, for diagrams and availability metrics.
 
 use anachron_vocabulary::{Endpoint, NodeId};
 
@@ -114,22 +114,22 @@ impl Fault {
 mod tests {
     use super::*;
 
-    fn n(node: u16) -> Endpoint {
+    fn endpoint(node: u16) -> Endpoint {
         Endpoint::Node(NodeId(node))
     }
 
     #[test]
     fn separates_smaller_side_unless_bridged() {
-        let split = Fault::Partition { groups: vec![vec![n(0), n(3)], vec![n(1), n(2), n(4)]] };
+        let split = Fault::Partition { groups: vec![vec![endpoint(0), endpoint(3)], vec![endpoint(1), endpoint(2), endpoint(4)]] };
         assert_eq!(split.separates(5), [NodeId(0), NodeId(3)]);
-        let bridge = Fault::Partition { groups: vec![vec![n(0)], vec![n(1)]] };
+        let bridge = Fault::Partition { groups: vec![vec![endpoint(0)], vec![endpoint(1)]] };
         assert_eq!(bridge.separates(3), []);
         assert_eq!(bridge.cuts(3), [(NodeId(0), NodeId(1)), (NodeId(1), NodeId(0))]);
     }
 
     #[test]
     fn one_way_failure_does_not_separate_nodes() {
-        let (first, others) = (vec![n(0)], vec![n(1), n(2)]);
+        let (first, others) = (vec![endpoint(0)], vec![endpoint(1), endpoint(2)]);
         let outbound = Fault::Cut { from: first.clone(), to: others.clone() };
         assert_eq!(outbound.separates(3), []);
         assert_eq!(outbound.cuts(3), [(NodeId(0), NodeId(1)), (NodeId(0), NodeId(2))]);

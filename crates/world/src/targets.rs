@@ -60,8 +60,8 @@ impl Fault {
 
     /// Returns this fault with its endpoints mapped, or `None` if no target remains.
     ///
-    /// Endpoints that map to the same one are deduplicated. A fault that targets the leader keeps one entry
-    /// for each of the original nodes.
+    /// Endpoints that map to the same one are deduplicated. A fault that targets the leader is always
+    /// returned, and keeps one entry, possibly empty, for each of the original nodes.
     ///
     /// ```
     /// use anachron_vocabulary::{Endpoint, NodeId};
@@ -82,7 +82,8 @@ impl Fault {
         fault.remap(map).then_some(fault)
     }
 
-    /// Maps the endpoints in place. Returns whether any target remains.
+    /// Maps the endpoints in place. Returns whether the fault should be kept, which is normally when it still
+    /// has a target.
     fn remap(&mut self, map: EndpointMap<'_>) -> bool {
         let is_at_leader = matches!(self, Self::AtLeader(_));
         let has_targets = match self.targets_mut() {
@@ -152,7 +153,8 @@ fn map_unique(endpoints: &[Endpoint], map: EndpointMap<'_>) -> Vec<Endpoint> {
     mapped
 }
 
-/// Returns whether any link leads from `from` to `to`. There are no links between clients.
+/// Returns whether any link leads from `from` to `to`. There are no links between clients, or from an
+/// endpoint to itself.
 fn has_link(from: &[Endpoint], to: &[Endpoint]) -> bool {
     let is_link = |from: &Endpoint, to: &Endpoint| {
         from != to && !matches!((from, to), (Endpoint::Client(_), Endpoint::Client(_)))

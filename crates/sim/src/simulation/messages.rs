@@ -107,8 +107,8 @@ impl Simulation<'_> {
         self.apply_client_action(index, action);
     }
 
-    /// Decides whether an arriving message is lost, and records the loss. A loss does not count as a step but
-    /// is added to the fingerprint. The caller must then hash the message.
+    /// Returns whether an arriving message is lost and, if so, records the loss. A loss does not count as a
+    /// step but is added to the fingerprint. The caller must then hash the lost message.
     pub(super) fn check_loss(
         &mut self,
         from: Endpoint,
@@ -163,13 +163,15 @@ impl Simulation<'_> {
         self.throttled_links.transmit(self.now, (sender, receiver), size())
     }
 
+    /// Counts a message as sent and returns its ID.
     #[inline]
     pub(super) fn next_message_id(&mut self) -> MessageId {
         self.statistics.sent += 1;
         MessageId(self.statistics.sent)
     }
 
-    /// Sends a message between nodes, after passing its [`Claim`](anachron_node::Claim)s to the observer.
+    /// Sends a message between nodes, after reporting the [`Claim`](anachron_node::Claim)s that it carries,
+    /// such as votes, to the observer.
     pub(super) fn send(
         &mut self,
         replicas: &mut dyn Replicas,

@@ -58,7 +58,7 @@ pub(crate) enum SimEvent {
     Client(ClientId),
     /// The fault at `index` in the schedule begins or ends.
     Fault { index: usize, begins: bool },
-    /// An operator's action.
+    /// The operator action at `index` in the environment is due.
     Operator { index: usize },
     /// Tracing starts.
     StartTracing,
@@ -78,7 +78,7 @@ pub(crate) struct Simulation<'w> {
     env: &'w Environment,
     /// How replicas recover from a missing journal record.
     gap_policy: GapPolicy,
-    /// The plans of the final probes, if the environment has any.
+    /// The client plans for the final probes (the operations issued after the main run), if there are any.
     probe_plans: Option<&'w ProbePlans>,
     probe_results: ProbeResults,
     pub(crate) observer: &'w mut dyn Observer,
@@ -96,8 +96,8 @@ pub(crate) struct Simulation<'w> {
     step: u64,
     /// The node whose replica was called last, to which a panic is attributed.
     active_node: NodeId,
-    /// The number of operations before the final probes, whose own operations are left out of the history.
-    /// `None` until the main run ends.
+    /// The number of operations in the main run, or `None` until it ends. The history is truncated to this
+    /// length to exclude the operations of the final probes.
     history_length: Option<usize>,
     queue: Queue<SimEvent>,
     network: Network,
@@ -107,7 +107,8 @@ pub(crate) struct Simulation<'w> {
     disk_random: Vec<(BlockStream, Random)>,
     clients: Vec<Client<'w>>,
     history_records: Vec<Record>,
-    /// The fault schedule. Random times are resolved at the start, and a leader target when its fault begins.
+    /// The fault schedule. Random times are sampled when the run starts. A fault that targets the leader is
+    /// resolved to a specific node when the fault begins.
     faults: Cow<'w, [ScheduledFault]>,
     /// Whether each fault in the schedule is active.
     active_faults: Vec<bool>,
@@ -240,8 +241,9 @@ impl<'w> Simulation<'w> {
         self.into_run(final_state)
     }
 
-    /// Runs a simulation whose workload is inside the replicas. The fault schedule and operator actions start
-    /// once `stage` returns [`Stage::Running`].
+    /// Runs a simulation in which the replicas generate the workload, so no simulated clients are started.
+    /// The fault schedule and operator actions start once `stage` returns [`Stage::Running`]. If that does
+    /// not happen within `start_limit`, the run ends.
     pub(crate) fn run_in_stages(
         mut self,
         replicas: &mut dyn Replicas,
@@ -324,7 +326,8 @@ impl<'w> Simulation<'w> {
         }
     }
 
-    /// Processes events until time `end`, until `done` returns true, or until the run must stop early.
+    /// Processes the events due by time `end`. Stops sooner if `done` returns true, the step limit is reached
+    /// or the run is interrupted.
     fn run_until(
         &mut self,
         replicas: &mut dyn Replicas,
@@ -357,10 +360,10 @@ impl<'w> Simulation<'w> {
     /// Counts a step and adds its time, kind and two operands to the fingerprint. `kind` is a tag that is unique
     /// to each type of event.
     #[inline]
-    fn record_step(&mut self, kind: u64, a: u64, b: u64) {
+    fn record_step(&mut self, kind: u64, first: u64, second: u64) {
         self.step += 1;
         self.hasher.word(self.now.0);
-        self.hasher.word(kind << 56 | a << 28 | b);
+        self.hasher.word(kind << 56 | first << 28 | second);
     }
 
     #[inline]

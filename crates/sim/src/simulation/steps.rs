@@ -1,4 +1,5 @@
-//! Node steps (boots, timers and syncs) and their effects on disks and timers.
+//! Running a node's steps, handling boots, timers and completed syncs, and applying the effects of a step:
+//! journal writes, syncs, timers and messages that wait for a sync.
 
 use anachron_node::Position;
 use anachron_trace::{EventKind, TraceLevel};

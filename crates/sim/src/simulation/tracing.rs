@@ -21,7 +21,7 @@ pub(super) struct TraceState {
     statuses: Vec<ReportedStatus>,
     /// The highest term that has had a leader.
     latest_leader_term: u64,
-    /// The last reported values and other properties of each node. Empty below [`TraceLevel::State`].
+    /// The last reported values and other properties of each node. Unused below [`TraceLevel::State`].
     states: Vec<State>,
     names: Names,
     /// Whether the observer wants text labels for messages, timers and records.
@@ -72,7 +72,7 @@ impl TraceState {
         self.names.new_session(client, session);
     }
 
-    /// Returns the distinct operations that `requests` belong to.
+    /// Returns the distinct operations that `requests` belong to. Requests that were not traced are skipped.
     fn operations(&self, requests: &[RequestId]) -> Vec<OperationId> {
         let mut operations: Vec<OperationId> =
             requests.iter().filter_map(|id| Some(self.operations.get(id)?.0)).collect();
@@ -313,7 +313,8 @@ impl Simulation<'_> {
     /// Reports changes to a node's role, term, commit index, applied updates and other state after a step.
     ///
     /// At [`TraceLevel::Invariants`], a step is reported only if the node's status changed or its term is
-    /// stale. The latter lets the monitor detect a deposed leader that still considers its lease valid.
+    /// older than the latest leader's. The second condition lets the monitor detect a deposed leader that
+    /// still considers its lease valid.
     #[inline]
     pub(super) fn trace_step(&mut self, replicas: &mut dyn Replicas, node: NodeId, changed: bool) {
         let must_report =
