@@ -22,8 +22,9 @@ const MAX_FIELD_CHARS: usize = 44;
 /// Returns the indices of the messages that lead to the results of `operations`, in the order sent.
 ///
 /// These are each operation's requests and responses, and the chains of messages that caused its responses. If the
-/// counterexample is about a `value`, the messages that spread it are added. If it is not, or if none did, the messages that
-/// each request caused directly are added instead. A request to a service always comes with its response.
+/// counterexample is about a `value`, the messages that spread it are added. If there is no value, or no message
+/// carried it, the messages that each request caused directly are added instead. A request to a service always
+/// comes with its response.
 pub fn causal_messages(
     journal: &[JournalEntry],
     operations: &[OperationId],
@@ -36,7 +37,7 @@ pub fn causal_messages(
         let client_messages: Vec<usize> =
             (0..journal.len()).filter(|&index| journal[index].operation == Some(id)).collect();
         let Some(&first) = client_messages.first() else { continue };
-        // Inputs that are read together are all causes, so leave out those of other operations.
+        // All inputs that a node reads together count as causes, so skip client messages of other operations.
         let is_relevant = |index: usize| index > first && journal[index].operation.is_none();
         let mut chain = client_messages.clone();
         let mut next = 0;
@@ -54,7 +55,8 @@ pub fn causal_messages(
             selected.extend((first..journal.len()).filter(is_effect).take(MAX_MESSAGES_PER_OPERATION));
         }
     }
-    // A node that is preempted responds later than it reads, which breaks the chain of causes.
+    // Add the services' responses to the selected requests. The chain of causes can miss them, because a node that
+    // is preempted writes its output in a later step than it reads its input.
     let responses: Vec<usize> = (0..journal.len())
         .filter(|&index| {
             let entry = &journal[index];

@@ -92,7 +92,7 @@ fn is_complete_read(record: &Record) -> bool {
 /// Describes the first time that a `kafka` node listed a committed offset below the same client's earlier commit.
 ///
 /// The client may then process messages twice, but the workload allows that.
-pub(crate) fn commit_regressions(
+pub(crate) fn first_commit_regression(
     history: &History,
     node_name: &dyn Fn(ClientId) -> String,
 ) -> Option<String> {
@@ -166,7 +166,7 @@ impl Checker<'_> {
         findings
     }
 
-    /// Returns the successful reads that were called after the quiet period.
+    /// Returns the successful reads that were called at or after `final_reads_at`.
     fn final_reads(&self) -> impl Iterator<Item = (OperationId, &Record, &Value)> {
         self.history.iter().filter_map(|(id, record)| {
             let is_final = record.operation == Operation::Read && record.call >= self.final_reads_at;
@@ -266,8 +266,8 @@ mod tests {
 
     use super::*;
 
-    /// Builds a history from call times in seconds. Each operation has its own client and takes half a
-    /// second.
+    /// Builds a history from `(call time in seconds, operation, outcome)` triples. Each operation has its own
+    /// client and takes half a second.
     pub(super) fn history(operations: Vec<(i64, Operation, Outcome)>) -> History {
         let second = 1_000_000_000;
         let records = operations.into_iter().zip(0..).map(|((at, operation, outcome), client)| Record {
@@ -283,7 +283,7 @@ mod tests {
         History { records, clients, keys: ["x"].into_iter().collect(), ..History::default() }
     }
 
-    fn texts(workload: Workload, operations: Vec<(i64, Operation, Outcome)>) -> Vec<String> {
+    fn finding_texts(workload: Workload, operations: Vec<(i64, Operation, Outcome)>) -> Vec<String> {
         let node = |client: ClientId| format!("n{}", client.0 + 1);
         let findings = check_history(workload, &history(operations), VirtualTime(20_000_000_000), &node);
         findings
@@ -320,7 +320,7 @@ mod tests {
             "3 is missing from c6's final read from n6 at 20500 ms. c3 had sent it to n3, which acknowledged it at 3500 ms.",
         ];
         for workload in [Workload::Broadcast, Workload::GSet] {
-            let messages = texts(workload, operations.clone());
+            let messages = finding_texts(workload, operations.clone());
             assert_eq!(messages.len(), 2, "{messages:?}");
             for (message, expected) in messages.iter().zip(expected) {
                 assert_eq!(message.replace("20.5 s", "20500 ms"), expected);
@@ -332,7 +332,7 @@ mod tests {
     fn value_that_was_read_must_not_disappear() {
         let with_reads = |early: Outcome| {
             let add = (1, Operation::Add(0.into()), Outcome::Unknown);
-            texts(Workload::GSet, vec![add, (2, Operation::Read, early), (20, Operation::Read, list([]))])
+            finding_texts(Workload::GSet, vec![add, (2, Operation::Read, early), (20, Operation::Read, list([]))])
         };
         assert!(with_reads(list([])).is_empty());
         assert!(with_reads(list([0]))[0].ends_with("c2 had read it from n2 at 2500 ms."));
@@ -341,7 +341,7 @@ mod tests {
     #[test]
     fn read_may_repeat_a_value() {
         let operations = vec![(1, Operation::Add(6.into()), DONE), (20, Operation::Read, list([6, 6]))];
-        assert!(texts(Workload::Broadcast, operations).is_empty());
+        assert!(finding_texts(Workload::Broadcast, operations).is_empty());
     }
 
     #[test]
@@ -386,7 +386,7 @@ mod tests {
         let read = |value_read: i64| (20, Operation::Read, value(value_read));
         let increments = [(1, add(5), DONE), (2, add(-2), Outcome::Unknown), (3, add(4), Outcome::Unknown)];
         let violations = |sum: i64| {
-            texts(Workload::PnCounter, increments.iter().cloned().chain([read(sum)]).collect()).len()
+            finding_texts(Workload::PnCounter, increments.iter().cloned().chain([read(sum)]).collect()).len()
         };
         let accepted: Vec<i64> = (0..15).filter(|sum| violations(*sum) == 0).collect();
         assert_eq!(accepted, [3, 5, 7, 9]);
@@ -395,14 +395,14 @@ mod tests {
     #[test]
     fn detects_duplicate_ids_and_wrong_echoes() {
         let generate = |id| (1, Operation::Dequeue, value(id));
-        let duplicates = texts(Workload::UniqueIds, vec![generate(7), generate(8), generate(7)]);
+        let duplicates = finding_texts(Workload::UniqueIds, vec![generate(7), generate(8), generate(7)]);
         assert_eq!(
             duplicates,
             ["Duplicate ID 7: n1 returned it to c1 at 1500 ms, and n3 returned it to c3 at 1500 ms."]
         );
         let echo = |sent: i64, received| (1, Operation::Contains(sent.into()), value(received));
         assert_eq!(
-            texts(Workload::Echo, vec![echo(1, 1), echo(2, 3)]),
+            finding_texts(Workload::Echo, vec![echo(1, 1), echo(2, 3)]),
             ["c2 asked n2 to echo 2, but received 3 at 1500 ms."]
         );
     }

@@ -37,13 +37,14 @@ struct Pending {
 
 /// The malformed responses to one type of request.
 pub(crate) struct Malformed {
-    /// The node that sent the one that `problem` describes.
+    /// The node that sent the response that `problem` describes.
     pub(crate) node: NodeId,
     pub(crate) invariant: &'static str,
-    /// A description of the first one, or of the first fatal one, which completes "responded to …".
+    /// A description of the first fatal response or, if none is fatal, of the first response. It completes the
+    /// sentence "… responded to …".
     pub(crate) problem: String,
     pub(crate) count: u64,
-    /// Whether one of them fails the test, even if other requests of this type succeed.
+    /// Whether one of the responses fails the test, even if other requests of this type succeed.
     pub(crate) is_fatal: bool,
 }
 
@@ -62,7 +63,8 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Returns the body of an operation's first request, or `None` if the workload does not support it.
+    /// Starts an operation and returns the body of its first request, or `None` if the workload does not support
+    /// the operation.
     pub(crate) fn start_operation(&mut self, config: &ProgramConfig, request: Request) -> Option<Body> {
         let Request { id, key, operation } = request;
         let body = match config.workload {
@@ -155,7 +157,8 @@ impl Clients {
         (pending.id == request && pending.operation == Operation::Drain).then_some(pending.msg_id)
     }
 
-    /// Returns a copy of a final poll's request with a new ID, or `None` if `msg_id` has been answered.
+    /// Records that a final poll's request timed out, and returns a copy of the request with a new `msg_id`.
+    /// Returns `None` if the poll is not waiting for a response to `msg_id`.
     pub(crate) fn resend(&mut self, request: RequestId, msg_id: u64) -> Option<Body> {
         self.final_poll_msg_id(request).filter(|latest| *latest == msg_id)?;
         let pending = self.pending.get_mut(&request.client)?;

@@ -7,8 +7,8 @@
 //! | `peek` | `list_committed_offsets` for the assigned logs, and seek to them | `[[3, 6], [4, null]]`: log 4 has no committed offset |
 //! | `drain` | `poll` all logs from the start until every known offset has arrived, for at most 10 s | As for `dequeue`, followed by `"incomplete"` if the node may have had more to return |
 //!
-//! The *assigned* logs are the few that were sent to most recently, and one that is still empty. A long test
-//! has hundreds of others, which have reached the limit on writes per key and receive no more messages.
+//! The *assigned* logs are the few that were sent to most recently, and one that is still empty. A long test has
+//! hundreds of other logs, which have reached the limit on writes per key and receive no more messages.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -69,7 +69,7 @@ struct Consumer {
 }
 
 impl Consumers {
-    /// Returns the first request of an operation, or `None` if the workload does not support it.
+    /// Starts an operation and returns its first request, or `None` if the workload does not support the operation.
     pub(crate) fn start_operation(&mut self, client: ClientId, operation: &Operation) -> Option<Body> {
         let consumer = self.clients.entry(client).or_default();
         consumer.polled = None;
@@ -185,7 +185,8 @@ impl Consumers {
         self.clients.entry(client).or_default().is_caught_up = false;
     }
 
-    /// Returns the result of a final poll that has reached its time limit.
+    /// Ends a final poll that has reached its time limit, and returns its result. The outcome is unknown if none
+    /// of its requests succeeded.
     pub(crate) fn end_final_poll(&mut self, client: ClientId) -> Answer {
         match self.clients.get_mut(&client).filter(|consumer| consumer.polled.is_some()) {
             Some(consumer) => {

@@ -8,7 +8,8 @@ use anachron_sim::{Environment, Fault};
 use anachron_trace::EventKind;
 use anachron_vocabulary::NodeId;
 
-/// Returns whether `fault` can delay or drop a message, or stop a node.
+/// Returns whether `fault` may keep a node from making progress. This includes every fault except clock steps,
+/// clock drift and duplicated messages.
 pub(crate) fn is_disruptive(fault: &Fault) -> bool {
     !matches!(
         fault,

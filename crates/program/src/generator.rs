@@ -25,7 +25,7 @@ struct ActiveKey {
 pub(crate) struct OperationGenerator<'t> {
     test: &'t Test,
     /// The number of unique values used so far.
-    value: i64,
+    value_count: i64,
     active: Vec<ActiveKey>,
     /// The number of keys created so far.
     key_count: usize,
@@ -37,7 +37,7 @@ const OPERATIONS_PER_REGISTER: usize = 100;
 
 /// Returns the value of the write with this `index` to a register: 0, 3, 1, 4, 2, then 5, 8, 6, 9, 7 and so on.
 ///
-/// The values are unique, which keeps the check fast. They must not only increase, or a node that keeps the
+/// The values are unique, which keeps the check fast. They must not increase monotonically, or a node that keeps the
 /// largest value instead of the latest would pass.
 fn register_value(index: usize) -> Value {
     const BLOCK: [usize; 5] = [0, 3, 1, 4, 2];
@@ -48,7 +48,7 @@ fn register_value(index: usize) -> Value {
 impl<'t> OperationGenerator<'t> {
     pub(crate) fn new(test: &'t Test) -> Self {
         let active = (0..test.keys).map(|id| ActiveKey { id, writes: 0 }).collect();
-        Self { test, value: 0, active, key_count: test.keys }
+        Self { test, value_count: 0, active, key_count: test.keys }
     }
 
     /// Returns the key names.
@@ -61,7 +61,7 @@ impl<'t> OperationGenerator<'t> {
         }
     }
 
-    /// Generates an operation with one of the `names`, of which the workload must have at least one.
+    /// Generates an operation whose name is in `names`. At least one of the names must belong to the workload.
     pub(crate) fn generate_one_of(&mut self, names: &[&str], random: &mut Random) -> (Key, Operation) {
         if self.test.workload.operation_names().iter().all(|name| names.contains(name)) {
             return self.generate(random);
@@ -104,11 +104,11 @@ impl<'t> OperationGenerator<'t> {
 
     /// Returns 0, 1, 2 and so on.
     fn next_value(&mut self) -> i64 {
-        self.value += 1;
-        self.value - 1
+        self.value_count += 1;
+        self.value_count - 1
     }
 
-    /// Chooses an active key. Each is twice as likely as the one before it, so a few keys are contended.
+    /// Chooses an index into `active`. Each index is twice as likely as the one before it, so a few keys are contended.
     fn skewed_slot(&self, below: &mut impl FnMut(usize) -> usize) -> usize {
         let mut slots = (0..self.active.len()).rev().cycle();
         slots.find(|_| below(2) == 0).expect("there is at least one key")

@@ -50,8 +50,8 @@ impl fmt::Display for JournalEntry {
     }
 }
 
-/// Returns the first message that was sent differently in two runs, or `None` if they sent the same messages
-/// at the same times. A run that has no more messages has `None` in the pair.
+/// Returns the first pair of messages that differ between two runs, or `None` if the runs sent the same messages
+/// at the same times. If one run has no more messages, its side of the pair is `None`.
 pub fn first_difference<'a>(
     first: &'a [JournalEntry],
     second: &'a [JournalEntry],
@@ -221,8 +221,8 @@ impl Journal {
         }
     }
 
-    /// Updates the journal from a trace event. `index` is the message's index in the journal if `event` sends
-    /// one between nodes.
+    /// Updates the journal from a trace event. `index` is the message's index in the journal if `event` is the
+    /// sending of a message between nodes.
     pub(crate) fn observe(&mut self, event: &Event, index: Option<usize>) {
         self.now = (event.time, event.step);
         match &event.what {

@@ -13,7 +13,8 @@ use serde_json::Value as Json;
 /// The deepest nesting of arrays and objects that Maelstrom's parser accepts.
 const MAX_DEPTH: usize = 1000;
 
-/// Validates `text` and removes the whitespace between its tokens. Returns `None` if it is not valid JSON.
+/// Validates `text` and removes the whitespace between its tokens. Returns `None` if it is not valid JSON or is
+/// nested deeper than [`MAX_DEPTH`].
 pub(crate) fn compact(text: &str) -> Option<String> {
     serde_json::from_str::<IgnoredAny>(text).ok()?;
     let (bytes, mut out) = (text.as_bytes(), String::with_capacity(text.len()));

@@ -5,7 +5,7 @@ use std::fmt;
 
 const MAX_LINES: usize = 10;
 
-/// The last lines of standard output and standard error, in the order received.
+/// The last lines of standard output and standard error, in the order received. Long lines are truncated.
 #[derive(Default)]
 pub(crate) struct LastLines(VecDeque<String>);
 

@@ -139,7 +139,8 @@ impl Live {
         }
     }
 
-    /// Returns the output up to `now`, and the time of the next poll.
+    /// Returns the output up to `now`, and the time of the next poll. A running program also receives its pending
+    /// input.
     pub(crate) fn run(&mut self, now: u64) -> RunOutput {
         let (chunk, wakes_at) = match self {
             Self::Running(running) => (running.run(now), Some(now + POLL_INTERVAL_NS)),
@@ -160,7 +161,7 @@ impl Live {
 }
 
 impl Running {
-    /// Polls for output and then sends pending input.
+    /// Sleeps until real time reaches `now`, polls for output, and then sends pending input.
     ///
     /// It polls at most once per instant, so that a response is never recorded at the same time as its
     /// request.

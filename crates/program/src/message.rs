@@ -13,7 +13,7 @@ use serde_json::Value as Json;
 
 use crate::json::{Raw, compact, quote};
 
-/// A message body, as compact JSON text. It has a `type`, and a `msg_id` or `in_reply_to` if it is a request
+/// A message body, as compact JSON text. It normally has a `type`, and a `msg_id` or `in_reply_to` if it is a request
 /// or response.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Body(pub(crate) Arc<str>);

@@ -33,7 +33,7 @@ pub use setup::NO_VIRTUAL_TIME_HINT;
 pub(crate) use setup::{MAX_SETUP_TIME, SetupMode, Startup};
 use setup::{Phase, SetupClock};
 
-/// The monotonic clock at the start of a run, as if the machine had been up for a while.
+/// The monotonic clock at the start of a run, in nanoseconds, as if the machine had been up for a while.
 const UPTIME: u64 = 1_000_000_000_000;
 /// The wall clock at the start of a run: 1 January 2026.
 const EPOCH: i64 = 1_767_225_600_000_000_000;
@@ -46,9 +46,10 @@ pub const IDLE_INVARIANT: &str = "a node comes to rest";
 
 /// The timer that makes the program read a batch of input. Tasks have IDs from 1.
 const READ_TIMER: Timer = Timer::Answered(0);
-/// One input in this many is delayed so that later inputs are batched with it, and the program's threads can race.
+/// On average, one input in this many is delayed, so that later inputs are batched with it and the program's
+/// threads can race.
 const BATCH_ODDS: u64 = 4;
-/// The longest such wait, which is about the scheduling delay on a busy machine.
+/// The maximum delay of an input for batching, which is about the scheduling delay on a busy machine.
 const MAX_BATCH_DELAY: VirtualDuration = VirtualDuration::micros(250);
 
 /// The maximum number of inputs in a batch. The supervisor limits the work that a program may do at one instant.
@@ -62,7 +63,7 @@ const ROLES: [&str; 6] = ["leader", "follower", "candidate", "primary", "backup"
 pub struct Message {
     envelope: Envelope,
     journal_ref: JournalRef,
-    /// The position in its chain of messages. See [`crate::storm`].
+    /// The message's position in its causal chain. See [`crate::storm`].
     depth: u64,
 }
 
@@ -121,15 +122,16 @@ pub struct Program {
     held_messages: Vec<Message>,
     /// The client requests that arrived before the setup was complete.
     held_requests: Vec<Request>,
-    /// The messages written to the program since it last ran, and the greatest chain depth among them.
+    /// The messages written to the program since it last ran.
     inputs: Vec<JournalRef>,
+    /// The greatest chain depth among `inputs`.
     depth: u64,
     is_read_scheduled: bool,
     /// The pending work, by due time and ID. Only the first has a timer, because the simulator searches a
     /// node's timers linearly.
     tasks: BTreeMap<(VirtualTime, u32), Task>,
     last_task: u32,
-    /// The arrival time of the last message on each [`routing::LocalLink`].
+    /// The arrival time of the last message on each [`routing::LocalLink`], if links preserve order.
     local_arrivals: [VirtualTime; 3],
     storm_window: Window,
     last_lines: LastLines,
@@ -237,7 +239,7 @@ impl Program {
         }
     }
 
-    /// Stops the process and reports its termination as a violation of `invariant`.
+    /// Stops the process and reports a violation of `invariant`, with the program's last lines of output.
     fn terminate(&mut self, description: &str, invariant: &'static str, cx: &mut Context<'_, Self>) {
         self.fail(invariant, format!("{description}.{}", self.last_lines), cx);
     }
@@ -258,7 +260,8 @@ impl Program {
         cx.cancel_timer(Timer::Init);
     }
 
-    /// Stops the process if the run has been aborted, and returns whether it has.
+    /// Aborts the run if the setup has missed its deadline. Then stops the process if the run has been aborted for
+    /// any reason, and returns whether it has.
     fn stop_if_aborted(&mut self, cx: &mut Context<'_, Self>) -> bool {
         let mut shared = self.shared.lock();
         if self.is_initial && !shared.is_aborted && shared.startup.check_late(cx.now()) {

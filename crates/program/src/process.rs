@@ -24,7 +24,7 @@ pub(crate) struct RunOutput {
 }
 
 impl Process {
-    /// Starts a program, in real time if a `recording` is given. `incarnation` is its key there: the node's
+    /// Starts a program, in real time if a `recording` is given. `incarnation` is its key in the recording: the node's
     /// name and number of earlier starts.
     pub(crate) fn start(
         command: Command,

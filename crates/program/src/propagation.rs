@@ -54,7 +54,7 @@ fn format_time(time: VirtualTime) -> String {
 }
 
 impl Hop<'_> {
-    /// Returns `120 ms  n1 → n4  broadcast, dropped: link cut`.
+    /// Returns a description such as `120 ms  n1 → n4  broadcast, dropped: link cut`.
     pub(crate) fn describe(&self) -> String {
         let delivery = match (self.received, self.loss) {
             (Some(at), _) if at == self.sent => String::new(),
@@ -91,7 +91,8 @@ impl Hop<'_> {
     }
 }
 
-/// Returns the indices of the messages that carried `value` to a node or service that did not have it yet.
+/// Returns the indices of the messages that carried `value` to a node or service that did not have it yet,
+/// including dropped messages but not client requests.
 pub(crate) fn carriers(journal: &[JournalEntry], value: &Value) -> Vec<usize> {
     let hops: Vec<Hop<'_>> = journal.iter().map(Hop::from).collect();
     // A node may have a name like a client's, but only nodes receive `init`.
@@ -137,8 +138,9 @@ fn find_carriers(
     };
     // If no client sent the value, any node may be its origin.
     let origin = hops.iter().position(|hop| is_client(hop.from) && carries(hop));
-    // When each endpoint first had the value, and the hop that has brought it there since its last restart.
+    // The time at which each endpoint first received the value.
     let mut first_known: BTreeMap<&str, VirtualTime> = BTreeMap::new();
+    // The time at which each endpoint learned the value since its last restart, and the hop that delivered it.
     let mut informed: BTreeMap<&str, (VirtualTime, Option<usize>)> = BTreeMap::new();
     let mut selected = BTreeSet::new();
     for (index, hop) in hops.iter().enumerate().skip(origin.unwrap_or(0)) {
@@ -155,7 +157,7 @@ fn find_carriers(
         informed.entry(hop.from).or_insert((hop.sent, None));
         selected.insert(index);
         if let Some(at) = hop.received {
-            // This hop overtakes any other that is in flight.
+            // If a hop that was sent earlier delivers the value later, this hop replaces it.
             selected.retain(|&other| Some(other) != earlier.and_then(|(_, overtaken)| overtaken));
             informed.insert(hop.to, (at, Some(index)));
             first_known.entry(hop.to).and_modify(|first| *first = at.min(*first)).or_insert(at);

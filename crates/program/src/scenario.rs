@@ -90,7 +90,7 @@ pub fn from_file_form(workload: Workload, mut scenario: Scenario) -> Result<Scen
         if let Operation::Increment(delta) = operation {
             headroom = headroom.saturating_sub_unsigned(delta.unsigned_abs());
             if headroom < 0 {
-                return Err("the sum of its increments may overflow a 64-bit integer".to_owned());
+                return Err("the sum of the scenario's increments may overflow a 64-bit integer".to_owned());
             }
         }
         if workload == Workload::GCounter && matches!(operation, Operation::Increment(..0)) {
@@ -147,8 +147,8 @@ fn decode_log_operations(keys: &[String], mut scenario: Scenario) -> Result<Scen
 
 /// Returns the time from which reads must reflect all writes, or `None` if a fault never ends.
 ///
-/// This is 10 s after the last scheduled write and the end of the last fault. To allow for slow nodes, it is
-/// also at least 5 s after the last acknowledged write.
+/// This is 10 s after the last scheduled write or the end of the last fault, whichever is later. To allow for slow
+/// nodes, it is also at least 5 s after the last acknowledged write.
 pub fn final_reads_start(scenario: &Scenario, history: &History) -> Option<VirtualTime> {
     let scripts = scenario.clients.iter().flat_map(|client| match &client.workload {
         ClientWorkload::Script(script) => script.as_slice(),

@@ -1,4 +1,4 @@
-//! The fields that each response must have. As in Maelstrom, a response may have no others.
+//! The fields that each response must have. As in Maelstrom, a successful response must have no other fields.
 
 use crate::Workload;
 use crate::json::Raw;

@@ -42,7 +42,7 @@ impl Services {
             "lin-kv" => self.linearizable.handle(&request),
             "seq-kv" => self.sequential.handle(client, &request, random),
             "lww-kv" => {
-                let request = Request { creates: false, quotes_expected: false, ..request.clone() };
+                let request = Request { create_if_missing: false, quotes_expected: false, ..request.clone() };
                 self.eventual[usize::from(random.below(2) == 1)].handle(&request)
             }
             _ if request.kind == "ts" => {
@@ -65,8 +65,9 @@ struct Request<'a> {
     from: Raw<'a>,
     to: Raw<'a>,
     msg_id: Raw<'a>,
-    creates: bool,
-    /// Whether a failed `cas` prints the expected value as EDN. `lww-kv` prints strings and `null` bare.
+    create_if_missing: bool,
+    /// Whether a failed `cas` prints the expected value as EDN. `lww-kv` instead prints a string without quotes,
+    /// and nothing for `null`.
     quotes_expected: bool,
 }
 
@@ -81,7 +82,7 @@ impl<'a> Request<'a> {
             from: field("from"),
             to: field("to"),
             msg_id: field("msg_id"),
-            creates: !matches!(field("create_if_not_exists").0, "null" | "false"),
+            create_if_missing: !matches!(field("create_if_not_exists").0, "null" | "false"),
             quotes_expected: true,
         }
     }
@@ -93,7 +94,7 @@ impl<'a> Request<'a> {
             ("read", Some(value)) => (None, ok("read_ok").with("value", value.0)),
             ("write", _) => (Some(self.value), ok("write_ok")),
             ("cas", Some(value)) if !value.is_equivalent(self.from) => (None, self.mismatch(value)),
-            ("cas", _) if current.is_some() || self.creates => (Some(self.to), ok("cas_ok")),
+            ("cas", _) if current.is_some() || self.create_if_missing => (Some(self.to), ok("cas_ok")),
             ("read" | "cas", _) => (None, error(20, "key does not exist")),
             _ => (None, self.unsupported()),
         }

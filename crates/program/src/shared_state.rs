@@ -38,7 +38,7 @@ pub struct ProgramConfig {
     pub keys: Vec<String>,
     /// The initial value of every key. Programs do not know it, and report an unwritten key as missing.
     pub initial: Value,
-    /// The one-way latency between a node and a service.
+    /// The one-way latency between a node and a service, and of a node's messages to itself.
     pub latency: Distribution,
     /// The neighbours of each node, if the workload uses a topology.
     pub topology: Option<Json>,
@@ -116,9 +116,10 @@ pub(crate) struct Inner {
     pub(crate) disruptions: Disruptions,
     /// The nodes that are up, but not ready for client requests.
     pub(crate) starting_nodes: BTreeSet<NodeId>,
-    /// The operations that were sent to one of those nodes.
+    /// The operations that were sent to a node while it was in `starting_nodes`.
     pub(crate) held_operations: BTreeSet<OperationId>,
-    /// The time that the setup needs, if the run was aborted because clients started earlier.
+    /// The time that the setup needs, if the run was aborted because clients or faults started before the setup
+    /// was complete.
     pub(crate) setup_time: Option<VirtualDuration>,
     /// Whether links deliver messages in order.
     pub(crate) keeps_order: bool,
@@ -174,13 +175,13 @@ impl SharedState {
         self.lock().journal.stats.all.sent
     }
 
-    /// Returns the messages in the order sent, as far as
+    /// Returns the messages in the order sent, or as many of the first ones as
     /// [`RunOptions::journal_bytes`](crate::RunOptions::journal_bytes) allows.
     pub fn journal(&self) -> Vec<JournalEntry> {
         self.lock().journal.entries.clone()
     }
 
-    /// Describes likely bugs that do not affect the verdict, because Maelstrom tolerates them.
+    /// Returns descriptions of likely bugs that do not affect the verdict, because Maelstrom tolerates them.
     pub fn warnings(&self) -> Vec<String> {
         self.lock().warnings.clone()
     }

@@ -9,12 +9,12 @@ use anachron_sim::{Environment, Run, Workload as ClientWorkload, simulate_until}
 use anachron_trace::{Event, EventKind, NoopObserver, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};
 
-use crate::check::{commit_regressions, fixed_node};
+use crate::check::{first_commit_regression, fixed_node};
 use crate::disruption::Disruptions;
 use crate::node::{MAX_SETUP_TIME, SetupMode, Startup};
 use crate::{Program, ProgramConfig, Recording, SharedState, Workload};
 
-/// The property in which a message's summary passes its index in the journal to [`Tracker`].
+/// The name of the summary property that carries a message's journal index to [`Tracker`].
 pub(crate) const JOURNAL_INDEX: &str = "journal index";
 
 /// The number of events between two calls of [`RunOptions::progress`].
@@ -83,7 +83,7 @@ pub fn simulate_with(
         let node_name = |client| {
             fixed_node(environment, client).map_or("a node", |node| &config.nodes[node.index()]).to_owned()
         };
-        shared.lock().warnings.extend(commit_regressions(&run.history, &node_name));
+        shared.lock().warnings.extend(first_commit_regression(&run.history, &node_name));
     }
     (run, shared)
 }
@@ -140,8 +140,8 @@ fn measure_setup(
     }
 }
 
-/// Reports the malformed responses to each request type: as a violation if no request of that type succeeded,
-/// and otherwise as a warning.
+/// Reports the malformed responses to each request type: as a violation if they fail the test, for example because
+/// no request of that type succeeded, and otherwise as a warning.
 fn report_malformed_responses(
     environment: &Environment,
     config: &ProgramConfig,

@@ -47,7 +47,8 @@ pub(crate) struct Window {
     /// The cluster's counts at the start of the window.
     requests: u64,
     messages: u64,
-    /// The number of messages of each type that this node has sent in the window.
+    /// The number of messages of each type that this node has sent in the window, counted only after the cluster
+    /// has exceeded half of its limit.
     kinds: BTreeMap<String, u64>,
 }
 

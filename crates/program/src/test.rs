@@ -105,8 +105,8 @@ pub(crate) fn update_ack_time(record: &Record) -> Option<VirtualTime> {
 /// The time at which clients start, unless the nodes need longer to answer `init` and `topology`.
 const CLIENT_START: VirtualTime = VirtualTime(100_000_000);
 
-/// One operation in this many is called at the same time as the previous one, by another client of the same
-/// node.
+/// On average, one operation in this many is called at the same time as the previous one, by another client of the
+/// same node, if there is one.
 const BURST_ODDS: u64 = 4;
 
 impl Test {
@@ -137,8 +137,8 @@ impl Test {
 
     /// Returns the time from which the reads in a run of `scenario` must reflect every update.
     ///
-    /// This is later than the final reads if an update was acknowledged too late for nodes to converge, which
-    /// can happen in real time even [without a backlog](Self::without_backlog).
+    /// This is later than the start of the final reads if an update was acknowledged too late for nodes to
+    /// converge, which can happen in real time even [without a backlog](Self::without_backlog).
     pub fn convergence_deadline(&self, scenario: &Scenario, history: &History) -> VirtualTime {
         let start = self.final_reads_start_in(scenario);
         // A final poll waits for the messages that have been acknowledged.
@@ -161,8 +161,8 @@ impl Test {
         VirtualDuration(scenario.duration.0.saturating_sub(self.duration().0))
     }
 
-    /// Returns a copy of `scenario` whose clients and faults start after the nodes' setup, or `None` unless the
-    /// run that produced `shared` was stopped by [`RunOptions::stop_if_late`](crate::RunOptions::stop_if_late).
+    /// Returns a copy of `scenario` whose clients and faults start after the nodes' setup, or `None` if the run
+    /// that produced `shared` was not stopped by [`RunOptions::stop_if_late`](crate::RunOptions::stop_if_late).
     pub fn with_later_start(&self, scenario: &Scenario, shared: &SharedState) -> Option<Scenario> {
         let delay = VirtualDuration(shared.lock().setup_time?.0.next_multiple_of(CLIENT_START.0));
         let mut later = scenario.clone();
@@ -254,12 +254,12 @@ impl Test {
     }
 
     /// Returns a copy of `scenario` without the operations that clients could not start in time, or `None` if
-    /// there was no backlog.
+    /// there was no backlog or the workload has no final reads.
     ///
     /// If nodes are slower than the request rate, clients would otherwise still be working through their
     /// scripts when the final reads should start.
     pub fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
-        let called_after =
+        let called_at_or_after =
             |time: VirtualTime, record: &Record| record.call.0 >= i64::try_from(time.0).unwrap_or(i64::MAX);
         if !self.workload.has_final_reads() {
             return None;
@@ -272,10 +272,10 @@ impl Test {
             let ClientWorkload::Script(script) = &mut client.workload else { continue };
             let called: Vec<&Record> =
                 history.records.iter().filter(|record| record.client.index() == index).collect();
-            let in_time = called.iter().filter(|record| !called_after(time_limit, record)).count();
+            let in_time = called.iter().filter(|record| !called_at_or_after(time_limit, record)).count();
             let scheduled = script.len() - 1;
             has_backlog |= called.len() < scheduled
-                || called[..scheduled].iter().any(|record| called_after(cutoff, record));
+                || called[..scheduled].iter().any(|record| called_at_or_after(cutoff, record));
             script.drain(in_time.min(scheduled)..scheduled);
         }
         has_backlog.then_some(shorter)
@@ -308,7 +308,7 @@ impl Test {
         };
         cluster.network.between_nodes =
             Link { drop: self.loss, fifo, ..Link::reliable(self.latency.clone()) };
-        // Clients have no latency to their node, because longer operations can hide anomalies.
+        // The link between a client and its node has no latency, because longer operations can hide anomalies.
         cluster.network.with_clients = Link::reliable(Distribution::ZERO);
         cluster
     }

@@ -6,7 +6,7 @@
 //! cas x 5→6              {"type":"cas","key":"x","from":5,"to":6}          {"type":"error","code":22,…} if x is not 5
 //! ```
 //!
-//! Some requests have no operation of their own, and borrow one from the scenario's model:
+//! Some requests have no matching `Operation` variant, so they reuse one from the scenario's model:
 //!
 //! | Workload | Operation | Request |
 //! |---|---|---|
@@ -153,7 +153,7 @@ impl Workload {
             Model::Set => Self::GSet,
             Model::Counter => Self::PnCounter,
             Model::Transactions => Self::TxnListAppend,
-            // Maelstrom has no workload for the others.
+            // No workload implements the semantics of any other model.
             _ => return None,
         })
     }
@@ -231,7 +231,8 @@ impl Workload {
     /// compare-and-set.
     fn decode_error(self, operation: &Operation, initial: &Value, code: i64) -> Answer {
         match (self, operation, code) {
-            // The program reports an unwritten key as missing, but its initial value would have matched.
+            // The program reports an unwritten key as missing, but the key's initial value would have matched, so
+            // this cannot count as a failed comparison.
             (Self::LinKv, Operation::CompareAndSet { expected, .. }, 20) if expected == initial => {
                 Answer::Refused(Refusal::Unsupported)
             }

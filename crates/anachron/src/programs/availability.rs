@@ -17,7 +17,8 @@ const FORBIDDEN_SUCCESS: &str = "Unavailability";
 const MAX_RESPONSE_WIDTH: usize = 160;
 
 impl TestRun<'_> {
-    /// Returns whether too few operations succeeded. Always false if an operation succeeded that was required to fail.
+    /// Returns whether the run has a liveness failure, low availability or no successful operation. Returns
+    /// `false` if an operation succeeded that was required to fail.
     pub(super) fn lacks_progress(&self) -> bool {
         let failures = &self.liveness_failures;
         failures.iter().all(|failure| failure.rule != FORBIDDEN_SUCCESS)
@@ -26,7 +27,8 @@ impl TestRun<'_> {
 
     /// Adds a failure for each interval of `variant` in which too few or too many operations succeeded.
     ///
-    /// The expectations of a built-in strategy say nothing about a program, so they are ignored.
+    /// The expectations of a built-in strategy say nothing about a program, so they are ignored. A run that ended
+    /// early is not checked either.
     pub(super) fn check_availability(&mut self, variant: &Variant) {
         if variant.strategy.name != PROGRAM_STRATEGY
             || self.shared_state.is_aborted()
@@ -44,16 +46,16 @@ impl TestRun<'_> {
         let is_inside = |(_, record): &(OperationId, &Record)| {
             clients.contains(&record.client) && (*from..*by).contains(&virtual_time(record.call))
         };
-        let (in_time, others): (Vec<_>, Vec<_>) =
+        let (in_time, late_or_failed): (Vec<_>, Vec<_>) =
             self.history().iter().filter(is_inside).partition(|(_, record)| {
                 matches!(record.outcome, Outcome::Ok(_))
                     && record.end.is_some_and(|end| virtual_time(end) <= *by)
             });
         // As in `anachron catalogue`, an interval without operations always fails its expectation.
-        let is_empty = in_time.is_empty() && others.is_empty();
+        let is_empty = in_time.is_empty() && late_or_failed.is_empty();
         let (is_met, quantifier, witness) = match completes {
-            Completes::All => (others.is_empty(), "Every operation", others.first()),
-            Completes::Some => (!in_time.is_empty(), "At least one operation", others.last()),
+            Completes::All => (late_or_failed.is_empty(), "Every operation", late_or_failed.first()),
+            Completes::Some => (!in_time.is_empty(), "At least one operation", late_or_failed.last()),
             Completes::None => (in_time.is_empty(), "No operation", in_time.first()),
         };
         if is_met && !is_empty {

@@ -32,8 +32,8 @@ pub struct ConsistencyModel {
 pub(super) enum Decision {
     Holds,
     Violated(Option<Box<Explanation>>),
-    /// The model has no check of its own, and the history violates the stronger level that would imply it. Holds the
-    /// explanation.
+    /// The model has no check of its own, and the history violates the stronger level that would imply it. The
+    /// string explains this to the user.
     Inconclusive(String),
     OutOfBudget,
 }

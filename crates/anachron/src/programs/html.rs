@@ -71,7 +71,8 @@ impl TestRun<'_> {
         (events, input.nodes.iter().cloned().chain(services).collect())
     }
 
-    /// Returns the recorded messages, marking those that led to the counterexample, and a note if any were not recorded.
+    /// Returns what the recording covers: the traced part of the run, the messages (marking those that led to the
+    /// counterexample), and a note if any messages were not recorded.
     fn coverage(&self, input: &ReportInput<'_>) -> Coverage {
         let recording = self.recording();
         let (operations, value) = match &self.verdict {

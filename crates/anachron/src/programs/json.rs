@@ -46,7 +46,7 @@ impl TestRun<'_> {
             let (first, second) = divergence.messages.unwrap_or_default();
             json!({
                 "fingerprint": divergence.second_fingerprint.to_string(),
-                "first": first.map(message), "second": second.map(message),
+                "first": first.map(message_json), "second": second.map(message_json),
             })
         });
         let record = json!({
@@ -77,13 +77,14 @@ impl TestRun<'_> {
     }
 }
 
-/// Converts the values of Maelstrom's five quantiles to a JSON object. Returns `None` if there are no values.
+/// Converts the minimum, median, 95th percentile, 99th percentile and maximum, in that order, to a JSON object.
+/// Returns `None` if there are no values.
 fn quantiles(values: impl Iterator<Item = u64>) -> Option<Json> {
     let named: Vec<_> = ["min", "median", "p95", "p99", "max"].into_iter().zip(values).collect();
     (!named.is_empty()).then(|| named.into_iter().collect())
 }
 
-fn message(message: &JournalEntry) -> Json {
+fn message_json(message: &JournalEntry) -> Json {
     json!({
         "src": &*message.src, "dest": &*message.dest, "body": &*message.body,
         "sent_ns": message.sent.0, "received_ns": message.received.map(|time| time.0),

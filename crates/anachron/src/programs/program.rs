@@ -196,8 +196,7 @@ impl Simulate for ProgramStrategy {
     }
 }
 
-/// Rewrites workload-specific results, which the scenario's model would reject, in a form that the model
-/// accepts.
+/// Rewrites workload-specific results that the scenario's model would reject into a form that it accepts.
 pub(super) fn normalize_results(workload: Workload, mut run: Run) -> Run {
     use Workload::{Echo, GCounter, Kafka, PnCounter};
     for record in &mut run.history.records {

@@ -1,7 +1,7 @@
 //! Records what happened in a run, and repeats the run to confirm that it is deterministic.
 //!
-//! Every run records its first events and messages, which is enough for the report of a run that passes. Only a
-//! failure, or a request for all messages, needs a second simulation.
+//! A run normally records only its first events and messages, which is enough for the report of a run that passes.
+//! Only a failure, or a request for all messages, needs a second simulation.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,14 +26,15 @@ use crate::scenarios::Source;
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Detail {
     Nothing,
-    /// The start of the run.
+    /// Only the first events and messages of the run.
     Start,
     /// As much as the memory limit allows.
     Full,
 }
 
-/// The limits for [`Detail::Start`]. The size applies to the trace and the journal separately.
+/// The maximum number of events that [`Detail::Start`] records.
 const START_EVENTS: usize = 10_000;
+/// The size limit for [`Detail::Start`], which applies to the trace and the journal separately.
 const START_BYTES: usize = 16 << 20;
 
 /// The events and messages of one simulation.
@@ -120,8 +121,9 @@ impl Observer for Observers {
 }
 
 impl TestRun<'_> {
-    /// Simulates the seed a second time, to test [determinism](Self::is_deterministic) and to record every
-    /// message. Later calls do nothing. Methods that need the second run call this themselves.
+    /// Simulates the seed a second time, to test [determinism](Self::is_deterministic) and to record as many
+    /// messages as the memory limit allows. Later calls do nothing. Methods that need the second run call this
+    /// themselves.
     pub fn repeat(&self) {
         self.second.get_or_init(|| {
             let input = (&self.environment, &self.config);

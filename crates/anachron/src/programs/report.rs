@@ -1,4 +1,4 @@
-//! Renders a test's verdict as text.
+//! Renders a test's verdict and its messages as text.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,7 +28,7 @@ const MAX_FAULTS: usize = 6;
 const EXCERPT_CONTEXT: usize = 100;
 
 impl TestRun<'_> {
-    /// Renders a line with the workload, the size of the test and the seed.
+    /// Renders a line with the workload, the numbers of nodes and clients, the duration and the seed.
     pub fn header(&self, style: Style) -> String {
         let duration = Duration::from_millis(self.test.workload_duration().0.div_ceil(1_000_000));
         let parts = [
@@ -80,8 +80,9 @@ impl TestRun<'_> {
         Ok(text)
     }
 
-    /// Returns a line for each message that was `sent` or `received`, including those of clients and services,
-    /// such as `120.000 ms  sent      n1 → n2  {"type":"gossip"}`. This may [repeat](Self::repeat) the run.
+    /// Returns a line for each send (if `sent` is set) and each delivery (if `received` is set), such as
+    /// `120.000 ms  sent      n1 → n2  {"type":"gossip"}`. The messages of clients and services are included.
+    /// This may [repeat](Self::repeat) the run.
     pub fn render_messages(&self, sent: bool, received: bool) -> Vec<String> {
         if self.first.omitted_messages > 0 {
             self.repeat();
@@ -170,13 +171,13 @@ impl TestRun<'_> {
         .to_owned()
     }
 
-    /// Returns whether an operation is a read that starts after the convergence deadline.
+    /// Returns whether an operation is a read that starts at or after the convergence deadline.
     pub(super) fn is_final_read(&self, record: &Record) -> bool {
         let is_after = |start: VirtualTime| u64::try_from(record.call.0).is_ok_and(|call| call >= start.0);
         record.operation == Operation::Read && self.final_reads_start.is_some_and(is_after)
     }
 
-    /// Returns the number of nodes that are known to have answered a final read.
+    /// Returns the number of nodes that are known to have answered a final read, or 1 if none is known.
     fn count_nodes_read(&self) -> usize {
         let records = self.history().records.iter();
         let final_reads =
@@ -207,7 +208,7 @@ impl TestRun<'_> {
         })
     }
 
-    /// Describes the first incorrect responses, each with the messages that led to it.
+    /// Describes the first incorrect responses, each with the messages that led to it, and then lists the faults.
     fn render_incorrect_responses(&self, findings: &[Finding], marker: &str, style: Style) -> String {
         let mut out = String::new();
         for finding in findings.iter().take(MAX_FINDINGS) {

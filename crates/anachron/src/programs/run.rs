@@ -32,7 +32,7 @@ use crate::scenarios::Source;
 /// The result of the workload's checker.
 pub(super) enum Verdict {
     Pass,
-    /// The responses that the workload's dedicated checker rejected.
+    /// The responses that the workload's dedicated checker rejected, or a dirty write in a transactional workload.
     Incorrect(Vec<Finding>),
     /// A violation of a transactional consistency model or, with `None`, of linearizability.
     ConsistencyViolation(Option<ViolatedModel>),
@@ -82,7 +82,8 @@ pub struct TestRun<'a> {
 }
 
 impl<'a> TestRun<'a> {
-    /// Runs the first variant of `scenario`. `generator` is the generator that produced the scenario, if any.
+    /// Runs and checks the first variant of `scenario`. `generator` is the generator that produced the scenario,
+    /// if any.
     pub(super) fn new(
         test: &'a Test,
         scenario: Scenario,
@@ -263,7 +264,7 @@ impl<'a> TestRun<'a> {
         &self.source.scenario
     }
 
-    /// Returns the operations that the clients observed.
+    /// Returns the history of the clients' operations.
     pub fn history(&self) -> &History {
         &self.run.history
     }
@@ -304,8 +305,8 @@ impl<'a> TestRun<'a> {
         anachron_program::write_history(self.test.workload, self.history(), out)
     }
 
-    /// Returns whether the run has an incorrect response or a protocol error for [`shrink`](Self::shrink) to
-    /// preserve. Always returns `false` for a live run.
+    /// Returns whether the run has an incorrect response, a consistency violation or a protocol error for
+    /// [`shrink`](Self::shrink) to preserve. Always returns `false` for a live run.
     pub fn can_shrink(&self) -> bool {
         !self.test.is_live && (self.status() == Status::Violation || !self.violations.is_empty())
     }

@@ -117,7 +117,7 @@ impl Server {
         }
     }
 
-    /// Returns the file that a URL refers to, if it is a visible file in the store.
+    /// Returns the file or directory that a URL refers to, if it is inside the store and not hidden.
     fn resolve(&self, url_path: &str) -> Option<PathBuf> {
         let decoded = percent_decode_str(url_path.strip_prefix('/')?).decode_utf8().ok()?;
         let is_visible = |path: &Path| {
@@ -161,12 +161,12 @@ impl Response {
             stream.write_all(head.as_bytes())?;
             io::copy(&mut body.take(if with_body { length } else { 0 }), stream).map(drop)
         };
-        let typed = |content_type| format!("Content-Type: {content_type}");
+        let type_header = |content_type| format!("Content-Type: {content_type}");
         match self {
-            Self::Page(html) => send("200 OK", &typed(HTML), html.len() as u64, &mut html.as_bytes()),
-            Self::File(mut file, kind) => send("200 OK", &typed(kind), file.metadata()?.len(), &mut file),
+            Self::Page(html) => send("200 OK", &type_header(HTML), html.len() as u64, &mut html.as_bytes()),
+            Self::File(mut file, kind) => send("200 OK", &type_header(kind), file.metadata()?.len(), &mut file),
             Self::AddSlash(path) => send("302 Found", &format!("Location: /{path}/"), 0, &mut io::empty()),
-            Self::Error(status, text) => send(status, &typed(TEXT), text.len() as u64, &mut text.as_bytes()),
+            Self::Error(status, text) => send(status, &type_header(TEXT), text.len() as u64, &mut text.as_bytes()),
         }
     }
 }

@@ -29,14 +29,15 @@ impl TestRun<'_> {
     /// and points `store/latest` to it. Returns the directory. The report shows `command` as the way to
     /// replay the run.
     ///
-    /// This does not simulate a passing run again, so its report may have only the first messages.
+    /// This does not [repeat](Self::repeat) the run, so unless it has been repeated already, the report may
+    /// contain only the first messages.
     ///
     /// # Errors
     /// Fails on an I/O error or an interrupt. The new directory is then removed.
     pub fn save(&self, store: &Path, command: String) -> Result<PathBuf, Error> {
         let workload = Path::new(self.test.workload.name());
         let parent = store.join(workload);
-        let name = create_run_directory(&parent).map_err(|error| inaccessible(store, error))?;
+        let name = create_run_directory(&parent).map_err(|error| inaccessible_error(store, error))?;
         let directory = parent.join(&name);
         if let Err(error) = self.write_files(&directory, command) {
             // Ignore a failure to clean up, so that the write error is reported.
@@ -61,7 +62,7 @@ impl TestRun<'_> {
     /// # Errors
     /// Fails on an I/O error or an interrupt.
     pub fn write_logs(&self, directory: &Path) -> Result<(), Error> {
-        fs::create_dir_all(directory).map_err(|error| inaccessible(directory, error))?;
+        fs::create_dir_all(directory).map_err(|error| inaccessible_error(directory, error))?;
         let logs = self.logs();
         self.scenario().cluster.nodes.iter().try_for_each(|name| {
             let mut lines = logs.iter().filter(|(node, _)| node == name);
@@ -87,7 +88,7 @@ impl TestRun<'_> {
     }
 }
 
-fn inaccessible(path: &Path, error: io::Error) -> Error {
+fn inaccessible_error(path: &Path, error: io::Error) -> Error {
     Error::Rejected { path: path.to_owned(), reason: Rejection::Inaccessible(error) }
 }
 

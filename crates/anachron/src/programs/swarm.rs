@@ -14,7 +14,7 @@ const TYPICAL_TIMEOUT: VirtualDuration = VirtualDuration::secs(2);
 /// The default limit on fault patterns per run. A test has few fault types, so more patterns would rarely leave a working quorum.
 const MAX_PATTERNS: usize = 4;
 
-/// The maximum number of schedules to sample until one includes every nemesis.
+/// The maximum number of schedules to sample in search of one that includes every nemesis.
 const MAX_ATTEMPTS: u64 = 2_000;
 
 /// The ID of the random stream from which each attempt takes its seed.

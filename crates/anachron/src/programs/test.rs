@@ -56,7 +56,7 @@ pub struct Test {
     /// The scenario to run with every seed. Without one, each seed generates its own.
     pub(super) scenario: Option<Scenario>,
     pub(super) generator: TestGenerator,
-    /// The generator of faults, if the user chose one.
+    /// The fault generator, if the user chose one.
     fault_generator: Option<Generator>,
     /// The total number of clients, which overrides `clients_per_node`.
     pub(super) clients: Option<usize>,
@@ -161,13 +161,13 @@ impl Test {
         self
     }
 
-    /// Sets the number of writes after which the log and transaction workloads retire a key. The default is 16.
+    /// Sets the number of writes after which the `kafka` and transaction workloads retire a key. The default is 16.
     pub fn max_writes_per_key(mut self, writes: usize) -> Self {
         self.generator.writes = writes;
         self
     }
 
-    /// Sets the latency of messages between nodes.
+    /// Sets the latency of messages between nodes. A mean of zero selects the default, 0.05 to 0.5 ms.
     pub fn latency(mut self, mean: Duration, distribution: Latency) -> Self {
         let mean = to_virtual(mean);
         self.generator.latency = match distribution {
@@ -271,8 +271,9 @@ impl Test {
 
     /// Like [`run`](Self::run), but for a seed from a replay command, which may not record the fault generator.
     ///
-    /// If the test has no [`generator`](Self::generator) and the seed does not fail with the default one, it also runs with the classic
-    /// one. That run is returned if it fails.
+    /// If no [`generator`](Self::generator) was set and the seed does not fail with the default generator, the
+    /// seed is run again with the classic generator, and the second run is returned if it fails. There is no
+    /// second run for a live test, or if both generators would produce the same faults.
     ///
     /// # Errors
     /// Fails as [`run`](Self::run) does.
@@ -315,9 +316,8 @@ impl Test {
     }
 
     /// Runs seeds in parallel until one does not pass, calling `progress` after each run.
-    ///
-    /// Returns the run with the lowest failing seed, or the last run if all pass, together with the number of
-    /// runs.
+    /// Returns the run with the lowest seed that did not pass, or with the highest seed if all pass, together with
+    /// the number of runs.
     ///
     /// # Errors
     /// Fails if `seeds` is empty, or as [`run`](Self::run) does.

@@ -11,7 +11,7 @@ use super::{Error, Nemesis, Test};
 const MAX_NAME_LENGTH: usize = 200;
 
 impl Test {
-    /// Returns the names of the operations to generate.
+    /// Returns the names of the operations to generate. Fails if there are none, or if one is unknown.
     pub(super) fn validated_operations(&self) -> Result<Vec<&str>, Error> {
         let (workload, known) = (self.workload, self.workload.operation_names());
         let Some(names) = &self.operations else { return Ok(known.to_vec()) };
@@ -23,7 +23,7 @@ impl Test {
         Err(Error::Invalid(format!("{problem}\nhint: choose from {}", known.join(", "))))
     }
 
-    /// Returns the generator of operations and faults.
+    /// Validates the settings, and returns the scenario generator that they describe.
     pub(super) fn validated_generator(&self) -> Result<TestGenerator, Error> {
         let TestGenerator { nodes, keys, steps, writes, time, nemesis_interval, .. } = &self.generator;
         let clients = self.clients.unwrap_or(self.clients_per_node.saturating_mul(nodes.len()));
@@ -77,7 +77,7 @@ impl Test {
     }
 }
 
-/// Checks that each name identifies one node, and can also name its disk and its log file.
+/// Checks that the names are unique, differ from those of clients and services, and are valid as file names.
 fn validate_node_names(names: &[String]) -> Result<(), String> {
     let mut seen = BTreeSet::new();
     for name in names {

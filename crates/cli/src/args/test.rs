@@ -102,7 +102,7 @@ pub(crate) struct TestArgs {
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = parse_seconds, help_heading = "Workload")]
     pub time_limit: f64,
     /// Operations per second, across all clients
-    #[arg(long, value_name = "RATE", default_value = "5", value_parser = parse_non_negative, help_heading = "Workload")]
+    #[arg(long, value_name = "RATE", default_value = "5", value_parser = parse_rate, help_heading = "Workload")]
     pub rate: f64,
     /// Operations to generate, separated by commas [default: all]
     ///
@@ -244,7 +244,7 @@ pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
 }
 
 impl TestArgs {
-    /// Replaces a count in `--nodes` with that many names.
+    /// Replaces a count in `--nodes` with that many names. Fails if the count is combined with other values.
     pub(super) fn expand_node_count(&mut self) -> Result<(), clap::Error> {
         let Some(count) = self.nodes.iter().find_map(|node| parse_node_count(node).ok()) else {
             return Ok(());
@@ -297,7 +297,7 @@ fn parse_node_count(text: &str) -> Result<u16, String> {
     number.ok_or_else(|| "expected an integer from 1 to 100".to_owned())
 }
 
-/// Accepts a count or a name. The library validates names.
+/// Accepts a node count or a node name. Names are validated later, by the `anachron` crate.
 fn parse_node(text: &str) -> Result<String, String> {
     let text = text.trim();
     // A mistyped count, such as `3n`, must not become the name of a single node.
@@ -330,12 +330,12 @@ fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
     }
 }
 
-fn parse_non_negative(text: &str) -> Result<f64, String> {
+fn parse_rate(text: &str) -> Result<f64, String> {
     let number = text.parse::<f64>().ok().filter(|number| (0.0..=1e6).contains(number));
     number.ok_or_else(|| "expected a number from 0 to 1000000".to_owned())
 }
 
-/// Parses a bare number, as Maelstrom does, or a duration that is converted to the same unit.
+/// Parses a bare number, as Maelstrom does, or a duration with a unit, which is converted using `units_per_second`.
 fn number_or_duration(text: &str, units_per_second: f64) -> Option<f64> {
     parse_number(text).or_else(|| Some(parse_time(text).ok()?.as_secs_f64() * units_per_second))
 }

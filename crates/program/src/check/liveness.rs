@@ -66,7 +66,7 @@ pub fn operation_stats(workload: Workload, history: &History) -> Vec<OperationSt
     kinds.into_values().collect()
 }
 
-/// A run whose liveness is to be checked.
+/// The input of [`check_liveness`].
 #[derive(Clone, Copy)]
 pub struct Liveness<'a> {
     /// The workload.
@@ -79,9 +79,9 @@ pub struct Liveness<'a> {
     pub shared: &'a SharedState,
     /// The node names.
     pub node_names: &'a [String],
-    /// Whether the operations were generated. A scenario that was shrunk or written by hand may have so few that a correct
-    /// node fails all of one kind, so a violation then requires two failures that are at least 5 s apart and overlap no
-    /// fault.
+    /// Whether the operations were generated. A shrunk or hand-written scenario may have so few operations that a
+    /// correct node fails all of one kind. In such a scenario, a violation requires two failures that are at least
+    /// 5 s apart and overlap no fault.
     pub is_generated: bool,
 }
 
@@ -158,7 +158,7 @@ struct Checker<'a> {
 }
 
 impl Checker<'_> {
-    /// Returns the time until which the client waited.
+    /// Returns the time at which the operation ended, or the end of the run if it was still pending.
     fn end(&self, record: &Record) -> Timestamp {
         record.end.unwrap_or(timestamp(self.environment.duration.0))
     }
@@ -179,8 +179,8 @@ impl Checker<'_> {
         special_links.chain([network, client_network]).any(|link| !link.drop.is_zero())
     }
 
-    /// Returns the last of `operations` that ran in a healthy cluster, if another one did at least
-    /// [`MIN_SPAN`] earlier.
+    /// Returns the last of the failed `operations` that ran in a healthy cluster, provided that the first such
+    /// operation started at least [`MIN_SPAN`] earlier. Returns `None` if any link is lossy.
     fn lasting_failure(&self, operations: impl Iterator<Item = OperationId>) -> Option<OperationId> {
         if self.has_lossy_links() {
             return None;

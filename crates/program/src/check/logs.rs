@@ -35,7 +35,7 @@ struct SendOp<'h> {
     offset: Option<i64>,
 }
 
-/// The result of a poll for one log.
+/// The part of a poll's result that concerns one log.
 struct Poll<'h> {
     id: OperationId,
     record: &'h Record,
@@ -72,7 +72,8 @@ pub(super) fn check_logs(checker: &Checker<'_>) -> Vec<Finding> {
     findings
 }
 
-/// Describes the first listed committed offset that is lower than the same client's earlier commit.
+/// Describes the first listed committed offset that is missing or lower than the same client's earlier commit,
+/// unless another commit may have overwritten it.
 pub(super) fn first_commit_regression(checker: &Checker<'_>) -> Option<String> {
     Logs::new(checker).first_commit_regression()
 }
@@ -198,8 +199,8 @@ impl<'c, 'h> Logs<'c, 'h> {
         findings
     }
 
-    /// Checks that an acknowledged send has an offset that a poll can return. The other checks would mistake it for
-    /// an unacknowledged send.
+    /// Reports an acknowledged send whose offset does not fit in an `i64`. The other checks would mistake such a
+    /// send for an unacknowledged one.
     fn offset_out_of_range(&self, send: &SendOp<'_>) -> Option<Finding> {
         let offset = returned_value(send.record).filter(|_| send.offset.is_none())?;
         Some(Finding {
@@ -296,8 +297,8 @@ impl<'c, 'h> Logs<'c, 'h> {
         })
     }
 
-    /// Finds acknowledged messages that no poll returned. One poll on any node is enough, because a node may lag behind the
-    /// others indefinitely.
+    /// Finds acknowledged messages that no poll returned. It is enough that one poll on any node returned a
+    /// message, because a node may lag behind the others indefinitely.
     fn lost_messages(&self) -> Vec<Finding> {
         let is_final =
             |record: &Record| record.call >= self.checker.final_reads_at && is_complete_read(record);

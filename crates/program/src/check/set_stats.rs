@@ -27,9 +27,9 @@ pub struct SetStats {
     pub lost: Vec<Value>,
     /// The values that are neither stable nor lost.
     pub never_read: Vec<Value>,
-    /// The stable values with a latency of at least 1 ms.
+    /// The stable values with a stable latency of at least 1 ms.
     pub stale: Vec<Value>,
-    /// Quantiles of the milliseconds from when a value was known to exist until the last read that lacks it.
+    /// Quantiles of the milliseconds from when a stable value was known to exist until the last read that lacks it.
     pub stable_latencies: Vec<(f64, u64)>,
     /// Quantiles of the milliseconds from when a lost value was known to exist until the last read with it.
     pub lost_latencies: Vec<(f64, u64)>,
@@ -40,8 +40,9 @@ pub(super) struct Element {
     pub(super) add: OperationId,
     /// The first operation that acknowledged or returned the value, and the time at which it did.
     pub(super) known: Option<(Timestamp, OperationId)>,
-    /// The call time and ID of the latest read that contains the value, and of the latest that lacks it.
+    /// The call time and ID of the latest read that contains the value.
     last_present: Option<(Timestamp, OperationId)>,
+    /// The call time and ID of the latest read that lacks the value.
     last_absent: Option<(Timestamp, OperationId)>,
 }
 

@@ -25,7 +25,7 @@ struct Overwrite<'h> {
     value: &'h Value,
 }
 
-/// Returns a cycle of transactions that each overwrote a value of the next, if the history has one.
+/// Reports a cycle of transactions in which each overwrote a value that the next one wrote, if there is one.
 pub fn check_write_order(history: &History) -> Option<Finding> {
     let cycle = find_cycle(&overwrites(history))?;
     let name = |id| {
@@ -95,7 +95,7 @@ fn overwrites(history: &History) -> Vec<Vec<Overwrite<'_>>> {
     all
 }
 
-/// Searches depth first, with an explicit stack because a path can span the entire history.
+/// Finds a cycle of overwrites by depth-first search. The stack is explicit because a path can span the entire history.
 fn find_cycle<'h>(overwrites: &[Vec<Overwrite<'h>>]) -> Option<Vec<Overwrite<'h>>> {
     let mut unexplored: Vec<_> = overwrites.iter().map(|edges| edges.iter().copied()).collect();
     let mut is_on_path = vec![false; overwrites.len()];

@@ -18,7 +18,8 @@ use crate::service::Services;
 /// storm detection would otherwise join unrelated chains.
 const MAX_BATCHED_DEPTH: u64 = 32;
 
-/// The highest mean latency at which chains are tracked. A slower network paces a loop as a timer would.
+/// The highest mean latency at which chains of messages are tracked for storm detection. A slower network limits
+/// the rate of a message loop, as a timer would.
 const MAX_LOOP_LATENCY_NS: f64 = 2e6;
 
 /// Work that is due when a timer fires.
@@ -31,13 +32,13 @@ pub(super) enum Task {
     Loop(Message),
     /// A client sends the next request of its operation, after the given response.
     FollowUp(RequestId, Body, JournalRef),
-    /// The request of a final poll with this `msg_id` times out.
+    /// A final poll's request with this `msg_id` times out, and is sent again if it is still unanswered.
     Resend(RequestId, u64),
     /// A final poll reaches its time limit.
     EndFinalPoll(RequestId),
 }
 
-/// A link that has the latency of those between nodes, but none of their faults.
+/// A link that has the same latency as the links between nodes, but none of their faults.
 #[derive(Clone, Copy)]
 pub(super) enum LocalLink {
     ToService,
@@ -45,7 +46,7 @@ pub(super) enum LocalLink {
     Loopback,
 }
 
-/// The receiver that a name refers to.
+/// The sender or receiver that a name refers to.
 #[derive(Clone, Copy)]
 enum Address {
     Node(NodeId),
@@ -254,7 +255,7 @@ impl Program {
         }
     }
 
-    /// Sends a message from a client to this node.
+    /// Builds a message from a client to this node and records it in the journal. The caller writes it to the program.
     pub(super) fn client_message(&self, client: &str, body: Body, causes: &[JournalRef]) -> Message {
         let envelope = Envelope { src: client.into(), dest: Arc::clone(&self.me), body };
         let origin = Origin { sender: &envelope.src, causes, involves_client: true };

@@ -6,7 +6,7 @@
 //!
 //! A node that restarts does not wait for the others. Maelstrom never restarts nodes, so programs can assume that
 //! the setup has a healthy network and precedes all gossip. To keep those assumptions true, time under a fault
-//! does not count towards the timeouts, and the messages of other nodes wait for the topology.
+//! does not count towards the timeouts, and messages from other nodes are held until the node has its topology.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -94,8 +94,8 @@ pub(crate) struct Startup {
     deadline: VirtualTime,
     /// Rotates the order in which nodes start.
     seed: u64,
-    /// Whether nodes wait for each other. They do not if a fault is active from the start, because it could block one of
-    /// them.
+    /// Whether nodes wait for each other. They do not if a fault is active from the start, because the fault could
+    /// block one of them.
     has_barriers: bool,
     /// The nodes that start with the run and have not booted yet.
     unbooted: BTreeSet<NodeId>,
@@ -141,14 +141,15 @@ impl Startup {
         self.is_late
     }
 
-    /// Stops waiting for a node that has crashed.
+    /// Stops waiting for a node, because it has finished its setup or has crashed.
     pub(super) fn remove(&mut self, node: NodeId) {
         self.unfinished.remove(&node);
     }
 }
 
 impl Program {
-    /// Starts the process: immediately after a restart, or at a different time for each node at the start of the run.
+    /// Schedules the start of the process. After a restart, it starts immediately. At the start of the run, each
+    /// node starts at a different time.
     pub(super) fn schedule_start(&mut self, cx: &mut Context<'_, Self>) {
         if !self.is_initial {
             return self.start(cx);
@@ -182,7 +183,7 @@ impl Program {
         }
     }
 
-    /// Returns whether the other nodes may already be gossiping while this one lacks its topology.
+    /// Returns whether this node is still waiting for its topology while the other nodes may already be gossiping.
     fn awaits_topology(&self) -> bool {
         self.phase < Phase::Ready && self.config.topology.is_some() && !self.waits_for_cluster()
     }

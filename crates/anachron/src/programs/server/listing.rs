@@ -64,7 +64,8 @@ fn visible_entries(directory: &Path) -> Vec<String> {
     names
 }
 
-/// Reads the overall `:valid?`, which is the last entry of a results file.
+/// Reads the overall `:valid?`, which is the last entry of a results file. Returns `valid`, `invalid` or
+/// `unknown`, or `None` if the file cannot be read.
 fn read_verdict(results: &Path) -> Option<&'static str> {
     // Opening a named pipe would block, and a link might lead out of the store.
     let length = fs::symlink_metadata(results).ok().filter(fs::Metadata::is_file)?.len();

@@ -4,10 +4,10 @@ use std::fmt::{self, Write as _};
 
 use anachron_vocabulary::Value;
 
-/// An EDN value. The alternate format, `{:#}`, prints each entry of a map on its own line.
+/// An EDN value. The alternate format, `{:#}`, prints each map entry with a keyword key on its own line.
 #[derive(Clone, Debug)]
 pub(super) enum Edn {
-    /// A number, a boolean or `nil`.
+    /// A number or a boolean, printed verbatim.
     Atom(String),
     Keyword(&'static str),
     Value(Value),

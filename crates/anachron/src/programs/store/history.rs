@@ -1,5 +1,5 @@
-//! Writes `history.edn`: an invocation and a completion for each operation, with the values that Maelstrom's
-//! clients record.
+//! Writes `history.edn`: an invocation for each operation and a completion for each one that ended, with the
+//! values that Maelstrom's clients record.
 //!
 //! ```text
 //! {:index 0, :time 100000000, :type :invoke, :process 1, :f :write, :value [0 3]}
@@ -49,7 +49,7 @@ pub(super) fn write(run: &TestRun<'_>, out: &mut impl Write) -> io::Result<()> {
             "f" => Edn::Keyword(workload.operation_name(&record.operation)),
             "value" => value(workload, history, record, result),
         };
-        // Maelstrom's checker of counters examines only the reads that are marked as final.
+        // Maelstrom's counter checker examines only the reads that are marked as final.
         let is_final =
             matches!(workload, Workload::GCounter | Workload::PnCounter) && run.is_final_read(record);
         let line = if is_final { line.merge(map! { "final?" => true }) } else { line };
@@ -85,7 +85,7 @@ fn value(workload: Workload, history: &History, record: &Record, result: Option<
 }
 
 fn kafka_value(operation: &Operation, result: Option<&Value>) -> Edn {
-    let single = |name, arguments: Vec<Edn>| {
+    let single_micro_op = |name, arguments: Vec<Edn>| {
         Edn::vector([Edn::Vector([vec![Edn::Keyword(name)], arguments].concat())])
     };
     // The result has one list per log, which starts with the log's name.
@@ -94,11 +94,11 @@ fn kafka_value(operation: &Operation, result: Option<&Value>) -> Edn {
         Operation::Enqueue(sent) => {
             let (log, message) = (elements(sent).first(), elements(sent).get(1));
             let message = result.map_or(message.into(), |offset| Edn::vector([Some(offset), message]));
-            single("send", vec![log.into(), message])
+            single_micro_op("send", vec![log.into(), message])
         }
         Operation::Dequeue | Operation::Drain => {
             let polled = logs().map(|log| (log.first().into(), log.get(2).into())).collect();
-            single("poll", result.map(|_| Edn::Map(polled)).into_iter().collect())
+            single_micro_op("poll", result.map(|_| Edn::Map(polled)).into_iter().collect())
         }
         _ => Edn::vector(logs().map(<[Value]>::first)),
     }

@@ -83,7 +83,7 @@ fn net(run: &TestRun<'_>) -> Edn {
 
 fn workload(run: &TestRun<'_>) -> Edn {
     let (is_valid, errors) = match &run.verdict {
-        // Maelstrom's checker of this workload rejects unanswered requests.
+        // Maelstrom's `echo` checker rejects unanswered requests.
         Verdict::Pass if run.test.workload == Workload::Echo && !run.liveness_failures.is_empty() => {
             (Some(false), run.liveness_failures.iter().map(|failure| &*failure.text).collect())
         }
@@ -118,7 +118,7 @@ fn workload(run: &TestRun<'_>) -> Edn {
     map! { "valid?" => validity(is_valid), "errors" => errors }.merge(details)
 }
 
-/// Returns the operations that returned a value and whose call time, in nanoseconds, satisfies `filter`.
+/// Returns each operation that returned a value, with that value, if its call time in nanoseconds satisfies `filter`.
 fn returned_values<'a>(
     run: &'a TestRun<'_>,
     filter: impl Fn(u64) -> bool,

@@ -9,7 +9,7 @@ use anachron_report::text::sanitize;
 use anachron_scenario::nearest;
 use serde_json::{Map, Value as Json};
 
-/// The number of characters of an invalid value that a message quotes.
+/// The maximum number of characters of an invalid value that a message quotes.
 const MAX_QUOTED: usize = 40;
 
 /// The problems found in one file.
@@ -42,7 +42,8 @@ pub(super) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Checks that the value at `path` is an object whose fields are all `known`.
+    /// Wraps the object at `path`, and reports each field that is not in `known`. If `value` is not an object,
+    /// reports that and returns `None`.
     pub(super) fn new(value: &'a Json, path: String, known: &[&str], problems: &'a Problems) -> Option<Self> {
         let Some(object) = value.as_object() else {
             problems.add(&path, mismatch("an object", value));
@@ -134,7 +135,7 @@ impl<'a> Fields<'a> {
         self.look_up(name, self.text(name)?, table)
     }
 
-    /// Returns the entry of `table` for a word in the field `name`.
+    /// Returns the entry of `table` for `word`. If there is none, reports a problem with the field `name`.
     pub(super) fn look_up<T: Copy>(
         &self,
         name: &str,

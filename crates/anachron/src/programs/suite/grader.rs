@@ -109,8 +109,8 @@ impl<'s> Grader<'s> {
         Grading { grader: self, program, interrupt, grades: Vec::new() }
     }
 
-    /// Describes a run that did not pass, and saves it.
-    fn explain(&self, case: &Case, run: &TestRun<'_>) -> Result<Failure, Error> {
+    /// Describes a run that did not pass, and saves it if a store is configured.
+    fn explain_and_save(&self, case: &Case, run: &TestRun<'_>) -> Result<Failure, Error> {
         let style = self.wording.style;
         if was_killed(run) {
             // Skip the second run, which would spin for just as long and show nothing new.
@@ -218,7 +218,7 @@ impl<'s> Grading<'_, 's> {
             }
             // The timeout may have expired after the last seed ended.
             stop.store(false, Ordering::Relaxed);
-            with_watchdog(&stop, interrupt, Duration::MAX, || grader.explain(case, &run)).map(Some)
+            with_watchdog(&stop, interrupt, Duration::MAX, || grader.explain_and_save(case, &run)).map(Some)
         });
         let reason = match result {
             Ok(failure) => return Ok(failure),

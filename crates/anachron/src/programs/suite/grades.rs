@@ -23,7 +23,8 @@ pub(super) struct Failure {
 }
 
 impl Failure {
-    /// Renders the verdict and the hint, the evidence if `verbose`, and the replay command and the link, which are never wrapped.
+    /// Renders the verdict, the hint and, if `verbose`, the evidence. The replay command and the link to the
+    /// report follow, and are never wrapped.
     fn text(&self, verbose: bool, style: Style) -> String {
         let mut text = self.summary.clone();
         text.extend(self.hint.iter().map(|hint| paragraph("hint: ", hint, style)));
@@ -80,13 +81,13 @@ impl Grade<'_> {
     /// Renders the case's row in the table of results.
     pub fn line(&self, style: Style) -> String {
         let cases = || self.suite.cases.iter();
-        let names = cases().map(|case| case.name.len()).max().unwrap_or(0);
+        let name_width = cases().map(|case| case.name.len()).max().unwrap_or(0);
         let digits = cases().map(|case| case.points.to_string().len()).max().unwrap_or(0);
         let (marker, name, score, points) =
             (style.verdict(self.passed()), self.name(), self.score(), self.case.points);
         // In ASCII, the two markers differ in width.
-        let markers = style.verdict(true).chars().count();
-        let prefix = format!("{marker:markers$} {name:names$}  {score:digits$}/{points:<digits$}  ");
+        let marker_width = style.verdict(true).chars().count();
+        let prefix = format!("{marker:marker_width$} {name:name_width$}  {score:digits$}/{points:<digits$}  ");
         match &self.case.title {
             Some(title) => paragraph(&prefix, title, style),
             None => format!("{}\n", prefix.trim_end()),

@@ -162,7 +162,7 @@ impl Settings {
     }
 }
 
-/// Loads a built-in scenario, or a file relative to the suite. Also returns the path of the file.
+/// Loads a built-in scenario, or a file relative to the suite. Also returns the path of the file, if there is one.
 fn load_scenario(
     case: &Fields<'_>,
     name: &str,
@@ -198,7 +198,7 @@ fn load_scenario(
     Some((Settings { test, options: format!("{options} --scenario {name}") }, file))
 }
 
-/// Parses a random test. The names, units and ranges of its fields are those of the options of `anachron test`.
+/// Parses a generated test. The names, units and ranges of its fields are those of the options of `anachron test`.
 fn parse_test(fields: &Fields<'_>, workload: Workload) -> Settings {
     let mut settings = Settings::new(workload);
     if let Some(count) = fields.integer("nodes", 1..=100) {
@@ -224,7 +224,7 @@ fn parse_test(fields: &Fields<'_>, workload: Workload) -> Settings {
         settings =
             settings.with("consistency-models", names.join(","), |test| test.consistency_models(models));
     }
-    parse_faults(fields, settings)
+    parse_network_and_faults(fields, settings)
 }
 
 fn parse_models(value: &Json) -> Option<(Vec<&str>, Vec<ConsistencyModel>)> {
@@ -235,8 +235,8 @@ fn parse_models(value: &Json) -> Option<(Vec<&str>, Vec<ConsistencyModel>)> {
     value.as_array().filter(|names| !names.is_empty())?.iter().map(parse).collect()
 }
 
-/// Parses the fields of a random test that describe its network and its faults.
-fn parse_faults(fields: &Fields<'_>, mut settings: Settings) -> Settings {
+/// Parses the fields of a generated test that describe its network and its faults.
+fn parse_network_and_faults(fields: &Fields<'_>, mut settings: Settings) -> Settings {
     let (name, distribution) = fields.choice("latency_dist", &LATENCIES).unwrap_or(LATENCIES[0]);
     if let Some(millis) = fields.number("latency", 0.0..=1e6) {
         let value = format!("{millis} --latency-dist {name}");
@@ -260,7 +260,8 @@ fn parse_faults(fields: &Fields<'_>, mut settings: Settings) -> Settings {
     settings
 }
 
-/// Truncates to nanoseconds, as `anachron test` does. Rounding could give the replay command a different run.
+/// Converts seconds to a duration, truncating to nanoseconds as `anachron test` does. Rounding could give the
+/// replay command a different run.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the fields' ranges bound every value
 fn duration(seconds: f64) -> Duration {
     Duration::from_nanos((seconds * 1e9) as u64)
