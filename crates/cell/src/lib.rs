@@ -38,7 +38,7 @@
 //! The `rdrand` and `rdseed` instructions, which C++'s `std::random_device` uses, are not intercepted. A race
 //! is not found if its window contains none of the preemption points.
 //!
-//! It requires Linux 5.9 or later on x86-64. On other platforms, [`Supervisor::start`] returns an error.
+//! The supervisor requires Linux 5.9 or later on x86-64. On other platforms, [`Supervisor::start`] returns an error.
 //!
 //! # Code map
 //!
@@ -94,8 +94,8 @@ pub enum RunStatus {
 /// The reason the supervisor killed a program.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum KillReason {
-    /// It used [10 seconds](CPU_LIMIT_SECS) of CPU time without an intercepted system call, or without becoming idle. The
-    /// second limit is one minute on a host, and before a program's first output.
+    /// It used too much CPU time: [10 seconds](CPU_LIMIT_SECS) without an intercepted system call, or 10 seconds without
+    /// becoming idle. The latter limit is one minute for a program that runs on a host or has not written any output yet.
     Computes,
     /// It made more than [200,000](MAX_SYSCALLS) intercepted system calls without becoming idle.
     Calls,

@@ -63,8 +63,8 @@ pub(crate) fn message_flags(call: &Syscall) -> i32 {
     }
 }
 
-/// Returns the location of the peer's `sockaddr`, or 0 if the call has none. The second value is its length for a call that
-/// sends, and the location of its length for a call that receives.
+/// Returns a pointer to the peer's `sockaddr`, or 0 if the call has none, and a second value: the length of the `sockaddr` if
+/// the call sends, or a pointer to that length if the call receives.
 pub(crate) fn peer_address(call: &Syscall) -> Result<(u64, u64), Errno> {
     let Syscall { thread, number, args, .. } = *call;
     Ok(match number {

@@ -48,7 +48,7 @@ impl CallCounter {
         self.address.is_some()
     }
 
-    /// Ends the time slice after `count` more calls.
+    /// Makes the time slice end after `count` more function calls. Does nothing unless the counter is installed.
     pub(crate) fn set(&self, thread: u32, count: u64) {
         if let Some(address) = self.address {
             // This fails only if the process has been killed.
@@ -76,8 +76,8 @@ struct Patch {
     code: Vec<u8>,
     code_address: u64,
     prologues: Vec<Prologue>,
-    /// An unused address range near the code. The counter has the first page to itself, because writes to a
-    /// page with code are slow.
+    /// The start of an unused address range near the code, for the counter and the trampolines. The counter
+    /// has the first page to itself, because writes to a page with code are slow.
     area: u64,
     area_length: u64,
 }

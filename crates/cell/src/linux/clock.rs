@@ -50,6 +50,7 @@ impl Clock {
         Clocks { monotonic: words[MONOTONIC].load(Relaxed), wall: words[WALL].load(Relaxed) }
     }
 
+    /// Sets the clocks, except that a clock stays where it is if reads have already advanced it past the new time.
     pub(crate) fn set(&mut self, now: Clocks) {
         let (old, words) = (self.now(), self.page.words());
         // A clock goes back only if the caller has set it back.

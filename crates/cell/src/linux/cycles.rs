@@ -33,7 +33,7 @@ const CONSTANT_PATH: &[u8] = b"/proc/sys/kernel/ngroups_max\0";
 /// The number of bytes that are searched at a time.
 const CHUNK_BYTES: u64 = 1 << 18;
 
-/// Patches a program that has not started yet.
+/// Applies the patch for Go or Abseil, if either is needed, to a program that has not started yet.
 pub(crate) fn hide_counter(process: i32, memory: &File) -> std::io::Result<()> {
     let mappings = mappings(process.cast_unsigned());
     // The executable is mapped below the dynamic loader, and starts with its ELF headers. If it is a static PIE, the vDSO
@@ -54,7 +54,7 @@ pub(crate) fn hide_counter(process: i32, memory: &File) -> std::io::Result<()> {
     }
 }
 
-/// Returns the address of the first occurrence of `pattern` in the readable start of `mapping`.
+/// Returns the address of the first occurrence of `pattern` in `mapping`. The search stops at the first unreadable chunk.
 fn find(memory: &File, mapping: &Mapping, pattern: &[u8]) -> Option<u64> {
     let (mut start, mut chunk) = (mapping.start, Vec::new());
     while start < mapping.end {

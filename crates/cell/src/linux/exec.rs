@@ -39,7 +39,8 @@ pub(crate) enum ExecResult {
 
 /// Executes the `exec` call at which a thread of `process` has stopped.
 ///
-/// The `exec` resumes a parent that is suspended in `vfork`, whose next call is added to `other_calls`.
+/// Calls that other threads make in the meantime are added to `other_calls`. For example, the `exec` resumes a parent that is
+/// suspended in `vfork`.
 pub(crate) fn exec(
     listener: &Listener,
     clock: &Clock,
@@ -85,13 +86,14 @@ pub(crate) fn exec(
     Ok(ExecResult::Succeeded)
 }
 
-/// Returns whether the path passed to `execve` exists. An unreadable path is left to the kernel.
+/// Returns whether the path passed to `execve` exists. Also returns true if the argument cannot be read from the program's
+/// memory, so that the kernel reports the error.
 fn executable_exists(call: &Syscall) -> bool {
     let Ok(path) = memory::read_c_string(call.thread, call.args[0]) else { return true };
-    let (thread, path) =
+    let (proc_directory, path) =
         (Path::new("/proc").join(call.thread.to_string()), Path::new(OsStr::from_bytes(&path)));
     path.strip_prefix("/proc/self")
-        .map_or_else(|_| thread.join("cwd").join(path), |rest| thread.join(rest))
+        .map_or_else(|_| proc_directory.join("cwd").join(path), |rest| proc_directory.join(rest))
         .exists()
 }
 

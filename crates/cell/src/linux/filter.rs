@@ -148,7 +148,8 @@ const FIRST_ARGUMENT_OFFSET: u32 = 16;
 /// `AUDIT_ARCH_X86_64`
 const X86_64: u32 = 0xc000_003e;
 
-/// The calls that could close or replace the file descriptors that a host reserves, in the form of [`INTERCEPTED_ON_FDS`].
+/// The calls that could close or replace standard input or the file descriptors that a host reserves. On a host, this table is
+/// used instead of [`INTERCEPTED_ON_FDS`].
 const INTERCEPTED_ON_HOST_FDS: &[(i64, u32, &[u32])] = {
     const RESERVED: &[u32] = &[0, DATA_FD.cast_unsigned(), LIFELINE_FD.cast_unsigned()];
     &[
@@ -190,7 +191,7 @@ pub(crate) fn filter(is_on_host: bool) -> Vec<sock_filter> {
 fn host_rules() -> Vec<sock_filter> {
     let mask = |bits: i32| instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, 0, bits.cast_unsigned());
     let mut rules = vec![
-        // Intercept every `write` except the one that sends the install report.
+        // Intercept every `write` except the one with which the child process reports that it has installed the filter.
         skip_unless(number(libc::SYS_write), 4),
         load_argument(3),
         skip_unless(STARTUP_WRITE_MARK, 1),
@@ -228,7 +229,7 @@ fn number(call: i64) -> u32 {
 }
 
 fn instruction(code: u32, jump_if_false: u8, value: u32) -> sock_filter {
-    let code = u16::try_from(code).expect("codes have 16 bits");
+    let code = u16::try_from(code).expect("BPF opcodes fit in 16 bits");
     sock_filter { code, jt: 0, jf: jump_if_false, k: value }
 }
 

@@ -79,8 +79,8 @@ impl Supervisor {
         }
     }
 
-    /// Returns the threads of this thread's process that wait on `target` with a bitset that overlaps `mask`,
-    /// in FIFO order.
+    /// Returns the indexes of the threads that are in the same process as `thread` and wait on `target` with
+    /// a bitset that overlaps `mask`, in FIFO order.
     fn futex_waiters(&self, thread: u32, target: u64, mask: u32) -> Vec<usize> {
         let process = self.threads.position(thread).map(|index| self.threads.all[index].process);
         let matching = |(index, thread): (usize, &Thread)| {
@@ -97,6 +97,7 @@ impl Supervisor {
         waiters.into_iter().map(|(_, index)| index).collect()
     }
 
+    /// Wakes up to `count` waiters of a futex. Returns the number woken.
     fn wake(&mut self, thread: u32, address: u64, bits: u32, count: usize) -> usize {
         let woken: Vec<usize> = self.futex_waiters(thread, address, bits).into_iter().take(count).collect();
         for &index in &woken {

@@ -63,11 +63,12 @@ pub struct Host(Arc<Mutex<HostState>>);
 #[derive(Clone, Default, Debug)]
 #[non_exhaustive]
 pub struct Usage {
-    /// The executables, libraries and Java archives that they tried to load.
+    /// The executables, libraries and Java archives that the programs tried to load.
     pub binaries: BTreeSet<PathBuf>,
-    /// The unsupported features that they tried to use, which failed.
+    /// The unsupported features that the programs tried to use. Each attempt failed.
     pub unsupported: BTreeSet<&'static str>,
-    /// The files outside the host's disk that they tried to change. Those are real, and shared with other hosts and runs.
+    /// The files outside the host's disk that the programs tried to change. These files are not simulated, so they are shared
+    /// with other hosts and runs.
     pub outside_writes: BTreeSet<PathBuf>,
 }
 
@@ -167,7 +168,8 @@ impl Host {
         self.lock().disk.faults = faults;
     }
 
-    /// Returns the monotonic time at which a disk fault last made a system call fail, if one has since the last call.
+    /// Returns the monotonic time at which a disk fault last made a system call fail, or `None` if that has not happened since
+    /// this method was last called.
     pub fn take_disk_error(&self) -> Option<u64> {
         self.lock().disk.last_error.take()
     }
@@ -203,7 +205,7 @@ impl HostState {
         self.disk.root()
     }
 
-    /// Prepares for the program to run. Returns whether a socket has changed since it last did.
+    /// Prepares for the program to run. Returns whether a socket has changed since the program last ran.
     pub(crate) fn before_run(&mut self, now: Clocks) -> bool {
         self.set_clocks(now);
         self.disk.write_back();
@@ -224,6 +226,7 @@ impl HostState {
         error
     }
 
+    /// Records an access to a path outside the disk, if it writes to an ordinary file or loads a library or Java archive.
     fn record_outside_access(&mut self, path: &Path, is_write: bool) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_special =

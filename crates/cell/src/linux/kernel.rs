@@ -56,7 +56,7 @@ pub(crate) fn install_filter(command: &mut Command, filter: Vec<libc::sock_filte
     let install = move || {
         // Docker's default seccomp profile denies this, in which case addresses vary between runs.
         let _ = personality::get().and_then(|persona| personality::set(persona | Persona::ADDR_NO_RANDOMIZE));
-        // The child inherits the mask that `unshare_files` has set.
+        // Clear the signal mask that `unshare_files` has set, which the child inherits.
         SigSet::empty().thread_set_mask()?;
         prctl::set_pdeathsig(Signal::SIGKILL)?;
         prctl::set_no_new_privs()?;
@@ -101,7 +101,8 @@ pub(crate) fn install_filter(command: &mut Command, filter: Vec<libc::sock_filte
 pub(crate) fn unshare_files() -> Result<(), Errno> {
     // A signal handler may use a file of the shared table.
     let mut signals = SigSet::all();
-    // The kernel discards an unhandled `SIGCHLD` unless the parent thread blocks it. It would then interrupt another thread.
+    // If `SIGCHLD` has no handler, leave it unblocked so that the kernel discards it. If the child's parent thread blocked it,
+    // the signal would interrupt another thread.
     if signal_sets(std::process::id()).caught >> (libc::SIGCHLD - 1) & 1 == 0 {
         signals.remove(Signal::SIGCHLD);
     }
@@ -190,7 +191,7 @@ impl Listener {
     }
 
     /// Responds to `call`, which resumes its thread. Returns false if a signal has already interrupted the
-    /// call.
+    /// call or killed the thread.
     pub(crate) fn respond(&self, call: &Syscall, response: Response) -> bool {
         let (val, error, flags) = match response {
             Response::Continue => (0, 0, 1), // SECCOMP_USER_NOTIF_FLAG_CONTINUE
@@ -245,7 +246,7 @@ pub(crate) enum FdSlot {
     Inherited,
     /// A new one that `exec` closes.
     CloseOnExec,
-    /// An existing one, whose file is closed.
+    /// The given one. As with `dup2`, any file that it refers to is closed first.
     Replace(RawFd),
 }
 
@@ -313,7 +314,7 @@ pub(crate) fn drop_incoming_packets(socket: BorrowedFd<'_>) -> Result<(), Errno>
     Errno::result(result).map(drop)
 }
 
-/// Makes the kernel kill a process group when the write end of an unused pipe is closed.
+/// Makes the kernel kill a process group when the write end of `reader`'s pipe is closed. Nothing may be written to the pipe.
 pub(crate) fn kill_group_on_hangup(reader: BorrowedFd<'_>, group: u32) -> Result<(), Errno> {
     const F_SETSIG: i32 = 10;
     for (command, value) in

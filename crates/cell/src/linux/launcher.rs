@@ -67,7 +67,8 @@ impl Launcher {
     }
 }
 
-/// Gives the calling thread a table with only the standard streams and copies of `fds`, and returns the copies.
+/// Gives the calling thread a file descriptor table with only the standard streams and copies of the four given
+/// descriptors. Returns the copies.
 fn keep_only([a, b, c, d]: [RawFd; 4]) -> Result<[OwnedFd; 4], Errno> {
     unshare_files()?;
     let process = pidfd_open(getpid(), PidfdFlags::empty()).map_err(to_nix_errno)?;

@@ -1,7 +1,7 @@
 //! Handles `poll`, `select`, `epoll_wait` and their variants.
 //!
 //! The supervisor watches its own copies of the files, and passes the call to the kernel once it will not
-//! block.
+//! block. If the timeout expires first, in virtual time, the supervisor completes the call itself.
 
 use nix::errno::Errno;
 use nix::poll::PollFlags;

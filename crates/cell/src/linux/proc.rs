@@ -18,7 +18,7 @@ pub(crate) enum Activity {
 
 pub(crate) fn activity(thread: u32) -> Activity {
     let Ok(stat) = fs::read_to_string(format!("/proc/{thread}/stat")) else { return Activity::Exited };
-    // The preceding command name may contain any character, including parentheses.
+    // The fields follow the command name, which may contain any character, including parentheses.
     let mut fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
     match fields.next() {
         Some("S") => Activity::Sleeping,
@@ -81,7 +81,7 @@ pub(crate) struct Mapping {
     pub(crate) is_executable: bool,
     /// The inode of the mapped file.
     pub(crate) inode: u64,
-    /// The mapped file. Empty for anonymous memory.
+    /// The path of the mapped file. For anonymous memory, it is empty or a label such as `[heap]`.
     pub(crate) path: String,
 }
 

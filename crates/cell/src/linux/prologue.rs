@@ -11,7 +11,7 @@ pub(crate) struct Prologue {
     /// The offset of the function in the code.
     pub(crate) offset: usize,
     pub(crate) length: usize,
-    /// The last instruction, if it is a conditional jump. The others do not depend on their address.
+    /// The last instruction, if it is a conditional jump. All other instructions are position-independent.
     pub(crate) branch: Option<Branch>,
 }
 
@@ -69,8 +69,8 @@ pub(crate) fn find_at(code: &[u8], offsets: impl Iterator<Item = usize>) -> Vec<
 
 /// Returns the length of the instructions that a jump would replace, if they can be moved.
 ///
-/// One of them must extend the stack or be `endbr64`. That rules out the cold parts of functions, which have
-/// their own unwind entries but may keep data in the flags or below the stack pointer.
+/// One of the instructions must extend the stack or be `endbr64`. That rules out the cold parts of functions,
+/// which have their own unwind entries but may keep data in the flags or below the stack pointer.
 fn movable_length(function: &[u8]) -> Option<usize> {
     let (mut length, mut has_frame_setup) = (0, false);
     while length < JUMP_LENGTH {
@@ -135,7 +135,7 @@ fn has_short_jump_into(code: &[u8], offset: usize) -> bool {
 mod tests {
     use super::*;
 
-    fn length(function: &[u8]) -> Option<usize> {
+    fn prologue_length(function: &[u8]) -> Option<usize> {
         let code = [function, &[0x90; 8]].concat();
         find_at(&code, [0].into_iter()).first().map(|prologue| prologue.length)
     }
@@ -143,25 +143,25 @@ mod tests {
     #[test]
     fn prologue_ends_at_instruction_boundary() {
         // push rbp; mov rbp, rsp; sub rsp, 16
-        assert_eq!(length(&[0x55, 0x48, 0x89, 0xe5, 0x48, 0x83, 0xec, 0x10]), Some(8));
+        assert_eq!(prologue_length(&[0x55, 0x48, 0x89, 0xe5, 0x48, 0x83, 0xec, 0x10]), Some(8));
         // push rbx; mov rax, [rsp + 16]
-        assert_eq!(length(&[0x53, 0x48, 0x8b, 0x44, 0x24, 0x10]), Some(6));
+        assert_eq!(prologue_length(&[0x53, 0x48, 0x8b, 0x44, 0x24, 0x10]), Some(6));
     }
 
     #[test]
     fn rejects_position_dependent_instructions() {
         // push rbx; mov rax, [rip]
-        assert_eq!(length(&[0x53, 0x48, 0x8b, 0x05, 0, 0, 0, 0]), None);
+        assert_eq!(prologue_length(&[0x53, 0x48, 0x8b, 0x05, 0, 0, 0, 0]), None);
         // push rbx; call
-        assert_eq!(length(&[0x53, 0xe8, 0, 0, 0, 0]), None);
+        assert_eq!(prologue_length(&[0x53, 0xe8, 0, 0, 0, 0]), None);
     }
 
     #[test]
     fn rejects_loop_that_starts_in_prologue() {
         // push rbx; 1: mov rdi, [rdi]; test rdi, rdi; jne 1b
         let body = [0x53, 0x48, 0x8b, 0x3f, 0x48, 0x85, 0xff];
-        assert_eq!(length(&body), Some(7));
-        assert_eq!(length(&[&body[..], &[0x75, 0xf8]].concat()), None);
-        assert_eq!(length(&[&body[..], &[0x0f, 0x85, 0xf4, 0xff, 0xff, 0xff]].concat()), None);
+        assert_eq!(prologue_length(&body), Some(7));
+        assert_eq!(prologue_length(&[&body[..], &[0x75, 0xf8]].concat()), None);
+        assert_eq!(prologue_length(&[&body[..], &[0x0f, 0x85, 0xf4, 0xff, 0xff, 0xff]].concat()), None);
     }
 }

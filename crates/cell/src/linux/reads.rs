@@ -87,7 +87,7 @@ impl Supervisor {
         }
         let is_nonblocking = message_flags(call) & libc::MSG_DONTWAIT != 0 || is_nonblocking(&file);
         let condition = Condition::Files(vec![WatchedFile { file, events: PollFlags::POLLIN }]);
-        Ok(if is_nonblocking { self.fail_empty_read(condition) } else { Decision::Wait(condition, deadline) })
+        Ok(if is_nonblocking { self.handle_empty_read(condition) } else { Decision::Wait(condition, deadline) })
     }
 
     /// Handles a read from the supervisor's input pipe.
@@ -98,14 +98,15 @@ impl Supervisor {
             }
             CONTINUE
         } else if self.stdin.is_nonblocking() {
-            self.fail_empty_read(Condition::Input)
+            self.handle_empty_read(Condition::Input)
         } else {
             Decision::Wait(Condition::Input, Deadline::Never)
         }
     }
 
-    /// Handles a non-blocking read that finds no data. In a loop, some of these must take virtual time.
-    fn fail_empty_read(&mut self, condition: Condition) -> Decision {
+    /// Handles a non-blocking read that finds no data. It usually fails immediately with `EAGAIN`, but occasionally waits
+    /// first, so that virtual time advances while a program retries in a loop.
+    fn handle_empty_read(&mut self, condition: Condition) -> Decision {
         if self.scheduler.count_spin(Spin::Attempt) {
             Decision::Wait(condition, Deadline::after(self.clock.now(), MIN_SPIN_DELAY_NS))
         } else {

@@ -9,10 +9,10 @@
 //!   they are rationed, and happen only while inputs arrive close enough together to race.
 //!
 //! A program on a [host](super::host) is never preempted, because servers hold spin locks and a cluster makes many more calls.
-//! The seed still chooses which thread runs when another blocks.
+//! The seed still determines which thread runs when another blocks.
 //!
-//! Threads run in a fixed order until the program first writes to standard output. A runtime that is starting
-//! reads caches and temporary directories, so the number of its system calls differs between runs.
+//! The threads of a standalone program run in a fixed order until it first writes to standard output. During
+//! startup, a runtime reads caches and temporary directories, so its number of system calls differs between runs.
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
@@ -31,10 +31,12 @@ const MAX_SPIN_DELAY_NS: u64 = 16 * MS;
 /// The total weight of the [spins](Spin) after which a thread is delayed.
 const SPIN_LIMIT: u64 = 1_000;
 
-/// The length of a busy-wait after which time slices count eight times as much, to save CPU time.
+/// The length of a busy-wait after which each time slice adds eight times as much spin weight. Virtual time then
+/// advances faster, which saves CPU time.
 const LONG_SPIN_NS: u64 = 100 * MS;
 
-/// The time without a delay after which a busy-wait is over. It may pause for a garbage collection or a stall.
+/// A busy-wait is considered over once no thread has been delayed for spinning for this long. Shorter gaps are
+/// tolerated, because the loop may pause for a garbage collection or a stall.
 const SPIN_GAP_NS: u64 = MAX_SPIN_DELAY_NS + MAX_STALL_NS;
 
 /// The range of a long stall.
@@ -49,7 +51,8 @@ const SHORT_STALL_NS: u64 = 300_000;
 /// The sleep between two checks of Go's monitor thread, which preempts goroutines and replaces threads that are
 /// blocked in system calls.
 const MONITOR_SLEEP_NS: u64 = 20_000;
-/// The length of that sleep while no thread is delayed. The monitor itself backs off to twice this.
+/// The length to which the monitor thread's sleep is extended while no thread is delayed. Go's own backoff reaches
+/// twice this value.
 const IDLE_MONITOR_SLEEP_NS: u64 = 5 * MS;
 
 /// A time slice of at least this many function calls indicates a long computation.
@@ -59,7 +62,7 @@ const LONG_TIME_SLICE: u64 = 1 << 16;
 #[derive(Clone, Copy)]
 pub(crate) enum Spin {
     Yield,
-    /// A non-blocking call that is also common outside such loops.
+    /// A non-blocking call that is also common outside busy-wait loops, such as a read that finds no data.
     Attempt,
     /// A non-blocking poll that finds no ready file.
     IdlePoll,
@@ -75,11 +78,12 @@ pub(crate) struct Scheduler {
     now: u64,
     /// The number of earlier calls to `Supervisor::run` at this instant.
     round: u64,
-    /// One in this many switch points causes a switch. Different bugs need different rates.
+    /// On average, one in this many preemption points causes a switch. The value depends on the seed, because
+    /// different bugs need different rates.
     switch_odds: u64,
     /// The thread that was resumed last, until its next call is considered for preemption.
     current: Option<u32>,
-    /// The thread that runs only if no other can.
+    /// The thread that has just yielded or been preempted. It is chosen next only if no other thread is runnable.
     passed_over: Option<u32>,
     /// The number of input lines since the last instant.
     new_inputs: usize,
@@ -152,8 +156,8 @@ impl Scheduler {
         self.passed_over = Some(thread);
     }
 
-    /// Counts an action of a possible busy-wait loop. Returns true if it must take virtual time, without
-    /// which the loop would never end.
+    /// Counts an action of a possible busy-wait loop. Returns true if this action must take virtual time.
+    /// If none ever did, a loop that waits for time to pass would never end.
     pub(crate) fn count_spin(&mut self, spin: Spin) -> bool {
         self.spin_weight += match spin {
             Spin::Yield => 1,
@@ -214,7 +218,7 @@ impl Scheduler {
 }
 
 impl Supervisor {
-    /// Lets one thread take a step. Returns false if none is runnable.
+    /// Handles or completes the system call of one runnable thread. Returns false if none is runnable.
     pub(crate) fn schedule(&mut self) -> bool {
         if let Some(index) = self.scheduler.current.take().and_then(|id| self.threads.position(id))
             && let State::InSyscall(call) = self.threads.all[index].state
@@ -247,7 +251,8 @@ impl Supervisor {
         true
     }
 
-    /// Decides whether the running thread loses the CPU before its call is handled.
+    /// Decides whether the running thread loses the CPU before its call is handled, and if so, stalls the thread or
+    /// lets the others run first. Returns whether it was preempted.
     fn preempt(&mut self, index: usize, call: Syscall) -> bool {
         if matches!(call.number, libc::SYS_write | libc::SYS_writev) && call.args[0] == 1 {
             self.scheduler.has_started = true;
@@ -356,7 +361,7 @@ impl Supervisor {
         self.delay(index, call, delay);
     }
 
-    /// Suspends a thread before its call, and wakes Go's monitor thread so that it can notice.
+    /// Suspends a thread before its call, and wakes Go's monitor thread early so that it notices the delay.
     fn delay(&mut self, index: usize, call: Syscall, length: u64) {
         let now = self.clock.now();
         self.block(index, call, Condition::Delay, Deadline::after(now, length));
@@ -373,8 +378,8 @@ impl Supervisor {
     /// Returns the deadline of a thread's wait, which is extended if the thread keeps sleeping briefly.
     ///
     /// Such a thread is polling. Go's monitor thread, for example, sleeps for 20 µs at a time, and would
-    /// otherwise make most of a program's system calls. Computation takes no time, so it has little to do
-    /// unless a thread is [delayed](Self::delay).
+    /// otherwise make most of a program's system calls. Computation takes no virtual time, so the monitor has
+    /// little to do unless a thread is [delayed](Self::delay).
     pub(crate) fn coalesce_short_sleeps(
         &mut self,
         index: usize,

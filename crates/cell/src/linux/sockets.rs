@@ -5,9 +5,9 @@
 //!
 //! | Call | Effect |
 //! |---|---|
-//! | `bind`, `connect` on UDP | Succeeds, but only sets the address that `getsockname` reports |
+//! | `bind`, or `connect` on a UDP socket | Succeeds, but only sets the address that `getsockname` reports |
 //! | `listen` | Succeeds. Incoming packets are discarded |
-//! | `connect` on TCP, sending to an address | Fails. This is a policy violation unless it is a DNS query |
+//! | `connect` on a TCP socket, or sending to an address | Fails. This is a policy violation unless it is a DNS query |
 
 use std::collections::BTreeMap;
 use std::os::fd::AsFd as _;
@@ -85,7 +85,8 @@ impl Supervisor {
         Ok(succeed(0))
     }
 
-    /// Returns the error for an attempt to reach the `sockaddr` at `destination`.
+    /// Returns the error for an attempt to reach the `sockaddr` at `destination`. Records a policy violation
+    /// unless the address is unreadable or has the DNS port.
     fn deny(&mut self, thread: u32, destination: u64) -> Errno {
         match memory::read(thread, destination) {
             Err(_) => Errno::EDESTADDRREQ,
@@ -99,7 +100,7 @@ impl Supervisor {
     }
 }
 
-/// Allows local, TCP and UDP sockets. Other kinds have other ways to send packets.
+/// Allows only Unix, netlink, TCP and UDP sockets. Other kinds could send packets in ways that are not intercepted.
 fn check_socket_type([family, kind, protocol, ..]: [u64; 6]) -> Result<Decision, Errno> {
     match (family as i32, kind as i32 & 0xf, protocol as i32) {
         (libc::AF_UNIX | libc::AF_NETLINK, ..)

@@ -49,7 +49,7 @@ const MIN_VIRTUAL_PID: u32 = 5_000_000;
 /// The limit on open files of a process that supervises hosts, and of its programs.
 const MAX_OPEN_FILES: u64 = 1 << 16;
 
-/// The factor by which a program on a host may exceed [`MAX_SYSCALLS`]. Its file accesses count too.
+/// The factor by which a program on a host may exceed [`MAX_SYSCALLS`], because its file accesses are intercepted too.
 const HOST_SYSCALL_FACTOR: u64 = 10;
 
 /// Runs a program in virtual time.
@@ -117,7 +117,8 @@ impl Supervisor {
         let (child_stdin, stdin) = io::pipe().map_err(unavailable)?;
         let (stdout, child_stdout) = io::pipe().map_err(unavailable)?;
         let (stderr, child_stderr) = io::pipe().map_err(unavailable)?;
-        // A user's pipes share a quota, beyond which new ones are smaller. A host's output is read before each write instead.
+        // A user's pipes share a quota, beyond which new ones are smaller. On a host, the pipes keep their default size and
+        // are drained between writes instead.
         if host.is_none() {
             [stdin.as_fd(), stdout.as_fd(), stderr.as_fd()].into_iter().for_each(enlarge);
         }
@@ -196,7 +197,7 @@ impl Supervisor {
                 self.terminate(KillReason::Computes);
             }
         }
-        // On a host, every write is intercepted.
+        // On a host, every write is intercepted, so the pipes need to be read only if `has_output` is set.
         if self.final_status.is_none() && (std::mem::take(&mut self.guest.has_output) || self.host.is_none())
         {
             self.read_output();
@@ -207,7 +208,7 @@ impl Supervisor {
         self.final_status.unwrap_or(RunStatus::Quiet)
     }
 
-    /// Returns the monotonic time at which the program's next timeout expires, if there is one.
+    /// Returns the monotonic time at which the program's next timeout or timer expires, if there is one.
     pub fn wakes_at(&self, now: Clocks) -> Option<u64> {
         if self.final_status.is_some() {
             return None;
@@ -402,20 +403,21 @@ impl Supervisor {
         }
     }
 
-    /// Returns whether a thread has woken from a system call that is not intercepted.
+    /// Marks the threads that have woken from a system call that is not intercepted as running. Returns whether any thread
+    /// has woken.
     fn detect_woken_threads(&mut self) -> bool {
         if !self.threads.all.iter().any(|thread| matches!(thread.state, State::Sleeping)) {
             return false;
         }
         // A thread may be blocked on a full output pipe.
-        let has_room = self.read_output();
+        let drained_output = self.read_output();
         if self.final_status.is_some() {
             return false;
         }
         let mut any_woken = false;
         for thread in &mut self.threads.all {
             let is_sleeping = matches!(thread.state, State::Sleeping);
-            if is_sleeping && (has_room || activity(thread.id) != Activity::Sleeping) {
+            if is_sleeping && (drained_output || activity(thread.id) != Activity::Sleeping) {
                 thread.state = State::Running;
                 any_woken = true;
             }
@@ -448,7 +450,7 @@ impl Supervisor {
             let Thread { id, process, state: State::Running, .. } = self.threads.all[index] else { continue };
             match activity(id) {
                 Activity::Busy { cpu_ticks: ticks } => cpu_ticks += ticks,
-                // The thread may have filled an output pipe again. Its size must not decide which thread runs next.
+                // The thread may have filled an output pipe again. The pipe's size must not affect which thread runs next.
                 Activity::Sleeping if self.read_output() => return,
                 Activity::Exited => exited.push((id, process)),
                 Activity::Sleeping => match self.listener.receive(PollTimeout::ZERO) {
@@ -471,7 +473,7 @@ impl Supervisor {
         let is_running = |thread: &Thread| matches!(thread.state, State::Running);
         if !self.threads.all.iter().any(is_running) && self.threads.unregistered > 0 {
             self.register_sleeping_threads();
-            // `cpu_ticks` does not cover a thread that this has resumed.
+            // `cpu_ticks` does not cover a thread that `register_sleeping_threads` has resumed.
             if self.threads.all.iter().any(is_running) {
                 return;
             }
@@ -510,7 +512,7 @@ impl Supervisor {
     }
 
     /// Returns whether a thread has been resumed to call `vfork`, and may not have created its child yet. On a busy machine,
-    /// that can take any time. Resumes the thread if the call has failed.
+    /// that can take arbitrarily long. Resumes the thread if the call has failed.
     fn is_vfork_starting(&mut self) -> bool {
         let caller = self.threads.all.iter_mut().find(|thread| matches!(thread.state, State::InVfork));
         let Some(caller) = caller.filter(|_| self.threads.awaits_vfork_child) else { return false };
@@ -574,7 +576,7 @@ impl Supervisor {
         self.final_status = Some(RunStatus::Restless(reason));
     }
 
-    /// Empties the output pipes. Returns whether they had any data.
+    /// Empties the output pipes, and kills the program if it has exceeded the output limit. Returns whether they had any data.
     pub(crate) fn read_output(&mut self) -> bool {
         let before = self.stdout.bytes_read + self.stderr.bytes_read;
         self.stdout.read();

@@ -32,9 +32,10 @@ pub(crate) enum Decision {
     Spin,
     /// Complete the call and send a signal.
     Signal(Signal),
-    /// Wait for the thread, which the supervisor has taken out of the call and resumed.
+    /// Send no response: the supervisor has already interrupted the call with `ptrace` and resumed the thread.
     Restarted,
-    /// Wait for the child of a `vfork` that the supervisor has started.
+    /// Send no response: the supervisor has already started the thread's `vfork`, which suspends it until the
+    /// child execs or exits.
     Suspended,
     /// Let other threads run first.
     Yield,

@@ -18,7 +18,7 @@ pub(crate) struct Thread {
     pub(crate) id: u32,
     /// The kernel's ID of the thread's process.
     pub(crate) process: u32,
-    /// The ID that the thread sees on a host. A main thread's is its process's virtual PID.
+    /// The ID that the thread sees on a host. For a main thread, this is the virtual PID of its process.
     pub(crate) virtual_id: u32,
     pub(crate) state: State,
     /// The number of short sleeps since the thread last blocked in any other way.

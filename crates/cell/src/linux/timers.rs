@@ -43,7 +43,8 @@ struct Timer {
     deadline: Deadline,
     /// The period, or zero for a one-shot timer.
     interval: u64,
-    /// The number of expirations since a timerfd was last read, or at the last signal of another timer.
+    /// For a timerfd, the number of expirations since it was last read. For any other timer, the number that
+    /// its last signal represented.
     expirations: u64,
     action: Action,
 }
@@ -72,7 +73,8 @@ impl Timer {
         (self.interval, self.expirations) = (interval, 0);
     }
 
-    /// Moves the deadline past `now`. Returns the number of expirations.
+    /// Moves the deadline of a periodic timer past `now`, or disarms a one-shot timer. Returns the number of
+    /// expirations.
     fn expire(&mut self, now: Clocks) -> u64 {
         let (time, now) = match &mut self.deadline {
             Deadline::Monotonic(time) if self.interval > 0 => (time, now.monotonic),

@@ -102,7 +102,7 @@ impl Drop for StoppedThread {
     }
 }
 
-/// Returns whether a thread is traced by this one and has stopped.
+/// Returns whether `thread` is traced by the calling thread and has stopped.
 pub(crate) fn is_stopped_by_trace(thread: u32) -> bool {
     ptrace::getsiginfo(Pid::from_raw(thread.cast_signed())).is_ok()
 }

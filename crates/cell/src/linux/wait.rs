@@ -142,7 +142,8 @@ impl Wait {
         POLL_CALLS.contains(&self.call.number)
     }
 
-    /// Returns the response to a call whose deadline has passed.
+    /// Returns the response to a call whose deadline has passed. For `poll` and `select`, also clears the
+    /// results in the program's memory.
     pub(crate) fn time_out(&self) -> Response {
         match self.condition {
             Condition::Futex { .. } => Response::Error(Errno::ETIMEDOUT),

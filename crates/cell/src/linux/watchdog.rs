@@ -9,6 +9,7 @@ use crate::{CPU_LIMIT_SECS, Clocks, STALL_LIMIT_SECS};
 /// The real time between samples of the CPU time. Most busy periods end before the first.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 
+/// The length of a tick, the unit in which `/proc` reports CPU time.
 const TICK_NS: u64 = 10_000_000;
 
 /// Measures the CPU time of a busy period, which lasts until every thread blocks without busy-waiting.
@@ -38,8 +39,8 @@ impl Watchdog {
         *self = Self { limit_secs: self.limit_secs, ..Self::new(now) };
     }
 
-    /// Returns whether the period has exceeded the limit. A program that busy-waits faster than real time is
-    /// allowed to continue.
+    /// Returns whether the period has exceeded the limit. A busy-waiting program may continue for as long as
+    /// virtual time advances at least as fast as the program uses CPU time.
     pub(crate) fn has_expired(&mut self, processes: &[Process], now: Clocks) -> bool {
         let real_time = Instant::now();
         if real_time < self.next_sample {

@@ -1,4 +1,4 @@
-//! The system calls that are intercepted only on a host.
+//! The system calls that a host intercepts, in addition to those that are intercepted for every program.
 
 /// Calls that write to one file or socket.
 pub(crate) const WRITE_CALLS: &[i64] = &[
@@ -92,7 +92,7 @@ pub(crate) const UNSUPPORTED_CALLS: &[(i64, &str)] = &[
     (libc::SYS_ptrace, "ptrace"),
 ];
 
-/// The remaining calls.
+/// The calls that a host intercepts and that belong to none of the groups above.
 pub(super) const OTHER_HOST_CALLS: &[i64] = &[
     libc::SYS_open,
     libc::SYS_openat,

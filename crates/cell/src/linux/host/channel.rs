@@ -1,7 +1,7 @@
 //! The Unix socket pair that stands in for an Internet socket.
 //!
-//! The program holds one end, so the kernel handles `epoll`, `dup` and `fork`, and reports when the last copy is closed. What
-//! the program sends is copied from its memory and never enters the pair.
+//! The program holds one end, so the kernel handles `epoll`, `dup` and `fork`, and reports when the last copy is closed. Data
+//! that the program sends is copied directly from its memory and does not pass through the pair.
 
 use std::io::{self, Read as _, Write as _};
 use std::net::Shutdown;
@@ -24,13 +24,13 @@ impl Channel {
     pub(super) fn new() -> io::Result<(Self, OwnedFd)> {
         let (stream, program_end) = UnixStream::pair()?;
         stream.set_nonblocking(true)?;
-        // The default depends on the real machine.
+        // Set the buffer sizes explicitly, because the defaults depend on the real machine.
         setsockopt(&stream, sockopt::SndBuf, &100_000)?;
         setsockopt(&program_end, sockopt::SndBuf, &1)?;
         Ok((Self { stream, is_blocked: false }, program_end.into()))
     }
 
-    /// Makes as many of `bytes` readable as fit, and returns the number written.
+    /// Writes as many of `bytes` as fit for the program to read, and returns the number written.
     pub(super) fn write(&mut self, bytes: &[u8]) -> usize {
         self.stream.write(bytes).unwrap_or(0)
     }
@@ -52,6 +52,7 @@ impl Channel {
 
     /// Makes the program's end, if it is blocked, report an error when this end is closed.
     pub(super) fn fail_on_close(&mut self) {
+        // `drop` then leaves the filler bytes unread, which the kernel reports to the program as a reset.
         self.is_blocked = false;
     }
 

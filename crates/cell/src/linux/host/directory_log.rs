@@ -64,7 +64,7 @@ impl Drop for Displaced {
 /// A change, with what is needed to undo it.
 pub(super) struct Record {
     pub(super) change: EntryChange,
-    /// The real inodes of the directories and, for a creation or a rename, of the file, which comes last.
+    /// The real inodes of the parent directories, followed by that of the file if it was created or renamed.
     pub(super) inodes: Vec<u64>,
     timestamp: Timestamp,
     displaced: Displaced,
@@ -86,7 +86,8 @@ impl DirectoryLog {
         Self { backups, records: VecDeque::new(), expected: None }
     }
 
-    /// Prepares for a change that the kernel is about to attempt.
+    /// Prepares for a change that the kernel is about to attempt, and backs up the entry that it would displace. Ignores the
+    /// creation of an existing entry, and the removal or renaming of a missing one.
     pub(super) fn expect(&mut self, change: EntryChange, timestamp: Timestamp) {
         let (subject, target) = match &change {
             EntryChange::Create(path) => (path, None),
@@ -126,7 +127,7 @@ impl DirectoryLog {
         self.records.back()
     }
 
-    /// Commits the log up to the last change before `until` that involves a real inode.
+    /// Commits the log up to the last change before `until` that involves `inode`, a real inode number.
     pub(super) fn sync(&mut self, inode: u64, until: Timestamp) {
         let is_needed =
             |record: &Record| record.timestamp.sequence < until.sequence && record.inodes.contains(&inode);
@@ -140,7 +141,7 @@ impl DirectoryLog {
         while self.records.pop_front_if(|record| is_durable(record.timestamp)).is_some() {}
     }
 
-    /// Returns the number of links to a real inode that exist only as backups.
+    /// Returns the number of hard links to `inode`, a real inode number, that the log holds as backups.
     pub(super) fn backups_of(&self, inode: u64) -> u64 {
         let is_backup =
             |record: &&Record| matches!(record.displaced, Displaced::File(_, original) if original == inode);

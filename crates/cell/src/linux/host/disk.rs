@@ -17,20 +17,20 @@ use crate::Clocks;
 /// The age at which Linux writes a change back without a sync, by default.
 const WRITEBACK_AGE_NS: u64 = 30_000_000_000;
 
-/// The time between two searches for changes of that age.
+/// The interval between checks for changes that are old enough to be written back.
 const WRITEBACK_INTERVAL_NS: u64 = 1_000_000_000;
 
-/// The unsynced changes that survive a power loss. The choice is made separately for each file.
+/// Determines which unsynced changes survive a power loss. The surviving changes are chosen separately for each file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum PowerLossMode {
     /// No unsynced change survives.
     LoseAll,
-    /// The changes up to a random point.
+    /// The changes up to a random point survive.
     Prefix,
-    /// The changes up to a random point, and some sectors of the next write.
+    /// The changes up to a random point survive, as do the first sectors of the next write.
     Torn,
-    /// The changes up to a random point, except for those to a random subset of the existing pages.
+    /// The changes up to a random point survive, except for writes to a random subset of the file's existing pages.
     AnyPages,
 }
 
@@ -45,7 +45,7 @@ impl PowerLossMode {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct DiskFaults {
-    /// Whether creating or extending a file fails with `ENOSPC`.
+    /// Whether creating a file, or writing or allocating past the end of one, fails with `ENOSPC`.
     pub is_full: bool,
     /// Whether syncs fail with `EIO`.
     pub fails_syncs: bool,
@@ -126,7 +126,7 @@ impl Disk {
         self.inodes.remove(&real);
     }
 
-    /// Returns the number of a file's links that programs can see.
+    /// Returns the link count that programs see for a file, which excludes the directory log's backups.
     pub(super) fn link_count(&self, stat: &libc::stat) -> u64 {
         stat.st_nlink.saturating_sub(self.log.backups_of(stat.st_ino))
     }
@@ -151,6 +151,8 @@ impl Disk {
         }
     }
 
+    /// Returns the unsynced changes of a file, and starts to track the file if necessary. Returns `None` if the disk is
+    /// write-through or the file cannot be opened.
     fn track(&mut self, path: &Path, stat: &libc::stat) -> Option<&mut UnsyncedFile> {
         if self.is_write_through {
             return None;
@@ -202,7 +204,7 @@ impl Disk {
         self.next_timestamp()
     }
 
-    /// Makes the changes that preceded the start of a sync durable.
+    /// Completes a sync by making the changes that preceded its start durable, unless the disk ignores syncs.
     pub(super) fn finish_sync(&mut self, inode: Option<u64>, start: Timestamp) {
         let is_durable = |timestamp: Timestamp| timestamp.sequence < start.sequence;
         match inode {

@@ -28,14 +28,14 @@ pub(crate) struct Guest {
     lifeline: Option<PipeWriter>,
     /// Whether the program has written to standard output or standard error since they were last read.
     pub(crate) has_output: bool,
-    /// The real inode and the start of each thread's pending sync.
+    /// Each thread's pending sync: the real inode, or `None` for all files, and the timestamp at which the sync started.
     pub(super) syncs: BTreeMap<u32, (Option<u64>, Timestamp)>,
     /// The arguments of each thread's unfinished write to a pipe, and the number of bytes written.
     pub(super) partial_writes: BTreeMap<u32, (Vec<u64>, usize)>,
     /// The recent directory listings, by number.
     pub(super) listings: BTreeMap<u64, Listing>,
     pub(super) last_listing: u64,
-    /// Each process group that a process has joined, and the group that it came from.
+    /// The new and the old group for each time that a process has changed its process group.
     pub(super) group_origins: Vec<(u32, u32)>,
     pub(super) zombies: Vec<Zombie>,
     pub(super) vforks: Vec<PendingVfork>,

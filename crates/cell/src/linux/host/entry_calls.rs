@@ -17,7 +17,7 @@ impl HostState {
         let Syscall { thread, number, args: [a, b, c, d, flags, _], .. } = *call;
         let locate = |base, address| self.locate_argument(thread, base, address, LastLink::Keep);
         // A link or a rename also has a source.
-        let (source, Location { path, is_inside }) = match number {
+        let (source, Location { path, is_on_disk }) = match number {
             libc::SYS_link | libc::SYS_rename => (Some(locate(CWD, a)?), locate(CWD, b)?),
             libc::SYS_linkat | libc::SYS_renameat | libc::SYS_renameat2 => {
                 (Some(locate(a, b)?), locate(c, d)?)
@@ -44,8 +44,8 @@ impl HostState {
         }
         match source {
             // The disk is a file system of its own, so that a power loss cannot affect files outside it.
-            Some(source) if source.is_inside != is_inside => return Ok(fail(Errno::EXDEV)),
-            _ if !is_inside => self.record_outside_access(&path, is_rename || exists == is_removal),
+            Some(source) if source.is_on_disk != is_on_disk => return Ok(fail(Errno::EXDEV)),
+            _ if !is_on_disk => self.record_outside_access(&path, is_rename || exists == is_removal),
             Some(_) if number == libc::SYS_renameat2 && flags as u32 & !libc::RENAME_NOREPLACE != 0 => {
                 return Ok(fail(
                     self.unsupported("`renameat2` flags other than `RENAME_NOREPLACE`", Errno::EINVAL),
@@ -79,7 +79,7 @@ impl HostState {
         fail(error)
     }
 
-    /// Returns the private file that stands in for one in `/dev/shm`.
+    /// Returns the private file that stands in for `path`, or `None` if `path` is not directly in `/dev/shm`.
     pub(super) fn shared_memory_path(&self, path: &Path) -> Option<PathBuf> {
         (path.parent()? == Path::new("/dev/shm")).then_some(self.shared_memory.join(path.file_name()?))
     }

@@ -1,4 +1,6 @@
-//! Handles the calls that open, change or sync files. The kernel executes them after the disk has recorded their effect.
+//! Handles the calls that open, change or sync files, and those that write to pipes and sockets.
+//!
+//! The simulated disk records each change to a file before the kernel makes it. Syncs of the disk never reach the kernel.
 
 use std::os::fd::{AsFd as _, OwnedFd};
 use std::path::Path;
@@ -38,8 +40,8 @@ impl Supervisor {
         let flags = OFlag::from_bits_retain(flags);
         let keeps_link = flags.contains(OFlag::O_NOFOLLOW) || flags.contains(OFlag::O_CREAT | OFlag::O_EXCL);
         let last = if keeps_link { LastLink::Keep } else { LastLink::Follow };
-        let Location { path, is_inside } = host.locate_argument(thread, base, path, last)?;
-        if is_inside {
+        let Location { path, is_on_disk } = host.locate_argument(thread, base, path, last)?;
+        if is_on_disk {
             match lstat(&path) {
                 _ if flags.contains(OFlag::O_TMPFILE) => return Ok(fail(Errno::EOPNOTSUPP)),
                 Err(_) if flags.contains(OFlag::O_CREAT) => return Ok(host.create(path)),
@@ -136,13 +138,13 @@ impl Supervisor {
         }
     }
 
-    /// Handles a write to a pipe or a Unix socket. The writer must not block in the kernel, which would wake it while the
-    /// reader is still running.
+    /// Handles a write to a pipe or a Unix socket. The writer must not block in the kernel, because the kernel would wake it
+    /// while the reader is still running.
     fn write_stream(&mut self, call: &Syscall, file: OwnedFd, is_pipe: bool) -> Result<Decision, Errno> {
         if is_nonblocking(&file) {
             return Ok(CONTINUE);
         } else if !is_ready(&file, PollFlags::POLLOUT) {
-            return self.wait_for_socket(call, file, PollFlags::POLLOUT);
+            return self.wait_until_ready(call, file, PollFlags::POLLOUT);
         }
         let parts = buffers::locate(call)?;
         let length = buffers::capacity(&parts);
@@ -166,16 +168,16 @@ impl Supervisor {
             return Ok(succeed(length.cast_signed()));
         }
         self.guest.partial_writes.insert(call.thread, (call.args[..3].to_vec(), done));
-        self.wait_for_socket(call, file, PollFlags::POLLOUT)
+        self.wait_until_ready(call, file, PollFlags::POLLOUT)
     }
 
     /// Handles `truncate`, `ftruncate` and `fallocate`.
     pub(super) fn resize(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
         let Syscall { thread, number, args, .. } = *call;
         let file = if number == libc::SYS_truncate {
-            let Location { path, is_inside } =
+            let Location { path, is_on_disk } =
                 host.locate_argument(thread, CWD, args[0], LastLink::Follow)?;
-            if !is_inside {
+            if !is_on_disk {
                 host.record_outside_access(&path, true);
                 return Ok(CONTINUE);
             }

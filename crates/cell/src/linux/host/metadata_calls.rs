@@ -19,8 +19,8 @@ use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
 
 const BLOCK_BYTES: u64 = 4_096;
 
-/// The number of recent listings that are kept, and the maximum number of entries in each. A directory position encodes both,
-/// and stays below 2^31 so that every file system accepts it.
+/// The number of recent listings that are kept, and the maximum number of entries in each. A directory position encodes the
+/// number of a listing and an index into it. These limits keep it below 2^31, so that every file system accepts it.
 const MAX_LISTINGS: u64 = 2_047;
 const MAX_ENTRIES: u64 = 1 << 20;
 
@@ -49,7 +49,7 @@ impl Supervisor {
             if path == Path::new("/proc/self") {
                 // Report this link as a directory, to be consistent with `read_link`.
                 stat(host.disk.root())?
-            } else if location.is_inside {
+            } else if location.is_on_disk {
                 lstat(&location.path)?
             } else if let Some(private) = host.shared_memory_path(&location.path) {
                 lstat(&private)?
@@ -83,7 +83,8 @@ impl Supervisor {
 
     /// Handles `getdents64`. Entries are sorted by name.
     ///
-    /// A reader sees the directory as it was at its first call. The file's position identifies that listing and an index in it.
+    /// A reader sees a snapshot of the directory, taken at the reader's first call. The file offset identifies the snapshot
+    /// and an index into it.
     pub(super) fn list_directory(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
         let directory = self.duplicate_fd(call.thread, call.args[0])?;
         if !host.is_on_disk(&directory) {
@@ -150,8 +151,9 @@ impl HostState {
     }
 }
 
+/// Returns the entries of a directory, including `.` and `..`, sorted by name.
 fn list(directory: &Path, inode: u64) -> std::io::Result<Listing> {
-    let code = |kind: FileType| match () {
+    let dirent_type = |kind: FileType| match () {
         () if kind.is_dir() => libc::DT_DIR,
         () if kind.is_file() => libc::DT_REG,
         () if kind.is_symlink() => libc::DT_LNK,
@@ -160,7 +162,7 @@ fn list(directory: &Path, inode: u64) -> std::io::Result<Listing> {
     let mut entries = vec![(b".".to_vec(), libc::DT_DIR, inode), (b"..".to_vec(), libc::DT_DIR, inode)];
     for entry in fs::read_dir(directory)? {
         let entry = entry?;
-        entries.push((entry.file_name().into_vec(), code(entry.file_type()?), entry.ino()));
+        entries.push((entry.file_name().into_vec(), dirent_type(entry.file_type()?), entry.ino()));
     }
     entries.sort();
     Ok(entries)

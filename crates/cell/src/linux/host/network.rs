@@ -25,7 +25,7 @@ const MAX_QUEUED_DATAGRAMS: usize = 200;
 
 const MAX_SEGMENT_BYTES: usize = 1 << 16;
 
-/// One write in this many is split in two, because TCP does not preserve the boundaries of writes.
+/// On average, one write in this many is split in two, because TCP does not preserve the boundaries of writes.
 const SPLIT_ODDS: u32 = 32;
 
 /// A TCP segment or a UDP datagram.
@@ -45,8 +45,8 @@ impl Packet {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 enum Body {
-    /// A segment, and the key of the end that receives it. The keys of a connection's ends are random and differ in their
-    /// lowest bit, so that a host that has rebooted recognizes none of its old connections.
+    /// A segment, and the key of the end that receives it. Keys are random, so that a host that has rebooted recognizes none
+    /// of its old connections. The keys of a connection's two ends differ only in their lowest bit.
     Tcp(u64, Segment),
     Udp(Bytes),
 }
@@ -107,7 +107,7 @@ impl Network {
         Ok((id, program_end))
     }
 
-    /// Returns the socket whose program end has this inode.
+    /// Finds a socket by the inode of the program's end of its channel.
     pub(super) fn find(&self, inode: u64) -> Option<SocketId> {
         self.by_inode.get(&inode).copied()
     }
@@ -151,7 +151,8 @@ impl Network {
         Ok(())
     }
 
-    /// Fails if another socket has the address, unless the options of both allow sharing it.
+    /// Fails with `EADDRINUSE` if another socket of the same protocol is bound to `address`, unless that socket is a TCP
+    /// connection or the options of both sockets allow sharing.
     pub(super) fn check_port(&self, id: SocketId, address: SocketAddrV4) -> Result<(), Errno> {
         let socket = &self.sockets[id];
         let conflicts = |other: &Socket| {
@@ -175,7 +176,7 @@ impl Network {
         if local.port() == 0 { self.bind(id, local) } else { Ok(()) }
     }
 
-    /// Returns the source and destination of a socket's packets to `destination`.
+    /// Returns the source and destination addresses for a socket's packets to `destination`. Binds the socket if necessary.
     fn route(&mut self, id: SocketId, mut destination: SocketAddrV4) -> Result<[SocketAddrV4; 2], Errno> {
         if destination.ip().is_unspecified() {
             destination.set_ip(Ipv4Addr::LOCALHOST);
@@ -268,7 +269,7 @@ impl Network {
         }
     }
 
-    /// Accepts a connection request. Returns `None` if nothing listens on the port.
+    /// Accepts a connection request. Returns `None` if nothing listens on the port or a socket cannot be created.
     fn accept(&mut self, key: u64, remote: SocketAddrV4, local: SocketAddrV4) -> Option<()> {
         let listener = &self.sockets[self.receiver(local, false)?];
         let (options, owner) = (listener.options.clone(), listener.owner);
@@ -297,7 +298,7 @@ impl Network {
         self.flush(id);
     }
 
-    /// Applies the changes of a connection to its channel, and transmits its segments.
+    /// Updates a socket's channel to reflect the state of its connection, and transmits the connection's queued segments.
     pub(super) fn flush(&mut self, id: SocketId) {
         let socket = &mut self.sockets[id];
         self.has_events |= socket.update_channel();

@@ -30,8 +30,8 @@ pub(super) enum LastLink {
 /// A real, absolute path.
 pub(super) struct Location {
     pub(super) path: PathBuf,
-    /// Whether it is on the host's disk.
-    pub(super) is_inside: bool,
+    /// Whether the path is on the host's disk.
+    pub(super) is_on_disk: bool,
 }
 
 pub(super) fn read_path(thread: u32, address: u64) -> Result<PathBuf, Errno> {
@@ -44,7 +44,7 @@ pub(super) fn proc_fd_path(file: &OwnedFd) -> PathBuf {
 }
 
 impl HostState {
-    /// Resolves a path of a thread, which may be relative to the file descriptor `base`.
+    /// Resolves a path that `thread` has passed to a call. A relative path starts at the file descriptor `base`.
     pub(super) fn locate(&self, thread: u32, base: u64, path: &Path, last: LastLink) -> Location {
         let start = match base as i32 {
             _ if path.is_absolute() => PathBuf::new(),
@@ -52,7 +52,7 @@ impl HostState {
             fd => fs::read_link(format!("/proc/{thread}/fd/{fd}")).unwrap_or_default(),
         };
         let path = self.resolve(start, path, last, &mut { MAX_LINKS });
-        Location { is_inside: path.starts_with(self.disk.root()), path }
+        Location { is_on_disk: path.starts_with(self.disk.root()), path }
     }
 
     /// Appends `path` to `real`, following at most `links_left` symbolic links on the host's disk.

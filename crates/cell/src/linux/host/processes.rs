@@ -1,7 +1,7 @@
 //! Handles the calls that create, wait for and signal the processes of a host.
 //!
-//! Servers store and compare process IDs, so a parent must see the same virtual ID as its child. The kernel returns real IDs,
-//! which the supervisor replaces by tracing the call.
+//! Servers store and compare process IDs, so `fork` must return the same virtual ID that the child gets from `getpid`. The
+//! kernel returns real IDs, which the supervisor replaces by tracing the call.
 
 use std::io::{self, PipeWriter, Write as _};
 use std::os::fd::AsFd as _;
@@ -151,8 +151,8 @@ impl Supervisor {
 
     /// Handles `kill`. It never reaches a process outside the host.
     ///
-    /// A signal to another process is delivered once no thread is runnable. If it ended the receiver earlier, `SIGCHLD` could
-    /// make a pending call of the receiver's parent fail.
+    /// A signal to another process is delivered once no thread is runnable. If the signal killed the receiver any earlier,
+    /// the resulting `SIGCHLD` could interrupt a pending call of the receiver's parent.
     pub(super) fn kill_guest(&mut self, call: &Syscall) -> Result<Decision, Errno> {
         let (target, number) = (call.args[0] as i32, u64::from(call.args[1] as u32));
         let &mut Process { id: sender, group: own_group, virtual_pid, .. } =
@@ -189,7 +189,8 @@ impl Supervisor {
         Ok(if is_found { succeed(0) } else { fail(Errno::ESRCH) })
     }
 
-    /// Delivers one signal that [`kill_guest`](Self::kill_guest) has queued. Returns whether there was one.
+    /// Delivers one signal that [`kill_guest`](Self::kill_guest) has queued for a process that is not stopped. Returns
+    /// whether there was one.
     pub(crate) fn deliver_queued_signal(&mut self) -> bool {
         let position = self.guest.signals.iter().position(|signal| !self.threads.is_stopped(signal.process));
         let Some(signal) = position.and_then(|index| self.guest.signals.remove(index)) else { return false };

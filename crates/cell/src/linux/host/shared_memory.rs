@@ -15,7 +15,7 @@ use crate::linux::syscalls::{Decision, succeed};
 use crate::linux::threads::Process;
 use crate::linux::trace::StoppedThread;
 
-/// A segment. It disappears with the program, so a restarted server finds none of its predecessor's.
+/// A shared memory segment. It disappears with the program, so a restarted server finds no segments from before the restart.
 pub(super) struct Segment {
     id: u64,
     key: i32,
@@ -49,7 +49,7 @@ impl Supervisor {
                             .any(|mapping| mapping.inode == inode && mapping.path.starts_with("/memfd:"))
                     };
                     let attachments = self.threads.processes.iter().filter(is_attached).count() as u64;
-                    // After the permissions come the size, three times, two process IDs and the number of attachments.
+                    // A `shmid_ds` holds the permissions, the size, three timestamps, two PIDs and the number of attachments.
                     memory::write_words(
                         thread,
                         args[2],
@@ -84,7 +84,7 @@ impl Supervisor {
                 let file =
                     File::from(memfd_create("segment", MemfdFlags::CLOEXEC).map_err(|_| Errno::ENOMEM)?);
                 file.set_len(size).map_err(|_| Errno::EINVAL)?;
-                // PostgreSQL looks for the ID that its predecessor has saved, so IDs must differ between starts.
+                // PostgreSQL looks for the ID that it saved before a restart, so IDs must differ between starts.
                 let id = segments.last().map_or(self.next_pid.into(), |last| last.id + 1);
                 segments.push(Segment { id, key, size, file });
                 Ok(id)

@@ -13,7 +13,8 @@ use super::tcp::{Connection, Timeouts};
 
 /// The role of a socket, and the state that belongs to that role.
 ///
-/// The channel of a listener or a UDP socket holds a byte, a *token*, for each queued connection or datagram that fits.
+/// To make a listener or a UDP socket readable, one byte, called a *token*, is written to its channel for each queued
+/// connection or datagram, unless the channel is full.
 pub(super) enum SocketState {
     Unconnected,
     /// The connections that wait to be accepted.
@@ -34,7 +35,7 @@ pub(super) struct Socket {
     pub(super) channel: Option<Channel>,
     /// The program's end of the channel, until `accept` returns it.
     pub(super) unaccepted_end: Option<OwnedFd>,
-    /// The values that the program has set, by level and name.
+    /// The socket options that the program has set, by level and name.
     pub(super) options: BTreeMap<(i32, i32), Vec<u8>>,
     /// The error that the next call reports.
     pub(super) error: Option<Errno>,

@@ -48,6 +48,7 @@ impl Supervisor {
         self.return_socket(call, &program_end, kind)
     }
 
+    /// Installs a socket in the calling process, with the given `SOCK_*` flags, and makes the call return its file descriptor.
     fn return_socket(&self, call: &Syscall, program_end: &OwnedFd, flags: i32) -> Result<Decision, Errno> {
         if flags & libc::SOCK_NONBLOCK != 0 {
             fcntl(program_end, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
@@ -129,7 +130,7 @@ impl Supervisor {
             }
             SocketState::Stream { .. } | SocketState::Listening(_) => return Err(Errno::EISCONN),
         };
-        self.wait_for_socket(call, file, PollFlags::POLLOUT).map_err(|_| in_progress)
+        self.wait_until_ready(call, file, PollFlags::POLLOUT).map_err(|_| in_progress)
     }
 
     fn accept(
@@ -148,7 +149,7 @@ impl Supervisor {
             return if token == Ok(0) {
                 Err(Errno::EINVAL)
             } else {
-                self.wait_for_socket(call, file, PollFlags::POLLIN)
+                self.wait_until_ready(call, file, PollFlags::POLLIN)
             };
         };
         if !backlog.is_empty() && !is_ready(&file, PollFlags::POLLIN) {
@@ -164,7 +165,7 @@ impl Supervisor {
 
     /// Blocks until a socket or pipe is ready and then handles the call again. Fails with `EAGAIN` if the call must not
     /// block.
-    pub(super) fn wait_for_socket(
+    pub(super) fn wait_until_ready(
         &self,
         call: &Syscall,
         file: OwnedFd,
@@ -207,7 +208,7 @@ impl Supervisor {
         let room = connection.room();
         if room == 0 {
             socket.block(&file);
-            return self.wait_for_socket(call, file, PollFlags::POLLOUT);
+            return self.wait_until_ready(call, file, PollFlags::POLLOUT);
         }
         // A blocking call sends everything, even if that exceeds the window.
         let is_partial =
@@ -220,7 +221,7 @@ impl Supervisor {
         Ok(succeed(bytes.len() as i64))
     }
 
-    /// Handles a read from a simulated socket. The kernel delivers the data of a connection.
+    /// Handles a read from a simulated socket. TCP data is already in the channel, so the kernel performs that read.
     pub(super) fn receive(
         &mut self,
         host: &mut HostState,
@@ -243,7 +244,7 @@ impl Supervisor {
             return if take_token(&file) == Ok(0) {
                 Ok(succeed(0))
             } else {
-                self.wait_for_socket(call, file, PollFlags::POLLIN)
+                self.wait_until_ready(call, file, PollFlags::POLLIN)
             };
         };
         if message_flags(call) & libc::MSG_PEEK == 0 {
@@ -315,7 +316,7 @@ fn read_address(thread: u32, address: u64) -> Result<SocketAddrV4, Errno> {
     Ok(SocketAddrV4::new(Ipv4Addr::new(a, b, c, d), u16::from_be_bytes([high, low])))
 }
 
-/// Writes a `sockaddr_in` and its length.
+/// Writes `value` as a `sockaddr_in` to `address`, and its size to the `socklen_t` that `length` points to.
 fn write_address(thread: u32, address: u64, length: u64, value: SocketAddrV4) -> Result<(), Errno> {
     let bytes = [&[libc::AF_INET as u8, 0][..], &value.port().to_be_bytes(), &value.ip().octets(), &[0; 8]];
     memory::write_sized(thread, address, length, &bytes.concat())

@@ -102,7 +102,7 @@ impl Supervisor {
 }
 
 impl HostState {
-    /// Returns the contents of a file in `/etc`, or `None` if the real one is used.
+    /// Returns the simulated contents of a file in `/etc`, or `None` if the real one is used.
     fn configuration_file(&self, path: &str) -> Option<String> {
         Some(match path {
             "/etc/hosts" => {

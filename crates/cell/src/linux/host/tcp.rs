@@ -103,7 +103,7 @@ pub(super) struct Connection {
     peer_consumed: u64,
     rto: u64,
     retransmit_at: u64,
-    /// The time since which the peer has acknowledged nothing although a segment is outstanding.
+    /// The time at which the wait for an acknowledgement began. Each acknowledgement of a new segment restarts the wait.
     waiting_since: u64,
     last_received_at: u64,
 }
@@ -144,7 +144,8 @@ impl Connection {
         }
     }
 
-    /// Handles the program closing the socket. Like Linux, this resets the connection on request or if data is left unread.
+    /// Handles the program closing the socket. Like Linux, this resets the connection if `aborts` is set, data is left unread
+    /// or the handshake is incomplete.
     pub(super) fn close(&mut self, aborts: bool, now: u64) {
         self.is_closed = true;
         if aborts || !self.inbox.is_empty() || !self.is_established() {
@@ -321,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unanswered_syn_is_repeated_as_linux_does() {
+    fn an_unanswered_syn_is_retransmitted_with_linux_backoff() {
         let mut client = Connection::new(0, Timeouts::default());
         assert_eq!(time_out(&mut client), [1, 3, 7, 15, 31, 63, 127].map(|seconds| seconds * SECOND));
         assert_eq!(client.failure, Some(Errno::ETIMEDOUT));

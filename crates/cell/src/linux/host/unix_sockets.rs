@@ -1,7 +1,7 @@
 //! Confines named Unix sockets to their host.
 //!
-//! The kernel handles a socket in the host's directory. Any other name is replaced with an abstract one that is private to
-//! the host, so that hosts neither collide nor reach the real machine's services.
+//! A socket whose path is on the host's disk is left to the kernel. Any other name is replaced with an abstract one that is
+//! private to the host, so that hosts neither collide nor reach the real machine's services.
 
 use std::ffi::OsStr;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -36,7 +36,7 @@ impl Supervisor {
                         return Ok(CONTINUE);
                     }
                     let location = host.locate(thread, CWD, &read_path(thread, args[1] + 2)?, LastLink::Keep);
-                    return Ok(if location.is_inside { host.create(location.path) } else { CONTINUE });
+                    return Ok(if location.is_on_disk { host.create(location.path) } else { CONTINUE });
                 };
                 if number == libc::SYS_bind {
                     bind(file.as_raw_fd(), &name)?;
@@ -59,7 +59,7 @@ impl Supervisor {
     }
 }
 
-/// Returns the name that replaces the `sockaddr_un` at `address`, or `None` if that is in the host's directory.
+/// Returns the name that replaces the `sockaddr_un` at `address`, or `None` if it names a path on the host's disk.
 pub(super) fn private_name(
     host: &HostState,
     thread: u32,
@@ -71,7 +71,7 @@ pub(super) fn private_name(
     let mut name = bytes.get(2..).ok_or(Errno::EINVAL)?;
     if name.first().is_some_and(|first| *first != 0) {
         name = name.split(|byte| *byte == 0).next().unwrap_or_default();
-        if host.locate(thread, CWD, Path::new(OsStr::from_bytes(name)), LastLink::Follow).is_inside {
+        if host.locate(thread, CWD, Path::new(OsStr::from_bytes(name)), LastLink::Follow).is_on_disk {
             return Ok(None);
         }
     }

@@ -26,7 +26,7 @@ struct Change {
     offset: u64,
     /// The number of bytes written, or `None` if the file was resized to `offset`.
     length: Option<u64>,
-    /// The earlier contents from `offset` on, as far as they were affected.
+    /// The bytes that the change overwrote or truncated, starting at `offset`.
     old_bytes: Vec<u8>,
     old_size: u64,
 }
@@ -43,9 +43,10 @@ impl Change {
 pub(super) struct UnsyncedFile {
     file: File,
     changes: VecDeque<Change>,
-    /// If the file has a shared writable mapping, its contents and the time at the last check for writes through it.
+    /// The file's contents when it was last checked for writes through a mapping, and the time of that check. `None` unless
+    /// the file has had a shared writable mapping.
     snapshot: Option<(Vec<u8>, u64)>,
-    /// The ranges that system calls have changed since then.
+    /// The ranges that system calls have changed since the snapshot was taken.
     written: Vec<Range<u64>>,
 }
 
@@ -54,7 +55,7 @@ impl UnsyncedFile {
         Self { file, changes: VecDeque::new(), snapshot: None, written: Vec::new() }
     }
 
-    /// Returns whether the file has no unsynced changes and no mapping, so that it no longer needs tracking.
+    /// Returns whether the file has no unsynced changes and has not been mapped, so that it does not need tracking.
     pub(super) fn is_clean(&self) -> bool {
         self.changes.is_empty() && self.snapshot.is_none()
     }
