@@ -5,8 +5,8 @@
 //! ```
 //!
 //! A search runs on one thread, takes the modes of the bug's strategy in turn, and ends at the first seed that fails with the
-//! bug and passes without it. It includes creating the scenarios. The table shows the median of three searches with disjoint
-//! seeds, which were not used to choose the generator's weights. A `NAME` selects the bugs whose ID contains it, including those
+//! bug and passes without it. It includes creating the scenarios. The table shows the median of three searches. Every search has
+//! its own seeds, which were not used to choose the generator's weights. A `NAME` selects the bugs whose ID contains it, including those
 //! that are exempt.
 
 // The library may not use clocks or the environment, but a benchmark needs them.
@@ -24,7 +24,7 @@ use anachron_experiment::mutants::{Mutant, expose};
 
 use common::cpu_seconds;
 
-/// The first seed of each search.
+/// The first seed of each search, before an offset for the bug is added.
 const FIRST_SEEDS: [u64; 3] = [1 << 48, 2 << 48, 3 << 48];
 
 /// The CPU seconds after which a search gives up, unless `--limit` is given. Such a search counts as this long.
@@ -44,11 +44,12 @@ fn search(mutant: &Mutant, generator: Generator, first_seed: u64, limit: f64) ->
     elapsed().min(limit)
 }
 
-fn median_time(mutant: &Mutant, generator: Generator, limit: f64) -> f64 {
-    let [first, second] = [0, 1].map(|index| search(mutant, generator, FIRST_SEEDS[index], limit));
+fn median_time(mutant: &Mutant, generator: Generator, offset: u64, limit: f64) -> f64 {
+    let search = |index: usize, limit| search(mutant, generator, FIRST_SEEDS[index] + offset, limit);
+    let [first, second] = [0, 1].map(|index| search(index, limit));
     let (low, high) = (first.min(second), first.max(second));
     // The median is between the first two, so the third search can stop early.
-    if low >= limit { low } else { search(mutant, generator, FIRST_SEEDS[2], high).max(low) }
+    if low >= limit { low } else { search(2, high).max(low) }
 }
 
 fn cell(seconds: f64, limit: f64) -> String {
@@ -76,9 +77,11 @@ fn main() {
     };
     println!("| Bug | Swarm (CPU s) | Classic (CPU s) |\n|---|---:|---:|");
     let mut times = Vec::new();
-    for mutant in Mutant::all().into_iter().filter(is_selected) {
-        let [swarm, classic] =
-            [Generator::Swarm, Generator::Classic].map(|generator| median_time(&mutant, generator, limit));
+    // If all bugs had the same seeds, one lucky seed would affect most rows.
+    let offsets = (0_u64..).map(|index| index << 32);
+    for (offset, mutant) in offsets.zip(Mutant::all()).filter(|(_, mutant)| is_selected(mutant)) {
+        let [swarm, classic] = [Generator::Swarm, Generator::Classic]
+            .map(|generator| median_time(&mutant, generator, offset, limit));
         println!("| {} | {} | {} |", mutant.id(), cell(swarm, limit), cell(classic, limit));
         times.push([swarm, classic]);
     }

@@ -11,6 +11,7 @@
 mod behavior;
 mod check;
 mod coverage;
+mod focus;
 mod generator;
 mod recovery;
 mod runner;

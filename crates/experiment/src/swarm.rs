@@ -81,6 +81,8 @@ pub struct Swarm {
     pub has_leader: bool,
     /// The types of message that [`Kind::SlowMessages`] chooses from. The default is none.
     pub message_types: Vec<String>,
+    /// Whether the patterns are always scheduled in rounds.
+    pub(crate) uses_rounds: bool,
     nodes: u16,
 }
 
@@ -99,6 +101,7 @@ impl Swarm {
             max_drift_ppm: 500_000,
             has_leader: false,
             message_types: Vec::new(),
+            uses_rounds: false,
             nodes,
         }
     }
@@ -116,7 +119,9 @@ impl Swarm {
         let patterns: Vec<Pattern> =
             (0..count).map(|_| Pattern::sample(self, &kinds, pace, &mut rng)).collect();
         let mut schedule = Schedule::new(self, scenario, rng);
-        match schedule.rng.choose(&[(Style::Independent, 27), (Style::Episodes, 42), (Style::Rounds, 30)]) {
+        let style =
+            schedule.rng.choose(&[(Style::Independent, 27), (Style::Episodes, 42), (Style::Rounds, 30)]);
+        match if self.uses_rounds { Style::Rounds } else { style } {
             Style::Independent => schedule.add_independent(&patterns),
             Style::Rounds if kinds.contains(&Kind::Partition) => schedule.add_rounds(&patterns, &kinds),
             Style::Episodes | Style::Rounds => schedule.add_episodes(&patterns),

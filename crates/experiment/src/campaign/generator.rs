@@ -3,11 +3,14 @@
 use std::sync::OnceLock;
 
 use anachron_scenario::{Expectation, ExpectedVerdict, Model, Scenario, Variant};
-use anachron_sim::{Distribution, NodeChoice, OperationKind, OperatorAction, Workload};
-use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
+use anachron_sim::{
+    Distribution, Fault, NodeChoice, OperationKind, OperatorAction, ScheduledFault, Workload,
+};
+use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
 use super::CampaignScenario;
 use super::behavior::{Behavior, message_types};
+use super::focus::Focus;
 use crate::strategy::Mode;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
@@ -89,18 +92,24 @@ pub(super) struct SwarmScenarios<'a> {
 impl SwarmScenarios<'_> {
     /// Returns the scenario of a seed.
     pub(super) fn generate(&self, seed: u64) -> (Scenario, Conditions) {
-        let mut rng = Rng::unscaled(seed, Stream::Scenario);
+        let mode_seed = self.mode_seed(seed);
+        let mut rng = Rng::unscaled(mode_seed, Stream::Scenario);
         let profile = rng.choose(&[
-            (Profile::Short, 40),
-            (Profile::ShortHealed, 31),
-            (Profile::Long, 13),
-            (Profile::Classic, 16),
+            (Profile::Short, 41),
+            (Profile::ShortHealed, 43),
+            (Profile::Long, 8),
+            (Profile::Classic, 8),
         ]);
         // A majority agrees only after a complete write, which only the probes of a long run guarantee.
         let can_heal_early = self.mode.convergence() != Convergence::MajorityAgrees;
         let profile =
             if profile == Profile::ShortHealed && !can_heal_early { Profile::Short } else { profile };
         let is_short = matches!(profile, Profile::Short | Profile::ShortHealed);
+        let focus = if is_short {
+            rng.choose(&[(Focus::None, 55), (Focus::Burst, 12), (Focus::Elections, 33)])
+        } else {
+            Focus::None
+        };
         // The templates are clusters of five, three and four nodes, and one with learners.
         let index = if is_short {
             rng.choose(&[(0, 12), (1, 70), (2, 12), (3, 5)])
@@ -124,14 +133,15 @@ impl SwarmScenarios<'_> {
         let window = if profile == Profile::Long {
             plan.from..plan.until
         } else {
-            self.shorten(&mut scenario, profile == Profile::ShortHealed, &mut rng)
+            self.shorten(&mut scenario, profile == Profile::ShortHealed, focus, &mut rng)
         };
         let mut swarm = Swarm::new(&scenario, window);
         swarm.max_crashed = plan.max_nodes_crashed;
         let behavior = self.cache.behavior.get_or_init(|| Behavior::observe(self.prepare_without_bugs));
         swarm.has_leader = behavior.has_leader;
         swarm.kinds.retain(|kind| !behavior.ignored.contains(kind));
-        if rng.percent(40) {
+        focus.apply(&mut swarm, &mut rng);
+        if focus == Focus::None && rng.percent(20) {
             swarm.message_types.clone_from(
                 self.cache.message_types.get_or_init(|| message_types(self.prepare_without_bugs)),
             );
@@ -163,13 +173,16 @@ impl SwarmScenarios<'_> {
                 |kind| matches!(kind, Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze);
             swarm.kinds.retain(|&kind| !kind.is_crash() && !affects_clocks(kind));
         }
-        swarm.vary_environment(&mut scenario, seed);
+        swarm.vary_environment(&mut scenario, mode_seed);
         if meets_timing_assumptions {
             // A write must reach the resource within the margin that a worker leaves for clock drift.
             scenario.cluster.network.between_nodes.latency =
                 Distribution::Constant(VirtualDuration::micros(200));
+            delay_responses_to_workers(&mut scenario, &swarm, &mut rng);
+            // Under many faults, the workers rarely acquire the lock.
+            swarm.max_patterns = rng.choose(&[(0, 35), (2, 30), (usize::MAX, 35)]);
         }
-        swarm.add_faults(&mut scenario, seed);
+        swarm.add_faults(&mut scenario, mode_seed);
         if scenario.afterwards.heal && !has_learners {
             restore_membership(&mut scenario, swarm.window.end);
         }
@@ -179,6 +192,14 @@ impl SwarmScenarios<'_> {
         (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) })
     }
 
+    /// Returns the seed from which the mode's scenario is sampled.
+    ///
+    /// A campaign runs the same seeds in every mode. The modes of a strategy share most of their code, so they would repeat each
+    /// other's tests if they had the same faults.
+    fn mode_seed(&self, seed: u64) -> u64 {
+        self.mode.name.bytes().fold(seed, |hash, byte| hash.rotate_left(5) ^ u64::from(byte))
+    }
+
     /// Returns the number of replicas or lock servers.
     fn servers(&self, scenario: &Scenario) -> u16 {
         let others = self.mode.cluster.names(0).len();
@@ -186,8 +207,14 @@ impl SwarmScenarios<'_> {
     }
 
     /// Turns a classic scenario into a short one with random clients, and returns the window for its faults.
-    fn shorten(&self, scenario: &mut Scenario, heals: bool, rng: &mut Rng) -> std::ops::Range<VirtualTime> {
-        scenario.duration = rng.choose_millis(&[(200, 7), (400, 11), (750, 32), (1_400, 37), (2_500, 14)]);
+    fn shorten(
+        &self,
+        scenario: &mut Scenario,
+        heals: bool,
+        focus: Focus,
+        rng: &mut Rng,
+    ) -> std::ops::Range<VirtualTime> {
+        scenario.duration = focus.sample_duration(rng);
         scenario.afterwards.heal = heals;
         let expect = &mut scenario.variants[0].expect;
         *expect = Expectation {
@@ -197,8 +224,8 @@ impl SwarmScenarios<'_> {
         };
         // The template has seven clients, the last three of which are the concurrent streams of one client.
         scenario.clients.truncate(rng.choose(&[(2, 21), (3, 30), (4, 33), (7, 16)]));
-        let think_time = rng.choose_millis(&[(4, 5), (12, 17), (35, 44), (90, 23), (220, 12)]);
-        let timeout_percent = rng.choose(&[(10, 23), (25, 19), (50, 27), (100, 31)]);
+        let think_time = focus.sample_think_time(rng);
+        let timeout_percent = focus.sample_timeout_percent(rng);
         // A write overwrites the evidence of earlier ones, whereas a lost or repeated append is visible in
         // every later read.
         let uses_list = self.supports_lists(scenario) && rng.percent(49);
@@ -252,6 +279,29 @@ impl SwarmScenarios<'_> {
             && scenario.model == Model::Register
             && self.mode.is_linearizable()
             && self.mode.retries == Retries::SameRequest
+    }
+}
+
+/// Delays the responses that the workers of a lock service receive from the lock servers and from the resource.
+///
+/// The timing assumptions allow this, because a worker checks its lock's expiry after each response. Late responses expose a
+/// worker that overestimates how long its lock is valid.
+fn delay_responses_to_workers(scenario: &mut Scenario, swarm: &Swarm, rng: &mut Rng) {
+    let nodes: Vec<Endpoint> = scenario.node_ids().map(Endpoint::Node).collect();
+    let (servers, others) = nodes.split_at(swarm.targets.into());
+    let Some((&resource, workers)) = others.split_first() else { return };
+    for &worker in workers {
+        for from in [servers.to_vec(), vec![resource]] {
+            // A short delay fits within a round of Redlock, and a long one is close to a lock's time to live.
+            let delay = Distribution::Constant(rng.choose_millis(&[(35, 45), (110, 55)]));
+            // Some responses stay fast, or a slow worker would lose every race for the lock.
+            let extra =
+                Distribution::Mixture(vec![(1, Distribution::Constant(VirtualDuration::ZERO)), (2, delay)]);
+            let fault = Fault::Slow { from, to: vec![worker], extra };
+            let label = fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
+            let (at, until) = (swarm.window.start, Some(swarm.window.end));
+            scenario.faults.push(ScheduledFault { at, until, fault, label });
+        }
     }
 }
 

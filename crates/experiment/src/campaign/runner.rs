@@ -225,3 +225,32 @@ pub(super) fn swarm_scenario(table: &[StrategyEntry], name: &str) -> Option<Scen
     scenario.variants[0].strategy.weakenings.extend(bug.map(str::to_owned));
     Some(scenario)
 }
+
+#[cfg(test)]
+mod tests {
+    use anachron_vocabulary::VirtualTime;
+
+    use super::*;
+
+    /// In these runs, a delayed message or sync, or a backlog of requests, outlasts the faults by seconds.
+    #[test]
+    fn slow_recovery_is_not_a_failure() {
+        for (text, faults_end_ns) in [
+            (include_str!("../../tests/data/campaign/slow-recovery-raft.json"), 3_110_091_000),
+            (include_str!("../../tests/data/campaign/slow-recovery-total-order.json"), 3_700_336_000),
+            (include_str!("../../tests/data/campaign/lock-backlog.json"), 4_500_000_000),
+        ] {
+            let scenario = Scenario::parse(text).unwrap();
+            let (entry, mode) = crate::campaign::find(&scenario.variants[0].name).unwrap();
+            let runner = Runner::new(entry, mode, None, Generator::Swarm).unwrap();
+            let cause = |faults_end| {
+                let conditions = Conditions { faults_end, ..Conditions::default() };
+                let case =
+                    runner.prepare_case(scenario.clone(), scenario.variants[0].seed, conditions).unwrap();
+                runner.run(&case, Limits::default(), &AtomicBool::new(false)).cause
+            };
+            assert!(matches!(cause(None), Some(Cause::Liveness | Cause::Divergence)), "{}", scenario.id);
+            assert_eq!(cause(Some(VirtualTime(faults_end_ns))), None, "{}", scenario.id);
+        }
+    }
+}

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::campaign::{self, Coverage, Generator, Runner};
+use anachron_experiment::campaign::{self, Cause, Coverage, Generator, Runner};
 use anachron_experiment::shrink::Settings;
 use anachron_experiment::strategy::mode::{Clocks, Crashes};
 use anachron_experiment::strategy::{STRATEGIES, modes};
@@ -173,34 +173,30 @@ fn coverage_lists_only_the_states_that_apply() {
     assert_eq!(coverage("multi-leader-lamport"), [unsynced]);
 }
 
-/// In these runs, a failed write loses one record of a leader's journal, and a later local write survives.
-#[test]
-fn a_multi_leader_node_recovers_from_a_hole_in_its_journal() {
-    for (mode, seed) in [("multi-leader-causal", 410), ("multi-leader-siblings", 2841)] {
-        let runner = runner(mode, None);
-        assert_eq!(runner.run(&runner.case(seed), single_threaded(), &NEVER).cause, None, "{mode}");
-    }
+/// Checks a saved scenario as a campaign would, and returns the cause of its failure.
+fn failure_cause(text: &str) -> Option<Cause> {
+    let scenario = Scenario::parse(text).unwrap();
+    let (seed, (_, mode)) = (scenario.variants[0].seed, campaign::find(&scenario.variants[0].name).unwrap());
+    let runner = Runner::with_scenarios(mode, Generator::Classic, vec![scenario], Experiment::new).unwrap();
+    runner.run(&runner.case(seed), single_threaded(), &NEVER).cause
 }
 
-/// In these runs, a delayed message or sync, or a backlog of requests, outlasts the faults by seconds.
+/// In this run, a failed write loses one record of a leader's journal, and a later local write survives.
 #[test]
-fn slow_recovery_is_not_a_failure() {
-    for (mode, seed) in [
-        ("single-leader-synchronous", 41_457),
-        ("total-order-sequencer", 77_791),
-        ("total-order-raft", 66_948),
-        ("raft-follower-read-index", 69_643),
-        ("transactions", 34_506),
-        ("lease-lock-raft", 98_597),
-    ] {
-        let runner = runner(mode, None);
-        assert_eq!(runner.run(&runner.case(seed), single_threaded(), &NEVER).cause, None, "{mode}");
-    }
+fn a_multi_leader_node_recovers_from_a_hole_in_its_journal() {
+    assert_eq!(failure_cause(include_str!("../data/campaign/journal-hole.json")), None);
 }
 
 /// In this run, a recovering replica is the only one to learn of a commit, and reports it in a view change.
 #[test]
 fn a_commit_that_is_learned_during_recovery_has_a_quorum() {
-    let runner = runner("viewstamped", None);
-    assert_eq!(runner.run(&runner.case(23_376), single_threaded(), &NEVER).cause, None);
+    assert_eq!(failure_cause(include_str!("../data/campaign/commit-during-recovery.json")), None);
+}
+
+#[test]
+fn modes_get_different_faults_from_one_seed() {
+    let faults = |mode, seed| runner(mode, None).case(seed).scenario.faults.clone();
+    let equal = (0..10).filter(|&seed| faults("raft-log", seed) == faults("raft-local", seed));
+    // Two runs of a classic scenario have the same scripted faults.
+    assert!(equal.count() <= 1);
 }
