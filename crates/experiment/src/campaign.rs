@@ -1,12 +1,13 @@
 //! Fault-injection campaigns: tests a mode's guarantee under the most severe faults that its fault model allows.
 //!
-//! For each seed, a campaign checks that:
+//! A [`Mode`] is a named configuration of a strategy. For each seed, a campaign checks that:
 //! - the history is linearizable, or satisfies the weaker level that the mode guarantees;
 //! - no replica panics or violates an [invariant](crate::watch);
 //! - after healing, the replicas converge as guaranteed and requests to every node complete.
 //!
-//! A [`Runner`] does this with either [`Generator`]. Both start from the *classic* scenarios of the mode, one for each of the
-//! strategy's [`cluster_configs`], usually clusters of five, three and four nodes.
+//! Each mode has one *classic* scenario, with a fixed fault plan, for each of the strategy's [`cluster_configs`]:
+//! usually clusters of five, three and four nodes. A [`Runner`] either runs these directly or derives a new
+//! scenario from them for each seed, depending on its [`Generator`].
 
 mod behavior;
 mod check;
@@ -67,7 +68,7 @@ pub fn scenario_id(entry: &StrategyEntry, mode: &Mode, seed: u64) -> String {
     cluster_scenario_id(mode, clusters[scenario_index(seed, clusters.len())])
 }
 
-/// Returns the arguments of `anachron run` that replay one classic seed of a built-in mode.
+/// Returns the arguments of `anachron run` that replay a seed of a built-in mode with the classic generator.
 pub fn replay_args(mode: &Mode, seed: u64) -> String {
     format!("{} --seed {seed}", builtin_scenario_id(mode, seed))
 }
@@ -93,19 +94,21 @@ pub struct CampaignScenario {
 pub struct SeedResult {
     /// The seed.
     pub seed: u64,
-    /// The run's fingerprint. It is missing if a hand-written [`Strategy`](crate::strategy::Strategy) panicked.
+    /// The run's fingerprint, or `None` if the run was aborted by a panic that the simulator did not catch, for
+    /// example in a custom implementation of [`Strategy`](crate::strategy::Strategy).
     pub fingerprint: Option<Fingerprint>,
-    /// The verdict.
+    /// The linearizability verdict.
     pub decision: VerdictKind,
     /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
     pub level: Option<State>,
     /// The kind of anomaly, if there is one.
     pub kind: Option<AnomalyKind>,
-    /// Descriptions of the invariant violations.
+    /// Descriptions of the invariant violations, including panics and the loss of a write that had to be kept.
     pub broken: Vec<String>,
     /// Whether the replicas converged as guaranteed after healing.
     pub at_rest: bool,
-    /// Descriptions of the operations that should have completed after healing but did not.
+    /// Descriptions of the liveness failures: operations that did not succeed after healing, or a run that
+    /// reached its step limit.
     pub stuck: Vec<String>,
     /// The number of operations called.
     pub called: usize,
@@ -116,7 +119,8 @@ pub struct SeedResult {
 }
 
 impl SeedResult {
-    /// Returns whether the run satisfied all of the mode's guarantees.
+    /// Returns whether the run satisfied all of the mode's guarantees. An undecided check of a guarantee counts
+    /// as a failure.
     pub fn is_clean(&self, mode: &Mode) -> bool {
         let is_consistent = match mode.promise {
             Consistency::Linearizable => self.decision == VerdictKind::Linearizable,
@@ -156,7 +160,7 @@ impl Campaign {
         Ok(Self { mode, worlds: scenarios.collect::<Result<_, _>>()? })
     }
 
-    /// Injects the named bug into the strategy.
+    /// Injects the named bug into the strategy, in place of any bug that was injected earlier.
     ///
     /// # Errors
     /// Fails if the strategy has no such injectable bug.

@@ -32,7 +32,7 @@ pub use exemptions::Exemption;
 pub struct Mutant {
     /// The strategy.
     pub entry: &'static StrategyEntry,
-    /// The bug.
+    /// The injected bug.
     pub weakening: BugDoc,
 }
 
@@ -43,9 +43,9 @@ pub enum Oracle {
     History,
     /// An invariant was violated, or a replica panicked.
     Invariants,
-    /// The replicas do not converge as guaranteed after healing.
+    /// Convergence: the replicas do not converge as guaranteed after healing.
     Rest,
-    /// Operations do not complete after healing.
+    /// Liveness: operations do not complete after healing.
     Progress,
 }
 
@@ -107,9 +107,9 @@ pub struct Detection {
 pub struct Undetected {
     /// The number of runs that were compared with those of the correct strategy.
     pub runs: u64,
-    /// The number of runs that differed.
+    /// The number of those runs whose fingerprint differed from the correct strategy's.
     pub changed: u64,
-    /// The first of the additional seeds that exposes the bug.
+    /// The first seed beyond the initial range that exposes the bug, if one was found.
     pub later: Option<LateDetection>,
 }
 
@@ -149,7 +149,7 @@ const MAX_FAILING_SEEDS: usize = 8;
 const SMALL_ENOUGH: usize = 8;
 
 /// Estimates the median and 90th percentile of the number of seeds needed to find a bug, given that it was
-/// detected in `detections` out of `seeds` runs.
+/// detected in `detections` out of `seeds` runs. Returns `None` if it was never detected.
 ///
 /// ```
 /// use anachron_experiment::mutants::seeds_to_detect;
@@ -193,7 +193,8 @@ impl Mutant {
         self.id_in(&STRATEGIES)
     }
 
-    /// Returns the name of the bug, followed by the strategy if another one in `table` has the same bug.
+    /// Returns the name of the bug, followed by `-in-` and the strategy's name if another strategy in `table` has a
+    /// bug of the same name.
     pub fn id_in(&self, table: &[StrategyEntry]) -> String {
         let (bug, strategy) = (self.weakening.name, self.entry.name);
         let mut others =
@@ -206,7 +207,7 @@ impl Mutant {
         exemptions::find(self.entry.name, self.weakening.name)
     }
 
-    /// Returns a runner with the bug for each mode of the strategy.
+    /// Returns a runner with the bug injected for each mode of the strategy, skipping modes that reject the bug.
     pub fn runners(&self, generator: Generator) -> impl Iterator<Item = (&'static Mode, Runner<'static>)> {
         let Self { entry, weakening } = *self;
         let runner =
@@ -230,7 +231,7 @@ pub fn expose(
     (report.cause.is_some() && passes_without_bug()).then_some(report.result)
 }
 
-/// Runs the campaigns of mutants in parallel.
+/// A search for seeds that expose a mutant's bug. Seeds run in parallel.
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct MutantSearch<'a> {
@@ -315,7 +316,8 @@ impl<'a> MutantSearch<'a> {
         undetected
     }
 
-    /// Shrinks the failing runs until one is small enough, and returns the smallest.
+    /// Shrinks the failing runs in turn until one is small enough, and returns the smallest result, or `None` if
+    /// no run could be shrunk.
     ///
     /// Runs that violate only a weaker consistency level are skipped, because the shrinker does not check those levels.
     pub fn shrink_failures(
@@ -363,7 +365,8 @@ impl<'a> MutantSearch<'a> {
         (!self.interrupted.load(Ordering::Relaxed)).then_some(result)
     }
 
-    /// Passes each seed to `on_result`, with the oracles that detect the bug.
+    /// Runs the seeds in parallel, and passes each one to `on_result` in order, with a flag for each of
+    /// [`Oracle::ALL`] that is set if the oracle detects the bug.
     fn detect(
         &self,
         mode: &Mode,
@@ -400,7 +403,8 @@ pub fn meets_expectations(
     is_met
 }
 
-/// Returns the distinct kinds of fault and operator action in a scenario, as its file names them: `crash`, `cut`.
+/// Returns the distinct kinds of fault and operator action in a scenario, by their names in a scenario file, such as
+/// `crash` and `cut`.
 ///
 /// # Errors
 /// Fails if the scenario cannot be written as JSON.

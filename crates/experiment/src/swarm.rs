@@ -17,8 +17,8 @@
 //! - **Independently**, except that a fault may be aligned with the start or end of another.
 //! - **In episodes**, whose faults target the same node and end together. Many bugs appear only when a node
 //!   rejoins with stale state while old messages are still in flight.
-//! - **In rounds**, each of which has its own partition and its own leader, as in Twins (Bano et al. 2021). This packs many
-//!   incomplete terms into a short run.
+//! - **In rounds**, each of which may have its own partition and its own leader, as in Twins (Bano et al. 2021).
+//!   This packs many interrupted leadership terms into a short run.
 //!
 //! Some schedules also deliver *late duplicates* of old messages when a partition heals or a node restarts or
 //! resumes.
@@ -43,8 +43,8 @@ use pattern::Pattern;
 pub(crate) use rng::{Rng, Stream};
 use schedule::Schedule;
 
-/// The timeout that the generator's nominal durations assume. They are scaled by [`Swarm::timeout`] divided
-/// by this.
+/// The protocol timeout for which the durations in the generator's code are written. These *nominal* durations
+/// are multiplied by the ratio of [`Swarm::timeout`] to this value.
 const NOMINAL_TIMEOUT: VirtualDuration = VirtualDuration::millis(200);
 
 /// A way to schedule the patterns of a run.
@@ -55,7 +55,7 @@ enum Style {
     Rounds,
 }
 
-/// The limits within which faults are generated.
+/// A generator of fault schedules, and the limits that they must respect.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Swarm {
@@ -68,8 +68,9 @@ pub struct Swarm {
     pub kinds: Vec<Kind>,
     /// The maximum number of patterns in one schedule. The default does not limit it.
     pub max_patterns: usize,
-    /// The number of nodes, starting with the first, that faults and operator commands may target. Link
-    /// faults affect only links that involve one of them. The default is all nodes.
+    /// The number of nodes, starting with the first, that node faults, partitions and membership changes may
+    /// target. A fault on links between nodes affects only links that involve one of these nodes. The default
+    /// is all nodes.
     pub targets: u16,
     /// The maximum number of distinct nodes that crash. The default is all nodes.
     pub max_crashed: u16,
@@ -87,7 +88,7 @@ pub struct Swarm {
 }
 
 impl Swarm {
-    /// Creates the default limits for a scenario's cluster.
+    /// Creates a generator with the default limits for a scenario's cluster.
     pub fn new(scenario: &Scenario, window: Range<VirtualTime>) -> Self {
         let nodes = u16::try_from(scenario.cluster.nodes.len()).expect("nodes are numbered with 16 bits");
         Self {

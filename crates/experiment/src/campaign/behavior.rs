@@ -1,4 +1,5 @@
-//! Learns which faults can affect a strategy by running it briefly, so that no seed is spent on those that cannot.
+//! Runs a strategy briefly to learn whether it has a leader, which operator commands it ignores and which types of
+//! message it sends. The swarm generator uses this to avoid faults that cannot affect the strategy.
 
 use std::sync::atomic::AtomicBool;
 
@@ -25,34 +26,37 @@ type CommandFor = fn(NodeId) -> OperatorCommand;
 /// How a strategy behaves without faults.
 #[derive(Default)]
 pub(super) struct Behavior {
+    /// Whether any node becomes leader.
     pub(super) has_leader: bool,
     /// The kinds of operator command that have no effect.
     pub(super) ignored: Vec<Kind>,
 }
 
 impl Behavior {
-    /// Runs the experiment that `prepare` returns without clients, once idle and once for each operator
-    /// command.
+    /// Runs the experiment that `prepare` returns, without clients or faults: once idle, and once each with
+    /// promotions, leadership transfers and node removals. A command counts as ignored if it changes neither
+    /// the number of messages nor the number of syncs.
     pub(super) fn observe(prepare: &dyn Fn() -> Option<Experiment>) -> Self {
         let Some(experiment) = prepare() else { return Self::default() };
         let mut idle =
             Environment { duration: STARTUP + REACTION, afterwards: None, ..experiment.world.clone() };
         (idle.faults, idle.clients, idle.operator) = Default::default();
         let nodes = || (0..idle.nodes).map(NodeId);
-        // Some nodes may be the leader already, or may not be members, so each command is tried for all of them.
+        // A command may have no effect on a target that is already the leader or is not a member, so every node
+        // is tried as the target.
         let statistics_with = |command: CommandFor| {
             let at = VirtualTime::ZERO + STARTUP;
             let actions = nodes().flat_map(|target| {
                 nodes().map(move |node| OperatorAction { at, node, command: command(target) })
             });
-            observe(
+            run_observed(
                 &experiment,
                 &Environment { operator: actions.collect(), ..idle.clone() },
                 TraceLevel::Nothing,
             )
             .1
         };
-        let (observer, baseline) = observe(&experiment, &idle, TraceLevel::Invariants);
+        let (observer, baseline) = run_observed(&experiment, &idle, TraceLevel::Invariants);
         let commands: [(&[Kind], CommandFor); 3] = [
             (&[Kind::Promote, Kind::PromoteRepeatedly], |_| OperatorCommand::Promote),
             (&[Kind::Transfer], |to| OperatorCommand::TransferLeadership { to }),
@@ -75,11 +79,12 @@ pub(super) fn message_types(prepare: &dyn Fn() -> Option<Experiment>) -> Vec<Str
     let Some(experiment) = prepare() else { return Vec::new() };
     let environment =
         Environment { duration: SAMPLE_DURATION, afterwards: None, ..experiment.environment(0) };
-    observe(&experiment, &environment, TraceLevel::Everything).0.message_types.into_iter().collect()
+    run_observed(&experiment, &environment, TraceLevel::Everything).0.message_types.into_iter().collect()
 }
 
-/// Runs the strategy. Returns no statistics if it panics; the campaign's own runs will report the panic.
-fn observe(
+/// Runs the strategy, and returns the observer and the run's statistics. The statistics are `None` if a panic
+/// aborts the run; the campaign's own runs will report that panic.
+fn run_observed(
     experiment: &Experiment,
     environment: &Environment,
     level: TraceLevel,

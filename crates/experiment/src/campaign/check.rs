@@ -113,7 +113,7 @@ pub(super) fn check_seed(
     let (result, coverage) =
         match catch_panic(|| experiment.run_with_coverage(&environment, limits, interrupted)) {
             Ok(observed) => observed,
-            Err(panic) => return panicked(seed, &panic, faults),
+            Err(panic) => return panic_report(seed, &panic, faults),
         };
     let (run, verdict) = (&result.run, result.verdict_kind());
     let lost_write = result.failures().iter().find(|failure| matches!(failure, RunFailure::Vanished(_)));
@@ -181,8 +181,9 @@ fn symptom(mode: &Mode, result: &SeedResult) -> Cause {
     }
 }
 
-/// Returns the report of a run whose hand-written [`Strategy`](crate::strategy::Strategy) panicked.
-fn panicked(seed: u64, panic: &Panic, faults: usize) -> SeedReport {
+/// Returns the report of a run that was aborted by a panic that the simulator did not catch, for example in a
+/// custom implementation of [`Strategy`](crate::strategy::Strategy).
+fn panic_report(seed: u64, panic: &Panic, faults: usize) -> SeedReport {
     let result = SeedResult {
         seed,
         fingerprint: None,
@@ -210,7 +211,7 @@ fn check_level(
     limits: Limits,
     interrupted: &AtomicBool,
 ) -> State {
-    // The causal levels are computed together, in a phase that is announced as `CausalMemory`.
+    // The causal levels are computed together, in a phase that the checker reports as `CausalMemory`.
     let target_phase = if level == Level::Sequential { level } else { Level::CausalMemory };
     let in_target_phase = Cell::new(false);
     let deadline = limits.time.map(|time| Instant::now() + time);
@@ -225,7 +226,7 @@ fn check_level(
         .state(level)
 }
 
-/// Describes the operations that a campaign scenario starts after healing and that did not succeed.
+/// Describes each unsuccessful operation of the probe clients, which send their requests after healing.
 pub fn incomplete_after_healing(history: &History) -> Vec<String> {
     let is_probe_client = |name: &str| PROBE_CLIENTS.iter().any(|prefix| name.starts_with(prefix));
     let incomplete = history.records.iter().filter(|record| {
@@ -242,8 +243,8 @@ fn has_converged(final_state: &FinalState, guarantee: Convergence) -> bool {
         Convergence::AllAgree => final_state.converged,
         Convergence::MayDiffer => true,
         Convergence::MajorityAgrees => {
-            let value_at = |key: Key, node: &Vec<(Key, Value)>| {
-                node.iter().find(|(stored_key, _)| *stored_key == key).map(|(_, value)| value.clone())
+            let value_at = |key: Key, contents: &Vec<(Key, Value)>| {
+                contents.iter().find(|(stored_key, _)| *stored_key == key).map(|(_, value)| value.clone())
             };
             let majority = final_state.contents.len() / 2 + 1;
             final_state.contents.iter().flatten().all(|&(key, _)| {

@@ -1,7 +1,8 @@
 //! Counts the runs that reach the states in which protocols tend to fail.
 //!
-//! A clean campaign says little about a state that it never reached. The built-in states are derived from what every replica
-//! reports, and a strategy adds its own with [`Context::sometimes`](anachron_node::Context::sometimes).
+//! A campaign that finds no failure says little about a state that it never reached. The built-in states are derived
+//! from trace events and from the replicas' logs. A strategy can add its own with
+//! [`Context::sometimes`](anachron_node::Context::sometimes).
 
 use anachron_history::History;
 use anachron_node::{Claim, LogOutline};
@@ -53,7 +54,8 @@ impl Coverage {
         }
     }
 
-    /// Declares a state of a single run, and records whether it was reached.
+    /// Marks a state as applicable to a single run, and as reached if `is_reached` is set. A state that has been
+    /// reached stays reached.
     fn record(&mut self, name: &'static str, is_reached: bool) {
         *self.states.entry(name).or_default() |= u64::from(is_reached);
     }
@@ -81,6 +83,7 @@ struct NodeState {
     log: Option<LogOutline>,
     /// The last log index before that step.
     previous_last_index: u64,
+    /// Whether the node's latest crash discarded unsynced records.
     has_lost_records: bool,
 }
 
@@ -129,7 +132,8 @@ impl CoverageObserver {
         self.coverage.record(LEADER_CHANGE, is_change);
         self.coverage.record(TWO_LEADERS, self.nodes.iter().filter(|node| node.is_leader).count() > 1);
         if self.nodes[node.index()].log.is_some() {
-            // The new leader may have appended an entry in the step that made it the leader.
+            // The new leader may have appended an entry in the step that made it the leader, so use its last
+            // index from before that step.
             let last_index = |(index, state): (usize, &NodeState)| match state.log {
                 Some(log) if index != node.index() => log.last,
                 _ => state.previous_last_index,
@@ -181,7 +185,8 @@ impl Observer for CoverageObserver {
         let Some(previous) = node.log.replace(log) else { return };
         node.previous_last_index = previous.last;
         if log.base > previous.base {
-            // A node compacts only entries that it has, so any other snapshot came from the leader.
+            // A node can compact only entries that it has, so a snapshot that extends beyond the end of its
+            // previous log must have come from the leader.
             self.coverage.record(SNAPSHOT_INSTALLED, log.base == log.last && log.base > previous.last);
         }
     }

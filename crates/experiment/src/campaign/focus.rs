@@ -1,4 +1,4 @@
-//! Specializes some short swarm runs.
+//! Tunes the parameters of some short swarm runs for a particular kind of bug.
 //!
 //! Parameters that are sampled independently rarely suit each other. For example, a very short run tests something only if its
 //! clients are busy and its faults are frequent. A focus selects such a combination.
@@ -65,7 +65,8 @@ impl Focus {
             Self::Elections => {
                 swarm.kinds.retain(|kind| ELECTION_FAULTS.contains(kind));
                 swarm.uses_rounds = true;
-                // Without promotions, a round must be long enough for an election timeout.
+                // Shorten the time scale only if nodes can be promoted. Otherwise a round must be long enough
+                // for an election timeout.
                 if swarm.kinds.contains(&Kind::Promote) {
                     swarm.timeout = rng.choose_millis(&[(60, 45), (120, 35), (200, 20)]);
                 }

@@ -44,13 +44,13 @@ impl Generator {
 /// The shape of a swarm run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Profile {
-    /// Up to 2.5 s of faults, with a check of safety only.
+    /// A run of at most a few seconds, with faults until the end. Only safety is checked.
     Short,
     /// Like `Short`, followed by healing and one probe.
     ShortHealed,
-    /// The classic scenario and its probes, with swarm faults.
+    /// The classic scenario and its probes, with swarm faults instead of its fault plan.
     Long,
-    /// The classic scenario and its fault plan, which finds a few bugs sooner.
+    /// The classic scenario with its own fault plan, which exposes a few bugs sooner than swarm faults do.
     Classic,
 }
 
@@ -90,7 +90,7 @@ pub(super) struct SwarmScenarios<'a> {
 }
 
 impl SwarmScenarios<'_> {
-    /// Returns the scenario of a seed.
+    /// Returns the scenario of a seed, and the conditions under which it is checked.
     pub(super) fn generate(&self, seed: u64) -> (Scenario, Conditions) {
         let mode_seed = self.mode_seed(seed);
         let mut rng = Rng::unscaled(mode_seed, Stream::Scenario);
@@ -100,7 +100,8 @@ impl SwarmScenarios<'_> {
             (Profile::Long, 8),
             (Profile::Classic, 8),
         ]);
-        // A majority agrees only after a complete write, which only the probes of a long run guarantee.
+        // A majority is certain to agree only after a write has completed. Only a long run has probe clients
+        // that make sure of that, so a short run cannot check this kind of convergence.
         let can_heal_early = self.mode.convergence() != Convergence::MajorityAgrees;
         let profile =
             if profile == Profile::ShortHealed && !can_heal_early { Profile::Short } else { profile };
@@ -110,7 +111,8 @@ impl SwarmScenarios<'_> {
         } else {
             Focus::None
         };
-        // The templates are clusters of five, three and four nodes, and one with learners.
+        // The templates are normally clusters of five, three and four nodes and, for Raft, one with learners.
+        // The index wraps around if there are fewer.
         let index = if is_short {
             rng.choose(&[(0, 12), (1, 70), (2, 12), (3, 5)])
         } else {
@@ -119,7 +121,7 @@ impl SwarmScenarios<'_> {
         let index = index % self.templates.len();
         let template = &self.templates[index].scenario;
         let short_templates =
-            || self.templates.iter().map(|template| without_probes(&template.scenario)).collect();
+            || self.templates.iter().map(|template| to_short_template(&template.scenario)).collect();
         let mut scenario =
             if is_short { &self.cache.short_templates.get_or_init(short_templates)[index] } else { template }
                 .clone();
@@ -168,14 +170,15 @@ impl SwarmScenarios<'_> {
             matches!(self.mode.promise, Consistency::Less { level: Level::OnTime, .. });
         let meets_timing_assumptions = has_timing_assumptions && rng.percent(50);
         if meets_timing_assumptions {
-            swarm.targets = self.servers(&scenario);
+            swarm.targets = self.server_count(&scenario);
             let affects_clocks =
                 |kind| matches!(kind, Kind::ClockStep | Kind::ClockDrift | Kind::ClockFreeze);
             swarm.kinds.retain(|&kind| !kind.is_crash() && !affects_clocks(kind));
         }
         swarm.vary_environment(&mut scenario, mode_seed);
         if meets_timing_assumptions {
-            // A write must reach the resource within the margin that a worker leaves for clock drift.
+            // A lock service's worker leaves a margin for clock drift, and its write must reach the protected
+            // resource within that margin.
             scenario.cluster.network.between_nodes.latency =
                 Distribution::Constant(VirtualDuration::micros(200));
             delay_responses_to_workers(&mut scenario, &swarm, &mut rng);
@@ -186,7 +189,7 @@ impl SwarmScenarios<'_> {
         if scenario.afterwards.heal && !has_learners {
             restore_membership(&mut scenario, swarm.window.end);
         }
-        scenario.story = describe(&scenario, profile, swarm.window.end);
+        scenario.story = describe_setup(&scenario, profile, swarm.window.end);
         "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
             .clone_into(&mut scenario.notice);
         (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) })
@@ -201,9 +204,10 @@ impl SwarmScenarios<'_> {
     }
 
     /// Returns the number of replicas or lock servers.
-    fn servers(&self, scenario: &Scenario) -> u16 {
-        let others = self.mode.cluster.names(0).len();
-        u16::try_from(scenario.cluster.nodes.len() - others).expect("nodes are numbered with 16 bits")
+    fn server_count(&self, scenario: &Scenario) -> u16 {
+        // A cluster with no servers consists of only the auxiliary nodes, such as a lock service's workers.
+        let auxiliary_nodes = self.mode.cluster.names(0).len();
+        u16::try_from(scenario.cluster.nodes.len() - auxiliary_nodes).expect("nodes are numbered with 16 bits")
     }
 
     /// Turns a classic scenario into a short one with random clients, and returns the window for its faults.
@@ -253,7 +257,8 @@ impl SwarmScenarios<'_> {
             }
             client.retry.attempts = attempts;
             client.timeout = VirtualDuration::micros(client.timeout.0 / 100_000 * timeout_percent);
-            // Weaker guarantees may require a client to stay with its node.
+            // Weaker guarantees may require a client to stay with its node, so a sticky client can only become
+            // a fixed one.
             if let NodeChoice::RoundRobin(nodes) | NodeChoice::Sticky(nodes) = &client.choice
                 && uses_one_node
             {
@@ -271,7 +276,8 @@ impl SwarmScenarios<'_> {
         VirtualTime(2_000_000)..VirtualTime::ZERO + scenario.duration
     }
 
-    /// Returns whether a scenario tests a register in a built-in replicated state machine, which also supports lists.
+    /// Returns whether a scenario's register can be replaced with a list. This requires a built-in replicated state
+    /// machine, in a mode that is linearizable and allows clients to retry a request.
     fn supports_lists(&self, scenario: &Scenario) -> bool {
         let is_built_in = crate::strategy::find(&scenario.variants[0].strategy.name)
             .is_some_and(|entry| entry.name != "transactions");
@@ -305,11 +311,12 @@ fn delay_responses_to_workers(scenario: &mut Scenario, swarm: &Swarm, rng: &mut 
     }
 }
 
-/// Changes options of the built-in strategies that do not affect their guarantees, so that both code paths are tested.
+/// Sometimes flips an option of a built-in strategy, so that both of its settings are tested. The option does not
+/// affect the guarantees that the run checks.
 fn vary_options(variant: &mut Variant, profile: Profile, rng: &mut Rng) {
     let (option, value, percent) = match variant.strategy.name.as_str() {
         "raft" => ("pipelining", true, 10),
-        // Liveness needs this check, but safety must not.
+        // Liveness depends on `check_quorum`, but safety must hold without it.
         "viewstamped" if profile == Profile::Short => ("check_quorum", false, 60),
         _ => return,
     };
@@ -318,7 +325,9 @@ fn vary_options(variant: &mut Variant, profile: Profile, rng: &mut Rng) {
     }
 }
 
-fn without_probes(template: &Scenario) -> Scenario {
+/// Returns a copy of a classic scenario without its probe clients, operator actions and faults, except for the
+/// delayed boot.
+fn to_short_template(template: &Scenario) -> Scenario {
     let mut scenario = Scenario { fault_plan: None, operator: Vec::new(), ..template.clone() };
     scenario.clients.retain(|client| matches!(client.workload, Workload::Generated(_)));
     // Keep only the first fault, which delays the boot of all nodes by 1 ms.
@@ -338,7 +347,8 @@ pub(super) fn removed_nodes(scenario: &Scenario) -> Vec<NodeId> {
 
 /// Makes every node a voter again after the faults, if the operator has removed any.
 ///
-/// A command may be lost or rejected, and a strategy may support only one of the two commands, so both are repeated.
+/// A command may be lost or rejected, and a strategy may support only one of `SetVoters` and `AddVoter`, so both
+/// are sent repeatedly. The scenario is extended if necessary.
 fn restore_membership(scenario: &mut Scenario, after: VirtualTime) {
     let removed = removed_nodes(scenario);
     if removed.is_empty() {
@@ -355,7 +365,8 @@ fn restore_membership(scenario: &mut Scenario, after: VirtualTime) {
     scenario.duration = scenario.duration.max((after + RESTORE_PERIOD).since(VirtualTime::ZERO));
 }
 
-fn describe(scenario: &Scenario, profile: Profile, end: VirtualTime) -> String {
+/// Returns the description of a swarm scenario whose faults last until `end`.
+fn describe_setup(scenario: &Scenario, profile: Profile, end: VirtualTime) -> String {
     let afterwards = match profile {
         Profile::Short => "",
         Profile::ShortHealed => " Then all faults are healed.",

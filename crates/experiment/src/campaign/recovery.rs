@@ -1,4 +1,5 @@
-//! Recognizes runs whose faults still had an effect when liveness and convergence were checked.
+//! Recognizes runs whose faults may still have had an effect when liveness and convergence were checked, and builds
+//! a scenario that gives the cluster longer to recover.
 
 use std::sync::atomic::AtomicBool;
 
@@ -16,7 +17,8 @@ const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);
 /// The additional time that [`with_longer_recovery`] gives a cluster.
 const EXTRA_RECOVERY: VirtualDuration = VirtualDuration::secs(10);
 
-/// Returns whether a message or a disk write that started by `faults_end` completed long after it.
+/// Reruns a seed, and returns whether a message or disk write that was issued by `faults_end` was delivered or
+/// synced more than [`GRACE_PERIOD`] after that time.
 pub(super) fn has_late_completion(
     experiment: &Experiment,
     seed: u64,
@@ -66,8 +68,8 @@ impl Observer for LateCompletions {
     }
 }
 
-/// Returns a scenario that has the same faults until `faults_end`, but postpones the probes and operator actions
-/// that follow.
+/// Returns a scenario that has the same faults until `faults_end`, but postpones all later probes, faults and
+/// operator actions by [`EXTRA_RECOVERY`].
 pub(super) fn with_longer_recovery(scenario: &Scenario, faults_end: VirtualTime) -> Scenario {
     let mut scenario = Scenario { duration: scenario.duration + EXTRA_RECOVERY, ..scenario.clone() };
     let postpone = |time: &mut VirtualTime| {

@@ -89,7 +89,8 @@ impl<'a> Runner<'a> {
         })
     }
 
-    /// Creates a runner from the result of [`scenarios`](super::scenarios), whose experiments `prepare` builds.
+    /// Creates a runner from the result of [`scenarios`](super::scenarios). `prepare` builds the experiment for
+    /// each scenario.
     ///
     /// The classic generator also accepts any other scenarios, and cycles through them.
     ///
@@ -124,7 +125,8 @@ impl<'a> Runner<'a> {
             cache: &self.cache,
         };
         let (scenario, conditions) = scenarios.generate(seed);
-        // A custom strategy may reject anything in a scenario, such as a short timeout.
+        // A custom strategy may reject the generated scenario, for example because of a short timeout. In that
+        // case, fall back to the classic one.
         self.prepare_case(scenario, seed, conditions).unwrap_or(classic)
     }
 
@@ -137,7 +139,7 @@ impl<'a> Runner<'a> {
         })
     }
 
-    /// Returns the same case without its injected bug.
+    /// Returns the same case without its injected bug, or `None` if the strategy rejects the resulting scenario.
     pub fn without_bug(&self, case: &Case<'_>) -> Option<Case<'_>> {
         let scenario = Scenario { variants: vec![without_bugs(case.variant())], ..case.scenario.clone() };
         self.prepare_case(scenario, case.seed, case.conditions)
@@ -192,10 +194,11 @@ impl<'a> Runner<'a> {
             Cause::Divergence => "Convergence",
             Cause::Liveness => "Liveness",
         };
-        // A candidate's faults may end at any time, so candidates get no second run.
+        // A candidate's faults may end at any time, so it is not rerun with a longer recovery.
         let conditions = Conditions { faults_end: None, ..case.conditions };
         let checker = |scenario: &Scenario, seed| {
-            // A node that is removed and not added again would fail these checks in any strategy.
+            // A node that is removed and not added again would fail these checks in any strategy, so reject a
+            // candidate that still removes a node but has lost some operator actions.
             if !removed_nodes(scenario).is_empty() && scenario.operator.len() < case.scenario.operator.len() {
                 return Vec::new();
             }

@@ -10,11 +10,11 @@
 //! can contradict what it failed to persist. Links are not FIFO. With five nodes, an operator also transfers
 //! leadership in quick succession and, for Raft, changes the membership.
 //!
-//! After the faults heal, probe clients (named in parentheses) check that:
+//! After the faults heal, probe clients (whose name prefixes are in parentheses) check that:
 //! - every node serves a write and a read (`late`);
 //! - every node serves a read after a leader change with no further writes (`last`);
 //! - with four nodes, requests complete while the links that the mode does not need stay down (`still`);
-//! - with learners, a leader that is isolated together with them serves no stale reads.
+//! - with learners, a leader that is isolated together with them serves no stale reads (`still`).
 //!
 //! No strategy claims to tolerate lying syncs, lost disks or undetected corruption, so these are not injected.
 
@@ -72,7 +72,8 @@ const FALLBACK_CLUSTERS: [ClusterConfig; 2] = [
 
 /// Returns the clusters that a strategy's campaigns cycle through.
 ///
-/// A custom strategy that rejects five, three or four nodes is tested with the first size that it accepts.
+/// A custom strategy that rejects any of the usual sizes is tested with only one cluster: the first of five, three,
+/// four, two and one nodes that it accepts. If it accepts none, the usual clusters are returned.
 pub fn cluster_configs(entry: &StrategyEntry) -> &'static [ClusterConfig] {
     let usual = &CLUSTERS[..3];
     if crate::strategy::find(entry.name).is_some() {
@@ -141,7 +142,7 @@ pub fn scenario_text(table: &[StrategyEntry], id: &str) -> Option<String> {
 /// Returns the campaign scenarios for a strategy that is not in a strategy table. The strategy takes its name
 /// from `mode`.
 ///
-/// The workload is for `model` instead of the mode's object. There is one scenario for each of the usual
+/// `model` determines the workload, and `mode.object` is ignored. There is one scenario for each of the usual
 /// cluster sizes, or just one if `nodes` is given.
 ///
 /// # Errors
@@ -157,7 +158,7 @@ pub fn scenarios(mode: &Mode, model: Model, nodes: Option<u16>) -> Result<Vec<Sc
         }
     };
     let strategy = Subject { name: mode.name, summary: "a custom strategy", model, injected_bug: None };
-    clusters.into_iter().map(|cluster| parse(&generate(strategy, mode, cluster))).collect()
+    clusters.into_iter().map(|cluster| parse(&generate_json(strategy, mode, cluster))).collect()
 }
 
 pub(super) fn parse(text: &str) -> Result<Scenario, ExperimentError> {
@@ -176,6 +177,7 @@ pub(crate) fn options(mode: &Mode, nodes: u16) -> Json {
     serde_json::from_str(&text).expect("a mode's options are JSON")
 }
 
+/// Returns a mode's classic scenario for one cluster, as JSON.
 pub(super) fn mode_scenario_text(
     entry: &StrategyEntry,
     mode: &Mode,
@@ -187,7 +189,7 @@ pub(super) fn mode_scenario_text(
         Object::Lock => Model::Mutex,
         Object::List => Model::List,
     };
-    generate(Subject { name: entry.name, summary: entry.summary, model, injected_bug }, mode, cluster)
+    generate_json(Subject { name: entry.name, summary: entry.summary, model, injected_bug }, mode, cluster)
 }
 
 /// The strategy that a scenario tests.
@@ -199,7 +201,7 @@ struct Subject<'a> {
     injected_bug: Option<&'a str>,
 }
 
-fn generate(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> String {
+fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> String {
     let nodes = cluster.nodes;
     let names = mode.cluster.names(nodes);
     let (verdict, seed) = match mode.promise {
@@ -296,16 +298,17 @@ fn generate(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> Strin
 /// The schedule of the probes after healing, in milliseconds.
 #[derive(Clone, Copy)]
 struct Times {
-    /// Each node receives a write and a read.
+    /// When each node receives a write and a read.
     first_probe: usize,
-    /// The leader is isolated.
+    /// When the leader is isolated, to force a leader change.
     leader_isolation: usize,
-    /// Each node receives a read.
+    /// When each node receives a read.
     second_probe: usize,
-    /// Some links go down permanently.
+    /// When some links go down permanently. A scenario without a final partition ends at this time.
     final_partition: usize,
-    /// The cluster has had time to adapt to that partition, so requests must succeed.
+    /// When the cluster has had time to adapt to the final partition, and receives a write and a read.
     final_probe: usize,
+    /// The end of a scenario that has a final partition.
     end: usize,
 }
 
@@ -330,20 +333,21 @@ fn ms(time: usize) -> String {
     format!("{time}ms")
 }
 
-/// The index of the hub: in a partial partition, the only node that can reach a majority (itself and its two
-/// neighbours).
+/// The index of the hub. In the final partition of four nodes, this node can always reach a majority (itself and
+/// its two neighbours), and it may be the only one that can.
 const HUB: usize = 1;
 
-/// Returns faults that permanently cut the links that a mode does not need. The last node can still send but
-/// no longer receives, and may be the leader.
+/// Returns faults that permanently cut links that a mode does not need, if there are any. The last node, which
+/// may be the leader, can then send messages but not receive them. If the mode needs only a hub, the link
+/// between the hub's two neighbours is also cut.
 fn permanent_cuts(needed: Option<RequiredLinks>, names: &[String], at: usize) -> Vec<Json> {
     let last = names.len() - 1;
-    let deaf = json!({"at": ms(at), "cut": {"from": names[..last], "to": names[last], "both_ways": false}});
+    let cut_to_last = json!({"at": ms(at), "cut": {"from": names[..last], "to": names[last], "both_ways": false}});
     match needed {
         Some(RequiredLinks::Hub) => {
-            vec![deaf, json!({"at": ms(at), "cut": {"from": names[HUB - 1], "to": names[HUB + 1]}})]
+            vec![cut_to_last, json!({"at": ms(at), "cut": {"from": names[HUB - 1], "to": names[HUB + 1]}})]
         }
-        Some(RequiredLinks::Majority) => vec![deaf],
+        Some(RequiredLinks::Majority) => vec![cut_to_last],
         // Cut nothing if the mode needs the last node, which manages membership, or needs all links, or if
         // its required links are unknown.
         Some(RequiredLinks::Keeper | RequiredLinks::All) | None => Vec::new(),
@@ -398,6 +402,7 @@ fn membership_changes(names: &[String]) -> Vec<Json> {
 }
 
 /// Returns the clients that run during the faults, followed by those that probe the cluster after healing.
+/// A mutex gets no probe clients.
 fn clients(
     mode: &Mode,
     model: Model,
@@ -444,9 +449,9 @@ fn clients(
         // A client that crashed may still hold the lock, so no later request is certain to succeed.
         return clients;
     }
-    let probe_client = |[name, node]: [String; 2], operations: Vec<Json>, nodes: Json| {
+    let probe_client = |[name, node]: [String; 2], operations: Vec<Json>, node_choice: Json| {
         json!({
-            "name": name, "node": nodes, "timeout": timeout,
+            "name": name, "node": node_choice, "timeout": timeout,
             "retry": {"attempts": 20, "backoff": "20ms", "after_timeout": "same-request"},
             "operations": operations.into_iter().map(|mut operation| {
                 operation["node"] = json!(node);
@@ -454,10 +459,10 @@ fn clients(
             }).collect::<Vec<_>>(),
         })
     };
-    let write = |at: usize, value: &str| update(model, at, value);
-    let read = |at: usize| query(model, at);
+    let write = |at: usize, value: &str| update_operation(model, at, value);
+    let read = |at: usize| query_operation(model, at);
     let [late, last, still] = PROBE_CLIENTS;
-    // Each client starts at a different node, and contacts another one only if redirected.
+    // Every entry node gets two probe clients, which start there and contact another node only if redirected.
     for (number, node) in entry_nodes.iter().enumerate() {
         let name = |group: &str| format!("{group}{}", number + 1);
         let at = times.first_probe + 10 * number;
@@ -491,7 +496,7 @@ fn clients(
                 operations,
                 voters,
             );
-            // The client starts before a new leader is elected.
+            // The client starts before a new leader is elected, so it needs more attempts.
             client["retry"]["attempts"] = json!(100);
             clients.push(client);
         }
@@ -500,7 +505,7 @@ fn clients(
 }
 
 /// Returns a scripted operation that modifies an object of any model except a mutex.
-fn update(model: Model, at: usize, value: &str) -> Json {
+fn update_operation(model: Model, at: usize, value: &str) -> Json {
     match model {
         Model::Transactions => json!({"at": ms(at), "f": "txn", "arg": [["w", "x", value]]}),
         Model::Counter => json!({"at": ms(at), "f": "increment", "key": model.default_key(), "arg": 1}),
@@ -509,7 +514,7 @@ fn update(model: Model, at: usize, value: &str) -> Json {
 }
 
 /// Returns a scripted operation that observes an object of any model except a mutex.
-fn query(model: Model, at: usize) -> Json {
+fn query_operation(model: Model, at: usize) -> Json {
     match model {
         Model::Transactions => json!({"at": ms(at), "f": "txn", "arg": [["r", "x"]]}),
         Model::Queue => json!({"at": ms(at), "f": "dequeue", "key": model.default_key()}),

@@ -31,17 +31,17 @@ pub struct Tally {
     pub undecided: u64,
     /// The number of histories that were checked against a guarantee weaker than linearizability.
     pub graded: u64,
-    /// The number of those that satisfy it.
+    /// The number of histories that satisfy that weaker guarantee.
     pub holds: u64,
     /// The number of runs with an invariant violation.
     pub broken: u64,
     /// The number of runs whose replicas did not converge as guaranteed.
     pub diverged: u64,
-    /// The number of runs in which an operation did not complete after healing.
+    /// The number of runs with a liveness failure, such as an operation that did not succeed after healing.
     pub stuck: u64,
     /// For each kind of anomaly, the number of runs and the first seed.
     pub kinds: BTreeMap<AnomalyKind, (u64, u64)>,
-    /// The first run that violated a guarantee.
+    /// The first run that violated a guarantee, or for which the check of a guarantee was undecided.
     pub first_unclean: Option<SeedResult>,
     hasher: FingerprintHasher,
 }
@@ -147,7 +147,8 @@ const WEAKER_HEADER: &str = "
 |-|-|-|-|-|-|-|-|-|-|-|-|
 ";
 
-/// Renders the campaign report as Markdown.
+/// Renders the campaign report as Markdown. A mode that is not linearizable is omitted unless some of its histories
+/// were checked against its guarantee.
 pub fn report(tallies: &[Tally]) -> String {
     let mut out = format!("{REPORT_HEAD}\nThese runs use engine version {ENGINE}.\n{LINEARIZABLE_HEADER}");
     let (linearizable, weaker): (Vec<&Tally>, Vec<&Tally>) =

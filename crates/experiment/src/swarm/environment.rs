@@ -1,7 +1,8 @@
 //! Varies the latencies and clock rates of a run.
 //!
-//! Anything that could prevent progress is added as a fault that lasts for the entire window. The cluster is then healthy
-//! when liveness is checked, and the shrinker can remove such a fault if the failure does not depend on it.
+//! High latency and clock drift could prevent progress, so they are added as faults that last for the swarm's entire
+//! window, instead of being made part of the cluster's configuration. The cluster is then healthy when liveness is
+//! checked, and the shrinker can remove such a fault if the failure does not depend on it.
 
 use anachron_scenario::Scenario;
 use anachron_sim::{Distribution, Fault};
@@ -29,6 +30,7 @@ fn uniform(low: VirtualDuration, high: VirtualDuration) -> Distribution {
     Distribution::Uniform { low, high }
 }
 
+/// Divides a duration, rounding down to whole microseconds.
 fn fraction(duration: VirtualDuration, divisor: u64) -> VirtualDuration {
     VirtualDuration::micros(duration.0 / 1_000 / divisor)
 }
@@ -78,7 +80,7 @@ impl Swarm {
         }
         // The extremes of the permitted drift are the worst case for a lease.
         if self.kinds.contains(&Kind::ClockDrift) && self.max_drift_ppm > 0 && schedule.rng.percent(54) {
-            // The first node is usually the first leader.
+            // The first node is usually the first leader, so it is chosen as the slow one more often.
             let any_node = schedule.rng.node(self.targets);
             let only_slow_node = schedule.rng.pick(&[None, Some(NodeId(0)), Some(any_node)]);
             for node in targets() {

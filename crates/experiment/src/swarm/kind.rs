@@ -32,7 +32,7 @@ pub enum Kind {
     NarrowLink,
     /// Crashes a node and restarts it.
     Crash,
-    /// Crashes a node and restarts it before the others time out.
+    /// Crashes a node and restarts it before the other nodes time out.
     Restart,
     /// Delays the messages on one link, and repeatedly restarts their sender or receiver while they are in flight.
     RestartInFlight,
@@ -113,7 +113,8 @@ impl Kind {
         WEIGHTS.iter().map(|&(kind, _)| kind)
     }
 
-    /// Returns one of `allowed`, which must not be empty, according to its weight.
+    /// Samples one of the `allowed` kinds, with a probability proportional to its weight. `allowed` must not be
+    /// empty.
     pub(super) fn sample(allowed: &[Self], rng: &mut Rng) -> Self {
         std::iter::repeat_with(|| rng.choose(WEIGHTS))
             .find(|kind| allowed.contains(kind))

@@ -15,7 +15,8 @@ pub(super) struct Pattern {
     pub(super) interval: VirtualDuration,
     /// Whether the duration is too short for other nodes to time out.
     pub(super) is_brief: bool,
-    /// Whether the target node receives copies of old messages when the fault ends.
+    /// Whether copies of old messages are delivered when the fault ends: to the target node, or to all nodes if
+    /// the fault targets the leader.
     pub(super) has_late_duplicates: bool,
     /// The node that all of the faults target, if they share one.
     pub(super) target: Option<NodeId>,
@@ -27,25 +28,33 @@ pub(super) struct Pattern {
     pub(super) magnitude: VirtualDuration,
     /// Selects between the two forms that some kinds have, such as a constant or a random delay.
     pub(super) uses_alternate_form: bool,
+    /// The probability that a message is dropped, duplicated or reordered.
     probability: Ratio,
+    /// The type of message that [`Kind::SlowMessages`] delays. It is empty for other kinds.
     message_type: String,
 }
 
 /// A set of directed links, relative to a target node and one of its peers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Links {
+    /// The link from the target to the peer.
     ToPeer,
+    /// The link from the peer to the target.
     FromPeer,
+    /// The links between the target and the peer, in both directions.
     WithPeer,
+    /// All links from the target.
     Outgoing,
+    /// All links to the target.
     Incoming,
+    /// All links to and from the target.
     Both,
     /// Every link that faults may affect.
     All,
 }
 
 impl Links {
-    /// Returns the sets of links that suit a kind of fault.
+    /// Returns the sets of links that suit a kind of fault. A set is repeated to make it more likely.
     pub(super) fn choices(kind: Kind) -> &'static [Self] {
         use Links::{All, Both, FromPeer, Incoming, Outgoing, ToPeer, WithPeer};
         match kind {

@@ -34,6 +34,7 @@ impl Rng {
         Self::new(seed, stream, NOMINAL_TIMEOUT)
     }
 
+    /// Returns a uniformly random index below `length`.
     pub(crate) fn index(&mut self, length: usize) -> usize {
         usize::try_from(self.random.below(length as u64)).expect("the index is less than a `usize`")
     }
@@ -48,6 +49,7 @@ impl Rng {
         self.random.below(100) < percent
     }
 
+    /// Returns one of the items, each with equal probability.
     pub(crate) fn pick<T: Clone>(&mut self, items: &[T]) -> T {
         items[self.index(items.len())].clone()
     }
@@ -60,7 +62,8 @@ impl Rng {
         choices.iter().find(is_chosen).expect("the sample is less than the total weight").0
     }
 
-    /// Like [`choose`](Self::choose) for nominal milliseconds, but returns a scaled duration near the chosen value.
+    /// Chooses a number of milliseconds like [`choose`](Self::choose), multiplies it by a random factor between
+    /// 2/3 and 3/2, and [scales](Self::scale) the result.
     pub(crate) fn choose_millis(&mut self, choices: &[(u64, u64)]) -> VirtualDuration {
         let micros = self.choose(choices) * 1_000;
         let micros = micros * 2 / 3 + self.random.below(micros * 5 / 6 + 1);
@@ -74,7 +77,7 @@ impl Rng {
     }
 
     /// Returns a number in `low..=high`, sampled so that each octave (`low..2 * low`, `2 * low..4 * low`, …)
-    /// is equally likely.
+    /// is equally likely. If `high` cuts the last octave short, that octave is proportionally less likely.
     pub(crate) fn log_uniform(&mut self, low: u64, high: u64) -> u64 {
         let low = low.max(1);
         let octaves = u64::from((high.max(low) / low).ilog2()) + 1;
@@ -87,7 +90,8 @@ impl Rng {
         }
     }
 
-    /// Converts a nominal number of microseconds to a scaled duration.
+    /// Converts a nominal duration in microseconds, which assumes a timeout of [`NOMINAL_TIMEOUT`], to the
+    /// corresponding duration for this stream's timeout.
     fn scale(&self, micros: u64) -> VirtualDuration {
         VirtualDuration::micros((micros * (self.timeout.0 / 1_000) / (NOMINAL_TIMEOUT.0 / 1_000)).max(1))
     }

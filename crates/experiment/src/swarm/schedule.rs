@@ -27,7 +27,7 @@ pub(super) struct Schedule<'a> {
     scenario: &'a mut Scenario,
     /// The nodes that may crash.
     crashable: Vec<NodeId>,
-    /// The start and end of each partition so far.
+    /// The start and end of each partition or node isolation so far, for [`Self::add_late_duplicates`].
     partitions: Vec<[VirtualTime; 2]>,
 }
 
@@ -40,7 +40,8 @@ impl<'a> Schedule<'a> {
         Self { rng, swarm, scenario, crashable, partitions: Vec::new() }
     }
 
-    /// Repeats each pattern at its own rate.
+    /// Repeats each pattern at its own rate. The start and end of a fault, its *edges*, may snap to a nearby edge
+    /// of an earlier pattern's fault.
     pub(super) fn add_independent(&mut self, patterns: &[Pattern]) {
         let window = self.swarm.window.clone();
         let snap_percent = self.rng.choose(&[(0, 42), (60, 32), (90, 26)]);
@@ -88,11 +89,12 @@ impl<'a> Schedule<'a> {
         }
     }
 
-    /// Adds consecutive rounds. Each has a new partition, and promotes a node if `kinds` allows that.
+    /// Adds consecutive rounds. Each round may have a new partition, promote a node if `kinds` allows that, and
+    /// include faults from the patterns.
     pub(super) fn add_rounds(&mut self, patterns: &[Pattern], kinds: &[Kind]) {
         let promotes = kinds.contains(&Kind::Promote);
-        // Two quorums may overlap only in the bridge node, so restarting it exposes a vote or promise that
-        // was not persisted.
+        // The bridge is the node that reaches both sides of a partition. It may be the only node that two quorums
+        // have in common, so restarting it exposes a vote or promise that was not persisted.
         let restarts_bridge = kinds.contains(&Kind::Restart) && self.rng.percent(25);
         let length = if promotes {
             self.rng.choose_millis(&[(15, 4), (40, 17), (100, 29), (250, 31), (450, 19)])
@@ -137,6 +139,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
+    /// Adds one occurrence of a pattern to an episode or a round.
     fn add_to_episode(&mut self, pattern: &Pattern, target: Target, [start, end]: [VirtualTime; 2]) {
         let duration = self.rng.around(pattern.duration);
         if pattern.is_brief || pattern.kind.is_instantaneous() {
@@ -148,15 +151,16 @@ impl<'a> Schedule<'a> {
                 pattern.target.map_or_else(|| self.sample_target(pattern.leader_percent / 2), Target::Node);
             return self.inject(pattern, target, [at, at + duration]);
         }
-        // Messages that were delayed before the episode are still in flight when it starts.
+        // Faults that take time to have an effect may start before the episode, for example so that delayed
+        // messages are already in flight when it starts.
         let may_start_early =
             pattern.kind.degrades_links() || matches!(pattern.kind, Kind::ClockDrift | Kind::SlowDisk);
-        let lead = if may_start_early && self.rng.percent(70) { duration.0 } else { 0 };
-        let span = [VirtualTime(start.0.saturating_sub(lead)), self.rng.near(end)];
+        let head_start = if may_start_early && self.rng.percent(70) { duration.0 } else { 0 };
+        let span = [VirtualTime(start.0.saturating_sub(head_start)), self.rng.near(end)];
         self.inject(pattern, target, span);
     }
 
-    /// Delivers copies of old messages whenever a partition heals.
+    /// Delivers copies of old messages whenever a partition heals, if the swarm allows late duplicates.
     pub(super) fn add_late_duplicates(&mut self) {
         for span in std::mem::take(&mut self.partitions) {
             self.add_delayed_duplicates(None, span);
@@ -222,6 +226,7 @@ impl<'a> Schedule<'a> {
         }
     }
 
+    /// Returns either `time` itself or a random time shortly after it.
     fn at_or_after(&mut self, time: VirtualTime) -> VirtualTime {
         if self.rng.percent(30) { time } else { time + self.rng.millis(0, 30) }
     }

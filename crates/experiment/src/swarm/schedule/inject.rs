@@ -25,12 +25,14 @@ type Span = [VirtualTime; 2];
 
 /// A way to remove nodes from the cluster and add them again.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Change {
+enum MembershipChange {
     /// Removes a minority in one step.
     Joint,
+    /// Removes two nodes in quick succession.
     TwoNodes,
-    /// Adds the node as a learner first.
+    /// Removes one node, and adds it back as a learner before making it a voter.
     ViaLearner,
+    /// Removes one node, and adds it back directly as a voter.
     OneNode,
 }
 
@@ -39,6 +41,7 @@ fn endpoints(nodes: impl IntoIterator<Item = NodeId>) -> Vec<Endpoint> {
 }
 
 impl Schedule<'_> {
+    /// Adds the faults or operator actions for one occurrence of a pattern.
     pub(super) fn inject(&mut self, pattern: &Pattern, target: Target, span: Span) {
         let Some(span) = self.clamp(span) else { return };
         let node = match target {
@@ -71,7 +74,8 @@ impl Schedule<'_> {
             }
             Kind::Membership => self.change_membership(span),
             Kind::ClockDrift if pattern.uses_alternate_form => {
-                // All other clocks drift the opposite way. The later of two drift faults applies.
+                // Make all other clocks drift the opposite way. This fault covers the target too, but the
+                // target's own drift fault is added later and overrides it.
                 let ppm = -occurrence.sign * self.swarm.max_drift_ppm;
                 let drifts =
                     (0..self.swarm.targets).map(|node| Fault::ClockDrift { node: NodeId(node), ppm });
@@ -99,6 +103,7 @@ impl Schedule<'_> {
         times.take_while(|&at| at < end).collect()
     }
 
+    /// Delays the messages on one link between `node` and `peer`, and restarts `node` while they are in flight.
     fn restart_in_flight(&mut self, pattern: &Pattern, node: NodeId, peer: NodeId, [start, end]: Span) {
         let [from, to] = if pattern.uses_alternate_form { [node, peer] } else { [peer, node] };
         let delay = self.rng.millis(100, 500);
@@ -139,10 +144,10 @@ impl Schedule<'_> {
             Target::Leader => {
                 // A scenario file cannot refer to "all nodes but the leader", so the fault lists all nodes as
                 // peers. Its label is built from a copy that excludes the leader.
-                let example = NodeId(u16::from(peer == NodeId(0)));
-                let mut exact = vec![Fault::Together(Vec::new()); example.index()];
-                exact.push(fault(example, false));
-                let label = self.label(&Fault::AtLeader(exact));
+                let example_leader = NodeId(u16::from(peer == NodeId(0)));
+                let mut for_label = vec![Fault::Together(Vec::new()); example_leader.index()];
+                for_label.push(fault(example_leader, false));
+                let label = self.label(&Fault::AtLeader(for_label));
                 (
                     Fault::AtLeader(self.scenario.node_ids().map(|node| fault(node, true)).collect()),
                     Some(label),
@@ -152,7 +157,8 @@ impl Schedule<'_> {
         self.push(fault, label, span);
     }
 
-    /// Returns the `[senders, receivers]` of `links`, with one entry per direction.
+    /// Returns the `[senders, receivers]` of `links`, with one entry per direction. If `includes_target` is set,
+    /// the target is listed among its own peers.
     pub(super) fn links(
         &self,
         links: Links,
@@ -176,7 +182,8 @@ impl Schedule<'_> {
         }
     }
 
-    /// Returns the nodes at the other end of those links of `target` that faults may affect.
+    /// Returns the nodes whose links to `target` may be disrupted. If `includes_target` is set, `target` itself is
+    /// not filtered out.
     fn peers(&self, target: NodeId, includes_target: bool) -> Vec<NodeId> {
         let count = if target.0 < self.swarm.targets { self.swarm.nodes } else { self.swarm.targets };
         (0..count).map(NodeId).filter(|&node| includes_target || node != target).collect()
@@ -205,7 +212,7 @@ impl Schedule<'_> {
     /// Returns whether a fault can be added. It must not crash a node that is already crashed, which a
     /// scenario file does not allow, or exceed the limit on nodes that are down.
     pub(super) fn is_within_limits(&self, fault: &Fault, [at, until]: Span) -> bool {
-        let stopped = |fault: &Fault| match *fault {
+        let stopped_node = |fault: &Fault| match *fault {
             Fault::Crash { node, .. } => Some((node, true)),
             Fault::CrashWriting { node, .. }
             | Fault::CrashSyncing { node, .. }
@@ -213,11 +220,11 @@ impl Schedule<'_> {
             | Fault::Pause { node } => Some((node, false)),
             _ => None,
         };
-        let Some((node, is_crash)) = stopped(fault) else { return true };
+        let Some((node, is_crash)) = stopped_node(fault) else { return true };
         let overlaps = |other: &&ScheduledFault| other.at < until && other.until.is_none_or(|end| at < end);
         let others = self.scenario.faults.iter().filter(overlaps);
         let mut down = vec![node];
-        for (other, is_other_crash) in others.flat_map(|other| other.fault.parts()).filter_map(stopped) {
+        for (other, is_other_crash) in others.flat_map(|other| other.fault.parts()).filter_map(stopped_node) {
             if other == node && is_crash && is_other_crash {
                 return false;
             }
@@ -292,8 +299,8 @@ impl Schedule<'_> {
 
     fn change_membership(&mut self, [start, end]: Span) {
         let mut nodes = self.shuffled_targets();
-        let change = self.rng.pick(&[Change::Joint, Change::TwoNodes, Change::ViaLearner, Change::OneNode]);
-        if change == Change::Joint {
+        let change = self.rng.pick(&[MembershipChange::Joint, MembershipChange::TwoNodes, MembershipChange::ViaLearner, MembershipChange::OneNode]);
+        if change == MembershipChange::Joint {
             let everyone =
                 OperatorCommand::SetVoters { voters: (0..self.swarm.targets).map(NodeId).collect() };
             nodes.truncate(nodes.len() / 2 + 1);
@@ -302,11 +309,11 @@ impl Schedule<'_> {
             return self.broadcast_command(end, &everyone);
         }
         // A second change may arrive before the first one is committed.
-        nodes.truncate(if change == Change::TwoNodes && nodes.len() > 2 { 2 } else { 1 });
+        nodes.truncate(if change == MembershipChange::TwoNodes && nodes.len() > 2 { 2 } else { 1 });
         let mut delay = VirtualDuration::ZERO;
         for node in nodes {
             self.broadcast_command(start + delay, &OperatorCommand::RemoveNode { node });
-            if change == Change::ViaLearner {
+            if change == MembershipChange::ViaLearner {
                 let halfway = start + VirtualDuration::micros(end.since(start).0 / 2_000);
                 self.broadcast_command(halfway, &OperatorCommand::AddLearner { node });
             }
@@ -330,7 +337,8 @@ impl Schedule<'_> {
         nodes
     }
 
-    /// Returns the part of a span that is in the window, or `None` if the span starts too late.
+    /// Clamps a span to the window, extending an empty one to 1 µs. Returns `None` if the span starts at or after
+    /// the end of the window.
     fn clamp(&self, [at, until]: Span) -> Option<Span> {
         let window = &self.swarm.window;
         let at = at.max(window.start);
