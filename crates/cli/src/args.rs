@@ -150,8 +150,10 @@ pub(crate) enum Color {
 pub(crate) enum Command {
     /// Run a scenario once and check its history
     ///
-    /// Simulates one variant of the scenario with one seed, checks the history that its clients observed, and explains the
-    /// verdict. The verdict applies to this run only; use `anachron sweep` or `anachron explore` to test other interleavings.
+    /// A scenario specifies a cluster, client operations and faults, and has one or more variants, each of which selects a
+    /// replication strategy. This command simulates one variant with one seed, checks the history that the clients observed,
+    /// and explains the verdict. The verdict applies to this run only; use `anachron sweep` or `anachron explore` to test other
+    /// interleavings.
     #[command(after_help = run::HELP)]
     Run(RunArgs),
     /// Test a Maelstrom-compatible node program under faults
@@ -168,15 +170,15 @@ pub(crate) enum Command {
     Serve(ServeArgs),
     /// Test unmodified database servers under faults
     ///
-    /// Runs real servers, such as etcd, Redis or PostgreSQL, and their clients on simulated hosts in virtual time, and checks the
-    /// history. A seed replays a run exactly. The cluster file contains shell commands, so run only files that you trust. See
-    /// docs/guides/simulate-a-cluster.md for a complete example.
+    /// Runs real servers, such as etcd, Redis or PostgreSQL, and their clients on simulated hosts in virtual time, and checks
+    /// the history. Running again with the same seed reproduces a run exactly. The cluster file contains shell commands, so run
+    /// only files that you trust. See docs/guides/simulate-a-cluster.md for a complete example.
     #[command(after_help = cluster::HELP)]
     Cluster(Box<ClusterArgs>),
     /// Grade a node program with a test suite
     ///
-    /// Runs the scenarios and random tests that a suite file lists, and awards the points of each case that passes. See
-    /// docs/reference/suite-format.md.
+    /// Runs each test case in a suite file, and awards points for the cases that pass. A case is either a scenario or a
+    /// randomized test. See docs/reference/suite-format.md for the file format.
     #[command(after_help = grade::HELP)]
     Grade(GradeArgs),
     /// Check a recorded history for linearizability or isolation
@@ -199,19 +201,20 @@ pub(crate) enum Command {
     Explore(ExploreArgs),
     /// Run a scenario with many seeds and summarize the results
     ///
-    /// Reports how often each variant fails, which anomalies occur, and the first failing seed. A sweep can also vary parameters,
-    /// collect metrics and plot them; see docs/guides/measure-and-plot.md.
+    /// Reports how often each of the scenario's variants fails, which anomalies occur, and the first failing seed. A sweep can
+    /// also vary parameters, and collect and plot metrics; see docs/guides/measure-and-plot.md.
     #[command(after_help = sweep::SWEEP_HELP)]
     Sweep(SweepArgs),
     /// Compare latency, availability and staleness under the same faults
     ///
-    /// Runs the scenario's workload and faults with each strategy, to show what stronger consistency costs.
+    /// Runs the scenario's workload and faults with each mode (a named configuration of a replication strategy), to show the
+    /// cost of stronger consistency.
     #[command(after_help = sweep::COMPARE_HELP)]
     Compare(CompareArgs),
     /// Combine the output files of several sweeps
     ///
-    /// The files must be shards of one seed range, or cover consecutive ranges. The result is identical to the output of a single
-    /// sweep over all the seeds.
+    /// The files must either be shards of one sweep (see `anachron sweep --shard`) or cover consecutive seed ranges. The result
+    /// is identical to the output of a single sweep over all the seeds.
     #[command(after_help = sweep::MERGE_HELP)]
     Merge(MergeArgs),
     /// Reduce a failing run to a small scenario
@@ -221,30 +224,33 @@ pub(crate) enum Command {
     Shrink(ShrinkArgs),
     /// Inject known bugs and measure how quickly they are found
     ///
-    /// Runs a fault-injection campaign for each bug, and shrinks a failing run to a small scenario.
+    /// Enables each bug in turn in its replication strategy, and runs the strategy under random faults, as `anachron campaign`
+    /// does. If the bug is detected, a failing run is reduced to a small scenario.
     #[command(after_help = shrink::MUTANTS_HELP)]
     Mutants(MutantsArgs),
     /// Package a paper's experiments so that others can rerun them
     ///
     /// Runs the commands in FILE and creates a directory with the scenarios, results, checksums and a Containerfile.
-    /// Rerun the experiments with `anachron reproduce`.
+    /// Pass this directory to `anachron reproduce` to rerun the experiments.
     #[command(after_help = shrink::ARTEFACT_HELP)]
     Artefact(ArtefactArgs),
     /// Rerun an artefact or a published experiment
     ///
-    /// Given a directory created by `anachron artefact`, reruns its commands and compares the results. Otherwise, simulates
-    /// published experiments on partial quorums and leader election, and compares the measurements with the published values.
+    /// Given a directory created by `anachron artefact`, this command reruns the artefact's commands and compares their output
+    /// with the saved results. Without a directory, it simulates published experiments on partial quorums and leader election,
+    /// and compares the measurements with the published values.
     #[command(after_help = shrink::REPRODUCE_HELP)]
     Reproduce(ReproduceArgs),
     /// Test each strategy's guarantees under random faults
     ///
-    /// Injects every kind of fault that the strategy claims to tolerate.
+    /// Runs each mode (a named configuration of a replication strategy) with many seeds, and injects every kind of fault that
+    /// the mode is designed to tolerate.
     #[command(after_help = campaign::CAMPAIGN_HELP)]
     Campaign(CampaignArgs),
     /// Tabulate which guarantees each strategy provides
     ///
-    /// Every entry is determined by simulation. Specify a mode (a named strategy configuration) to see the commands
-    /// that replay its runs.
+    /// Every entry is determined by simulation. Specify a mode (a named configuration of a replication strategy) to see the
+    /// commands that replay the runs behind its entries.
     #[command(after_help = campaign::MATRIX_HELP, after_long_help = campaign::matrix_long_help())]
     Matrix(MatrixArgs),
     /// Confirm that every scenario produces its expected result
@@ -278,8 +284,8 @@ Examples:
 pub(crate) struct Budget {
     /// Time limit for checking each history
     ///
-    /// The limit includes finding and explaining the counterexample, and checking weaker consistency levels. If it is reached before
-    /// the checker has a result, the verdict is undecided.
+    /// The limit includes the time spent finding and explaining a counterexample and checking weaker consistency levels. If the
+    /// limit is reached before the checker has a result, the verdict is undecided.
     #[arg(
         long = "budget",
         value_name = "TIME",
@@ -290,7 +296,8 @@ pub(crate) struct Budget {
     pub time: Duration,
     /// Memory limit for the checker [default: half of free RAM]
     ///
-    /// If the process or its container has a memory limit, the checker uses at most half of the memory still available.
+    /// If the process or its container has a memory limit, the checker uses at most half of the memory that remains under that
+    /// limit.
     #[arg(long, value_name = "SIZE", value_parser = parse_size, help_heading = "Limits")]
     pub memory: Option<usize>,
     /// Number of threads [default: one per core]

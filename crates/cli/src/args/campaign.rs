@@ -23,10 +23,12 @@ Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 /// Arguments of `campaign`.
 #[derive(Args, Debug)]
 pub(crate) struct CampaignArgs {
-    /// Strategy configurations to test (see `anachron list --modes`) [default: all with a checkable guarantee]
+    /// Modes to test (see `anachron list --modes`) [default: all whose guarantee can be checked]
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
     /// Also test the modes whose guarantee cannot be checked
+    ///
+    /// For example, eventual consistency cannot be checked from a history alone.
     #[arg(long, conflicts_with = "mode")]
     pub all: bool,
     /// Inject a known bug, to see whether the campaign finds it
@@ -37,15 +39,18 @@ pub(crate) struct CampaignArgs {
     /// Seeds to run: A..B (excluding B), A..=B or a single seed [default: 0..100]
     #[arg(long, alias = "seed", value_name = "RANGE", value_parser = parse_seeds)]
     pub seeds: Option<Seeds>,
-    /// Search for this long, then shrink one failure per distinct cause
+    /// Search for this long, then shrink one failing run of each kind
     ///
-    /// The modes share the time equally. The number of seeds is unlimited unless `--seeds` is given.
+    /// The time is divided equally among the modes. The number of seeds is unlimited unless `--seeds` is given.
     #[arg(id = "search_time", long = "time", value_name = "TIME", value_parser = parse_time)]
     pub time: Option<Duration>,
-    /// Write one shrunk failure per distinct cause to this directory [default with --time: failures]
+    /// Directory for the shrunk scenarios [default with --time: failures]
+    ///
+    /// Failing runs are grouped by panic location, violated invariant, or kind of anomaly or other failure. One run from each
+    /// group is reduced to a small scenario.
     #[arg(long, value_name = "DIR")]
     pub cases: Option<PathBuf>,
-    /// Fault generator
+    /// Algorithm for generating random faults
     ///
     /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
     /// most fault types in every run, at fixed rates.
@@ -78,10 +83,10 @@ Columns:
   MR    monotonic reads
   MW    monotonic writes
   WFR   writes follow reads
-  conv  replicas converge after all faults have healed
-  r<    reads succeed on the minority side of a partition (any 2 of 5 nodes)
-  w<    writes succeed on the minority side of a partition
-  f     number of permanent crashes, out of 5 nodes, that the cluster tolerates";
+  conv  replicas converge after all faults have ended
+  r<    reads succeed on any 2 of 5 nodes that are partitioned from the other 3
+  w<    writes succeed on any 2 of 5 nodes that are partitioned from the other 3
+  f     number of permanent node crashes that a 5-node cluster tolerates";
 
 pub(super) fn matrix_long_help() -> String {
     format!("{COLUMNS}\n\n{MATRIX_HELP}")

@@ -22,12 +22,13 @@ Examples:
 pub(crate) struct ListArgs {
     /// Search terms for scenarios, or strategy names with `--strategies`
     ///
-    /// A scenario matches if its name, title or topic contains every word. `course` selects the scenarios used in the course.
+    /// A scenario matches if its name, title or topic contains every word. `course` selects the scenarios used in Anachron's
+    /// course (docs/course).
     #[arg(value_name = "FILTER", conflicts_with_all = ["modes", "anomalies", "metrics", "regions"])]
     pub names: Vec<String>,
-    /// List strategies
+    /// List replication strategies
     ///
-    /// Add a strategy's name to see its modes, guarantees, costs, options and injectable bugs.
+    /// Add a strategy's name to see its modes (named configurations), guarantees, costs, options and injectable bugs.
     #[arg(long, conflicts_with = "anomalies")]
     pub strategies: bool,
     /// List modes (named configurations of strategies) and their guarantees
@@ -36,12 +37,12 @@ pub(crate) struct ListArgs {
     /// List the anomalies that the checker reports
     #[arg(long)]
     pub anomalies: bool,
-    /// List the metrics that `--metric` accepts
+    /// List the metrics that `run --metric` and `sweep --metric` accept
     #[arg(long = "metrics", alias = "measures", conflicts_with_all = ["anomalies", "strategies"])]
     pub metrics: bool,
     /// List cloud regions with published round-trip times
     ///
-    /// A scenario's `round_trips` field selects a table of round-trip times.
+    /// To use these times in a scenario, select one of the listed tables with the `round_trips` field.
     #[arg(long, conflicts_with_all = ["anomalies", "strategies", "metrics"])]
     pub regions: bool,
     /// Compare the sizes of timestamps and version vectors as a cluster grows
@@ -82,20 +83,24 @@ Exit codes: 0 all as expected, 1 unexpected result, 2 invalid input,
 /// Arguments of `catalogue`.
 #[derive(Args, Debug)]
 pub(crate) struct CatalogueArgs {
-    /// Scenario files, or substrings of SCENARIO/VARIANT [default: all built-in scenarios]
+    /// Scenario files, or filters for the built-in scenarios [default: all built-in scenarios]
+    ///
+    /// A filter selects each variant whose full name, SCENARIO/VARIANT, contains the filter as a substring.
     #[arg(value_name = "FILTER")]
     pub filter: Vec<OsString>,
-    /// Also test the fixes and causes that each scenario claims
+    /// Also test each scenario's `claims` field
     ///
-    /// Each fix must pass seed sweeps and bounded model checking. Removing a claimed cause must make the anomaly disappear.
+    /// This field lists the variants that fix the scenario's anomaly and the faults that cause it. Each listed variant must
+    /// pass with many seeds and, where applicable, under bounded model checking. Removing a listed fault must make the anomaly
+    /// disappear.
     #[arg(long)]
     pub claims: bool,
     /// Write the results as JUnit XML
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Run at most this many seeds from each seed range in a scenario
+    /// Maximum number of seeds to run for each variant
     ///
-    /// The limit does not apply to variants that produce their expected result only for some seeds.
+    /// A variant that is expected to produce its result for only some of its seeds is exempt from this limit.
     #[arg(long = "max-seeds", alias = "most-seeds", value_name = "N", value_parser = parse_integer)]
     pub max_seeds: Option<u64>,
     /// Time, memory and thread limits.
@@ -111,7 +116,7 @@ Examples:
 /// Arguments of `new`.
 #[derive(Args, Debug)]
 pub(crate) struct NewArgs {
-    /// Name in kebab-case, or path of the file to create
+    /// Name of the scenario or program in kebab-case, or path of the file to create
     #[arg(value_name = "NAME")]
     pub name: OsString,
     /// Create a node program for `anachron test` instead of a scenario

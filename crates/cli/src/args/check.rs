@@ -27,10 +27,13 @@ pub(crate) struct CheckArgs {
     pub model: Option<String>,
     /// Initial value as JSON, or `any` if unknown [default: null, unless the format sets one]
     ///
-    /// With `any`, each object may start with any value consistent with its history. For transactions, a key's initial value
-    /// is inferred from a read of a value that was never written. For a semaphore, the initial value is the number of
-    /// permits; for Jepsen's bank workload, the total of all balances. The default is "" for Porcupine's key-value data and 0 for
-    /// `r(key,value,session,transaction)` files.
+    /// With `any`, each object may start with any value consistent with its history. In a history of transactions, `any` makes
+    /// the checker infer each key's initial value from a read that returns a value that no transaction wrote.
+    ///
+    /// For a semaphore, the initial value is the number of permits. For Jepsen's bank workload, it is the sum of all balances.
+    ///
+    /// Two formats have their own default: the empty string for Porcupine's key-value histories, and 0 for files in the
+    /// `r(key,value,session,transaction)` text format.
     #[arg(long, value_name = "VALUE", value_parser = parse_initial)]
     pub initial: Option<Initial>,
     /// Also check weaker consistency levels
@@ -44,7 +47,7 @@ pub(crate) struct CheckArgs {
     /// Input options.
     #[command(flatten)]
     pub input: InputArgs,
-    /// Maximum number of lines by which a streamed operation may be out of order
+    /// Maximum number of lines by which an operation on standard input may be out of order
     ///
     /// Use 0 if the lines are sorted by call time. With a smaller lag, violations are reported sooner.
     #[arg(long, value_name = "LINES", default_value_t = 10_000, help_heading = "Input")]
@@ -54,12 +57,13 @@ pub(crate) struct CheckArgs {
     pub report: Option<PathBuf>,
     /// Do not embed the checker in the HTML report
     ///
-    /// The report is then about 150 KB instead of 3 MB, and its history cannot be edited.
+    /// This reduces the report from about 3 MB to about 150 KB, but you cannot edit the history in the report.
     #[arg(long, requires = "report", help_heading = "Evidence")]
     pub small: bool,
     /// Write a certificate for `anachron verify`
     ///
-    /// The certificate lists objects whose verdict is undecided, but contains no evidence for them.
+    /// A certificate contains the evidence for each object's verdict. An object whose verdict is undecided is listed without
+    /// evidence.
     #[arg(long, value_name = "FILE", help_heading = "Evidence")]
     pub certificate: Option<PathBuf>,
     /// Generate a certificate for each history and verify it
@@ -83,8 +87,9 @@ fn model_help() -> String {
 const EXPECT_HELP: &str = "\
 Exit with 0 only if every file has this verdict or meets this isolation level
 
-A verdict, such as `linearizable`, may name an anomaly: `not-linearizable:stale-read`. For transactions, pass an isolation \
-level instead, such as `snapshot-isolation`; docs/guides/check-transactions.md lists the levels.";
+The verdict is `linearizable`, `not-linearizable` or `undecided`. To require a specific anomaly, append its name, as in \
+`not-linearizable:stale-read`. For transactions, pass an isolation level instead, such as `snapshot-isolation`; \
+docs/guides/check-transactions.md lists the levels.";
 
 /// The text that follows the options in `check -h`.
 pub(super) const CHECK_HELP: &str = "\
@@ -99,24 +104,28 @@ Exit codes: 0 linearizable, 1 violation, 2 invalid input, 3 undecided,
 
 const STREAM_HELP: &str = "\
 Streams:
-`anachron check -` checks JSON Lines as they arrive. How soon it reports a violation depends on the form of the lines:
-  - Separate call and return events ({\"event\":\"call\",…}, {\"event\":\"return\",…}) must be in time order. A violation \
+`anachron check -` checks JSON Lines as they arrive. How soon it reports a violation depends on how operations are logged:
+  - If calls and returns are separate lines ({\"event\":\"call\",…}, {\"event\":\"return\",…}), they must be in time order. A violation \
 is reported as soon as the offending operation returns.
-  - With one operation per line, an operation may appear up to `--lag` lines out of call order, and violations are reported \
-after the same delay. If lines are written when operations return, set the lag to the number of lines \
-that can be written during the slowest operation. An operation with an unknown outcome may appear anywhere in the input, so a \
-violation is provisional until the input ends. `--lag 0` requires all lines to be in call order, so a reported violation is final.
+  - If each line is an entire operation, the lines must be sorted by call time, except that an operation may be up to `--lag` \
+lines late. A violation is therefore reported `--lag` lines after it appears. If you log each operation when it returns, set \
+`--lag` to the number of lines that can be logged while the slowest operation is running. An operation with an unknown outcome may \
+appear anywhere in the input, so a violation is provisional until the input ends. With `--lag 0`, all lines must be sorted by \
+call time, so a reported violation is final.
 
-If a line is further out of order than these rules allow and the stream is shorter than 8 MiB (64 MiB for queues and stacks), the \
-command reads the entire stream and checks it as a file, where line order does not matter. For a longer \
-stream, the command reports the late line and exits with code 2.
+A stream shorter than 8 MiB (64 MiB for queues and stacks) may have its lines in any order: if a line breaks these rules, the \
+command reads the entire stream and checks it like a file. In a longer stream, such a line is an error, and the command \
+exits with code 2.
 
-If written values are unique, the checker retains only the values that can still be read from a register or key, and only \
-the current contents of a queue, stack or priority queue. A value counts as unique if it is written again only after no client can observe the earlier write. Other objects are checked one window of operations at a time, and \
+If written values are unique, the checker needs little memory. For a register or key, it keeps only the values that can still be \
+read. For a queue, stack or priority queue, it keeps only the current contents. A value may be reused, and still counts as unique, \
+once its earlier write has become unobservable to all clients. All other objects are checked one window of operations at a time, and \
 their verdict is undecided if they have too many possible states.
 
-Without `--model`, the model is inferred from the first 1,000 lines or from the lines received before the input first pauses. The command waits for \
-the end of the stream if you pass `--levels`, `--verify`, `--certificate` or `--report`, or an isolation level to `--expect`.";
+Without `--model`, the model is inferred from the first 1,000 lines or from the lines received before the input first pauses.
+
+The command reads the entire stream before checking it if you use `--levels`, `--verify`, `--certificate` or `--report`, or if \
+`--expect` specifies an isolation level.";
 
 pub(super) fn check_long_help() -> String {
     format!("{STREAM_HELP}\n\n{CHECK_HELP}")
@@ -175,8 +184,9 @@ impl CheckArgs {
 pub(crate) struct InputArgs {
     /// Input format: auto, jsonl, jepsen-log or edn
     ///
-    /// `auto` detects the format from the content. It also reads CSV, dbcop's JSON and the `r(key,value,session,transaction)` text
-    /// format used by the Plume and AWDIT checkers. Any format may be compressed with gzip.
+    /// `auto` detects the format from the content. It also recognizes CSV, the JSON format of the dbcop checker, and the
+    /// `r(key,value,session,transaction)` text format used by the Plume and AWDIT checkers. Any format may be compressed with
+    /// gzip.
     #[arg(
         long,
         value_enum,
@@ -188,12 +198,17 @@ pub(crate) struct InputArgs {
     pub input_format: InputFormat,
     /// Map field and operation names, e.g. f=op,write=Set
     ///
-    /// Anachron's name goes on the left and the name used in the file on the right. Nested fields use dots: `arg=input.value`.
-    /// `if-version=FIELD` makes writes conditional on the version in FIELD. A field that looks like a condition on a write, such as
-    /// `if_absent`, is rejected unless you pass `ignore=FIELD`.
+    /// In each pair, put the name that Anachron expects on the left, and the name that your file uses on the right. Use dots
+    /// for nested fields, as in `arg=input.value`.
+    ///
+    /// `if-version=FIELD` treats each write as conditional on the version in FIELD. If a write has another field that looks
+    /// like a condition, such as `if_absent`, the command reports an error. To ignore that field, pass `ignore=FIELD`.
     #[arg(long, value_name = "NAMES", default_value = "", hide_default_value = true, help_heading = "Input")]
     pub names: Naming,
-    /// Read Jepsen values as `[key value]` pairs: auto, tuples or none
+    /// Whether Jepsen values are `[key value]` pairs: auto, tuples or none
+    ///
+    /// Jepsen tests with independent keys record each value as such a pair. `auto` detects this, `tuples` always reads values
+    /// as pairs, and `none` never does.
     #[arg(
         long,
         value_name = "MODE",
@@ -203,9 +218,10 @@ pub(crate) struct InputArgs {
         help_heading = "Input"
     )]
     pub keys: Keys,
-    /// How to interpret a failed CAS that has no error: did-not-happen or observed
+    /// Meaning of a failed compare-and-set: did-not-happen or observed
     ///
-    /// With `observed`, a Jepsen `:fail :cas` without an error means that the register held a different value.
+    /// This applies to Jepsen `:fail :cas` events that have no error. With `did-not-happen`, the operation is ignored. With
+    /// `observed`, it is evidence that the register did not hold the expected value.
     #[arg(
         long,
         value_name = "MODE",
@@ -215,7 +231,7 @@ pub(crate) struct InputArgs {
         help_heading = "Input"
     )]
     pub failed_cas: FailedCas,
-    /// Allow negative balances in bank histories
+    /// Allow negative balances in histories of Jepsen's bank workload
     #[arg(long, help_heading = "Input")]
     pub negative_balances: bool,
 }

@@ -24,7 +24,7 @@ cluster did not recover";
 /// Arguments of `cluster`.
 #[derive(Args, Debug)]
 pub(crate) struct ClusterArgs {
-    /// Cluster file, which names the commands to run
+    /// Cluster file, which specifies the commands that start the servers and clients
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// Override a variable in the file's `env` table
@@ -32,22 +32,23 @@ pub(crate) struct ClusterArgs {
     /// May be repeated.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = parse_variable)]
     pub variables: Vec<(String, String)>,
-    /// Random seed [default: 0, or the file's seed]
+    /// Random seed [default: the file's seed, or 0 if it has none]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with = "seeds")]
     pub seed: Option<u64>,
     /// Seeds to run, stopping at the first failure: A..B, or N for 0..N
     #[arg(long, value_name = "RANGE", value_parser = parse_seeds_or_count)]
     pub seeds: Option<Seeds>,
-    /// Hash of the binaries that the run is expected to load
+    /// Expected hash of the binaries that the run loads
     ///
-    /// Printed replay commands include this option. If a server, an interpreter or a library has changed, the exit code is 4.
+    /// The replay commands that Anachron prints include this option. If a server, an interpreter or a library has changed since
+    /// the original run, the command exits with code 4.
     #[arg(long, value_name = "HASH", conflicts_with = "seeds")]
     pub binaries: Option<String>,
 
     /// Write an HTML report with the faults, operations and logs
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub report: Option<PathBuf>,
-    /// Write the history that the client printed
+    /// Write the history of client operations
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub history: Option<PathBuf>,
     /// Write all host logs and fault events, ordered by virtual time
@@ -56,22 +57,25 @@ pub(crate) struct ClusterArgs {
     /// Minimize the faults of a failing run, and write a cluster file that replays it
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub shrink: Option<PathBuf>,
-    /// Stop this long after the first operation, and keep the hosts' disks
+    /// Stop at this time, measured from the first operation, and save the hosts' disks
     #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = ["seeds", "shrink"], help_heading = "Inspect a run")]
     pub until: Option<Duration>,
-    /// Keep the hosts' disks in this directory [default with --until: cluster-data]
+    /// Save the hosts' disks to this directory [default with --until: cluster-data]
     #[arg(long, value_name = "DIR", conflicts_with = "seeds", help_heading = "Inspect a run")]
     pub data: Option<PathBuf>,
 
-    /// Run all seeds, and count the failures
+    /// Continue after a failure, and count the failing seeds
     #[arg(long, requires = "seeds", help_heading = "Sweep")]
     pub keep_going: bool,
-    /// Run all seeds, and save the results to a .jsonl or .csv file, resuming it if it exists
+    /// Run all seeds, and save the results to a .jsonl or .csv file
+    ///
+    /// If the file already exists, the sweep resumes where it stopped.
     #[arg(short, long, value_name = "FILE", requires = "seeds", help_heading = "Sweep")]
     pub out: Option<PathBuf>,
     /// Run only one shard of the seeds, e.g. 3/10
     ///
-    /// A shard exits with 0 when it is complete, even if it found failures. Combine the shards with `anachron merge`.
+    /// The command exits with code 0 when the shard is complete, even if some runs failed. Combine the shards' output files
+    /// with `anachron merge`.
     #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, requires = "out", help_heading = "Sweep")]
     pub shard: Option<Shard>,
     /// Time, memory and thread limits.

@@ -25,7 +25,7 @@ pub(crate) struct ExploreArgs {
     /// Built-in scenario (see `anachron list`) or scenario file
     #[arg(value_name = "SCENARIO")]
     pub scenario: OsString,
-    /// Variant to explore [default: the first]
+    /// Scenario variant to explore [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
     /// Override a scenario field, e.g. cluster.nodes=5
@@ -33,7 +33,7 @@ pub(crate) struct ExploreArgs {
     /// May be repeated.
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
-    /// Inject a known bug into the strategy
+    /// Inject a known bug into the replication strategy
     ///
     /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
     #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
@@ -47,7 +47,7 @@ pub(crate) struct ExploreArgs {
 
     /// Maximum number of timeouts, across all nodes
     ///
-    /// The default is 0, or 1 if no operation can complete without a timeout.
+    /// The default is 0. If a timeout must fire before any operation can complete, the default is 1.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=100), help_heading = "Bounds")]
     pub timeouts: Option<u8>,
     /// Maximum number of crashes
@@ -55,10 +55,11 @@ pub(crate) struct ExploreArgs {
     /// A crashed node may restart at any time.
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u8).range(..=100), help_heading = "Bounds")]
     pub crashes: u8,
-    /// Clock model: independent or shared [default: shared if the strategy uses leases, otherwise independent]
+    /// Clock model: independent or shared [default: depends on the strategy]
     ///
-    /// With `independent` clocks, any node's next timer may fire at any time. With `shared` clocks, all nodes' timers fire in order of
-    /// their deadlines. Leases depend on this ordering.
+    /// With `independent` clocks, any node's next timer may fire at any time. With `shared` clocks, all nodes' timers fire in
+    /// order of their deadlines. Leases depend on this ordering, so the default is `shared` if the strategy uses leases, and
+    /// `independent` otherwise.
     #[arg(long, value_enum, value_name = "MODEL", hide_possible_values = true, help_heading = "Bounds")]
     pub clocks: Option<Clocks>,
     /// Deliver the messages on each link in FIFO order
@@ -67,7 +68,7 @@ pub(crate) struct ExploreArgs {
 
     /// Time limit for the search
     ///
-    /// An incomplete search reports the depth that it reached.
+    /// If the time runs out, the command reports the depth that the search reached.
     #[arg(long = "budget", value_name = "TIME", default_value = "60s", value_parser = parse_time, help_heading = "Limits")]
     pub time: Duration,
     /// Memory limit for the search [default: half of free RAM]

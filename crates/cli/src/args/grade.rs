@@ -20,7 +20,7 @@ Exit codes: 0 every case passed, 1 a case failed, 2 invalid input";
 /// Arguments of `grade`.
 #[derive(Args, Debug)]
 pub(crate) struct GradeArgs {
-    /// Suite file
+    /// Suite file, which lists the test cases
     #[arg(value_name = "SUITE")]
     pub suite: PathBuf,
     /// Node program to grade
@@ -32,7 +32,7 @@ pub(crate) struct GradeArgs {
     /// Run only these cases, separated by commas
     #[arg(long = "case", value_name = "NAMES", value_delimiter = ',')]
     pub cases: Vec<String>,
-    /// First seed of each case
+    /// First of the consecutive seeds that each case runs
     #[arg(long, value_name = "N", default_value = "0", value_parser = parse_integer)]
     pub first_seed: u64,
     /// Show the timeline and counterexample of each failure

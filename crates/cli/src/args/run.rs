@@ -31,7 +31,8 @@ pub(crate) struct RunArgs {
     pub scenario: OsString,
     /// Variant to run [default: the first]
     ///
-    /// In a built-in scenario, the first variant shows the problem. `anachron explain <SCENARIO>` lists the others.
+    /// In a built-in scenario, the first variant is the one that demonstrates the failure. `anachron explain <SCENARIO>` lists
+    /// all variants.
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
     /// Random seed [default: the variant's seed]
@@ -42,7 +43,7 @@ pub(crate) struct RunArgs {
     /// May be repeated.
     #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
     pub set: Vec<Change>,
-    /// Inject a known bug into the strategy
+    /// Inject a known bug into the replication strategy
     ///
     /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
     #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
@@ -67,7 +68,8 @@ pub(crate) struct RunArgs {
     pub levels: bool,
     /// Exit with 0 only if the run has this verdict
     ///
-    /// The verdict is `linearizable`, `not-linearizable` or `undecided`. It may name an anomaly: `not-linearizable:stale-read`.
+    /// The verdict is `linearizable`, `not-linearizable` or `undecided`. To require a specific anomaly, append its name, as in
+    /// `not-linearizable:stale-read`.
     #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected, help_heading = "Checks")]
     pub expect: Option<Expected>,
     /// Generate a certificate for the verdict and verify it independently of the checker
@@ -98,7 +100,7 @@ pub(crate) struct RunArgs {
     pub report: Option<PathBuf>,
     /// Do not embed the simulator in the HTML report
     ///
-    /// The report is then about 150 KB instead of 3 MB, and its scenario cannot be edited.
+    /// This reduces the report from about 3 MB to about 150 KB, but you cannot edit the scenario in the report.
     #[arg(long, requires = "report", help_heading = "Files")]
     pub small: bool,
     /// Write the history as JSON Lines, for `anachron check`
@@ -110,15 +112,18 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "FILE", help_heading = "Files")]
     pub trace: Option<PathBuf>,
 
-    /// Exit with 4 unless the run has this fingerprint
+    /// Exit with code 4 unless the run has this fingerprint
+    ///
+    /// A fingerprint is a hash of all events in a run. The replay command printed after each run includes it.
     #[arg(long, value_name = "FINGERPRINT", help_heading = "Replay")]
     pub expect_run: Option<Fingerprint>,
     /// Version of the simulation engine that produced the run being replayed
     ///
-    /// The replay command printed after each run includes this option. If you pass `--expect-run` without it, version 1 is assumed.
+    /// The replay command printed after each run includes this option. If you pass `--expect-run` without `--engine`, version 1
+    /// is assumed.
     #[arg(long, value_name = "VERSION", help_heading = "Replay")]
     pub engine: Option<u32>,
-    /// Repeat the run to check determinism, and exit with 4 if it differs
+    /// Repeat the run to check determinism, and exit with code 4 if the runs differ
     #[arg(long, help_heading = "Replay")]
     pub self_check: bool,
     /// Time, memory and thread limits.
@@ -136,7 +141,7 @@ pub(crate) struct ProgramArgs {
     pub bin: Option<PathBuf>,
     /// Arguments for the `--bin` program
     ///
-    /// Put `--` before them if any starts with a dash.
+    /// If any argument starts with a dash, put `--` before the arguments.
     // `program::install` rejects these without `--bin`, so that it can suggest `--variant` instead.
     #[arg(value_name = "ARGS")]
     pub arguments: Vec<OsString>,

@@ -23,7 +23,7 @@ pub(crate) struct ShrinkArgs {
     /// Built-in scenario (see `anachron list`) or scenario file
     #[arg(value_name = "SCENARIO")]
     pub scenario: OsString,
-    /// Variant of the failing run [default: the first]
+    /// Scenario variant of the failing run [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
     /// Seed of the failing run [default: the variant's seed]
@@ -63,7 +63,7 @@ pub(crate) struct MutantsArgs {
     /// Seeds to run for each mode (strategy configuration): 0..N, or just the count N
     #[arg(long, value_name = "RANGE", default_value_t = 200, value_parser = parse_seed_count)]
     pub seeds: u64,
-    /// Fault generator, as for `anachron campaign`
+    /// Algorithm for generating random faults (see `anachron help campaign`)
     #[arg(long, value_name = "NAME", default_value = "swarm", value_parser = parse_generator())]
     pub generator: Generator,
     /// Write a reduced scenario for each bug to this directory
@@ -82,7 +82,7 @@ pub(crate) struct MutantsArgs {
         help_heading = "Limits"
     )]
     pub max_seeds: u64,
-    /// Maximum number of runs for shrinking each failure
+    /// Maximum number of runs to spend on shrinking each failure
     #[arg(
         long = "max-runs",
         alias = "most-runs",
@@ -137,15 +137,15 @@ Exit codes: 0 reproduced, 1 a result differs from the published value,
 /// Arguments of `reproduce`.
 #[derive(Args, Debug)]
 pub(crate) struct ReproduceArgs {
-    /// Optional artefact directory, followed by filters on figure names [default: all]
+    /// Artefact directory (optional), followed by filters that select experiments by name [default: all]
     #[arg(value_name = "DIR|FILTER")]
     pub filter: Vec<String>,
     /// Read the published values from this file
     ///
-    /// The format is that of scenarios/published/figures.json.
+    /// The file must have the same format as scenarios/published/figures.json in Anachron's repository.
     #[arg(long, value_name = "FILE")]
     pub figures: Option<PathBuf>,
-    /// Seeds to run: 0..N, or just the count N [default: set by each figure]
+    /// Seeds to run: 0..N, or just the count N [default: depends on the experiment]
     #[arg(long, value_name = "RANGE", value_parser = parse_seed_count)]
     pub seeds: Option<u64>,
     /// Write the results as a Markdown report

@@ -43,8 +43,10 @@ pub(crate) struct SweepArgs {
     pub variant: Vec<String>,
     /// Vary a scenario field, e.g. cluster.network.latency=1ms,5ms
     ///
-    /// Each value is run with the same seeds. A scenario can also define named lists of presets in its `settings` field; `--vary NAME` runs every preset in that list.
-    /// If this option is repeated, every combination is run.
+    /// Each value is run with the same seeds. If this option is repeated, every combination of values is run.
+    ///
+    /// A scenario can also define named lists of presets in its `settings` field. `--vary NAME` runs every preset in the list
+    /// called NAME.
     #[arg(long, value_name = "PATH=VALUES", value_parser = parse_vary)]
     pub vary: Vec<VariedParameter>,
     /// Override a scenario field in every run, e.g. cluster.nodes=5
@@ -54,11 +56,11 @@ pub(crate) struct SweepArgs {
     pub set: Vec<Change>,
     /// Add nodes to one variant's cluster, e.g. chain=1
     ///
-    /// Use this to compare equal numbers of replicas if a strategy needs a node for another role, such as the master of a chain.
-    /// May be repeated.
+    /// Some strategies reserve a node for a role other than storing data, such as the master in chain replication. Use this
+    /// option to give such a variant as many replicas as the other variants. May be repeated.
     #[arg(long, value_name = "VARIANT=N", value_parser = parse_extra_nodes)]
     pub extra_nodes: Vec<(String, u16)>,
-    /// Inject a known bug into the strategy
+    /// Inject a known bug into the replication strategy
     ///
     /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
     #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
@@ -66,7 +68,8 @@ pub(crate) struct SweepArgs {
 
     /// Exit with 0 only if every run has this verdict
     ///
-    /// The verdict is `linearizable`, `not-linearizable` or `undecided`. It may name an anomaly: `not-linearizable:stale-read`.
+    /// The verdict is `linearizable`, `not-linearizable` or `undecided`. To require a specific anomaly, append its name, as in
+    /// `not-linearizable:stale-read`.
     #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected, help_heading = "Checks")]
     pub expect: Option<Expected>,
     /// Stop at the first linearizability violation
@@ -74,7 +77,7 @@ pub(crate) struct SweepArgs {
     pub until_violation: bool,
     /// Stop at the first run that fails for any reason
     ///
-    /// This includes a verdict that does not match `--expect`.
+    /// A run also counts as failed if its verdict does not match `--expect`.
     #[arg(long, conflicts_with = "shard", help_heading = "Checks")]
     pub fail_fast: bool,
 
@@ -94,17 +97,20 @@ pub(crate) struct SweepArgs {
     /// May be repeated. See docs/guides/measure-and-plot.md for the syntax.
     #[arg(long, value_name = "NAME=EXPR", value_parser = CustomMetric::parse, help_heading = "Metrics")]
     pub define: Vec<CustomMetric>,
-    /// Baseline for comparing metrics: a variant or PATH=VALUE [default: the first row of the results table]
+    /// Baseline for comparing metrics: a variant or PATH=VALUE [default: the first row]
     ///
-    /// With a variant, each row is compared with that variant at the same parameter values. With PATH=VALUE, each row is compared
-    /// with the same variant at that value. Pass both to compare every row with a single baseline.
+    /// The results table has one row for each combination of variant and `--vary` values. If you pass a variant, each row is
+    /// compared with the row that has that variant and the same values. If you pass PATH=VALUE, each row is compared with the
+    /// row that has the same variant and that value. Pass the option twice, once in each form, to compare every row with a
+    /// single baseline.
     #[arg(long, value_name = "BASELINE", help_heading = "Metrics")]
     pub against: Vec<String>,
 
     /// Plot the metrics as .svg, .pdf or .png
     ///
-    /// Varying one field gives a line chart; varying two gives a heatmap. Without metrics, the plot shows violations. The data is written
-    /// next to the plot, as .csv (long format, one value per row) and .dat (wide format).
+    /// Varying one field gives a line chart; varying two gives a heatmap. If you select no metrics, the `violations` metric is
+    /// plotted. The plotted data is also saved in the same directory, as .csv (long format, one value per row) and .dat (wide
+    /// format).
     #[arg(long, value_name = "FILE", help_heading = "Plot")]
     pub plot: Option<PathBuf>,
     /// Plot options.
@@ -116,7 +122,7 @@ pub(crate) struct SweepArgs {
     /// Pass `--replace` to overwrite the results of an earlier sweep.
     #[arg(short, long, value_name = "FILE", help_heading = "Files")]
     pub out: Option<PathBuf>,
-    /// Resume the sweep saved in this file, or start one if there is none
+    /// Resume the sweep saved in this file, or start a new sweep if the file does not exist
     #[arg(long, value_name = "FILE", conflicts_with = "out", help_heading = "Files")]
     pub resume: Option<PathBuf>,
     /// Overwrite the results in the `--out` file
@@ -127,7 +133,8 @@ pub(crate) struct SweepArgs {
     pub every_run: bool,
     /// Run only one shard of the seed range, e.g. 3/10
     ///
-    /// A shard exits with 0 when it is complete, even if it found violations. Combine the shards with `anachron merge`.
+    /// The command exits with code 0 when the shard is complete, even if it found violations. Combine the shards' output files
+    /// with `anachron merge`.
     #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, help_heading = "Files")]
     pub shard: Option<Shard>,
     /// Time, memory and thread limits.

@@ -53,7 +53,7 @@ pub(crate) struct TestArgs {
     pub bin: PathBuf,
     /// Arguments for the program
     ///
-    /// Put `--` before them if any starts with a dash.
+    /// If any argument starts with a dash, put `--` before the arguments.
     #[arg(value_name = "ARGS")]
     pub arguments: Vec<OsString>,
     /// Workload to run and check
@@ -61,8 +61,8 @@ pub(crate) struct TestArgs {
     pub workload: Workload,
     /// Number of nodes, or their names [default: n1,n2,n3,n4,n5]
     ///
-    /// With a number, the nodes are named n0, n1 and so on, as with Maelstrom's `--node-count`. That option, `--node` (`-n`) and
-    /// `--nodes-file` are also accepted.
+    /// If you pass a number, the nodes are named n0, n1 and so on, as in Maelstrom. Maelstrom's `--node-count`, `--node` (`-n`)
+    /// and `--nodes-file` options are also accepted.
     #[arg(long, value_name = "N|NAMES", value_delimiter = ',', value_parser = parse_node)]
     pub nodes: Vec<String>,
     /// Name of a node; may be repeated, as in Maelstrom
@@ -79,7 +79,7 @@ pub(crate) struct TestArgs {
     /// Use this to rerun a scenario written by `--shrink`.
     #[arg(long = "scenario", alias = "story", value_name = "SCENARIO", conflicts_with_all = GENERATED_TEST_OPTIONS)]
     pub scenario: Option<OsString>,
-    /// Random seed [default: 0, or the scenario's seed]
+    /// Random seed [default: the scenario's seed with `--scenario`, otherwise 0]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with = "seeds")]
     pub seed: Option<u64>,
     /// Seeds to run, stopping at the first failure: A..B, or N for 0..N
@@ -89,11 +89,11 @@ pub(crate) struct TestArgs {
     pub seeds: Option<Seeds>,
     /// Run in real time instead of virtual time
     ///
-    /// Use this if the program or platform does not support virtual time. A live run cannot be replayed.
+    /// Use this if the program or platform does not support virtual time. A run in real time cannot be replayed.
     #[arg(long, conflicts_with = "shrink")]
     pub live: bool,
 
-    /// Number of clients, or `2n` for two per node
+    /// Number of clients; add `n` for a number per node, as in `2n`
     #[arg(long, value_name = "N", default_value = "1n", value_parser = parse_concurrency, help_heading = "Workload")]
     pub concurrency: Concurrency,
     /// Duration of the workload, in virtual time
@@ -106,8 +106,8 @@ pub(crate) struct TestArgs {
     pub rate: f64,
     /// Operations to generate, separated by commas [default: all]
     ///
-    /// For example, `read,write` tests `lin-kv` without compare-and-set. The operations keep their relative frequencies, and the
-    /// workload's final reads, if it has any, are still performed.
+    /// For example, `read,write` tests `lin-kv` without compare-and-set. The selected operations keep their relative
+    /// frequencies. If the workload ends with final reads, they are performed regardless of this option.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', help_heading = "Workload")]
     pub operations: Vec<String>,
     /// Number of keys in use at a time [default: 2 for lin-kv, otherwise 10]
@@ -116,17 +116,18 @@ pub(crate) struct TestArgs {
     /// Maximum number of reads and writes per transaction
     #[arg(long, value_name = "N", default_value = "4", value_parser = parse_small_count, help_heading = "Workload")]
     pub max_txn_length: u16,
-    /// Number of writes after which a key is retired
+    /// Maximum number of writes to each key
     ///
-    /// Applies to the `kafka` and transaction workloads, which then continue with a fresh key.
+    /// When a key reaches this limit, the workload replaces it with a new key. This applies only to the `kafka` and transaction
+    /// workloads.
     #[arg(long, value_name = "N", default_value = "16", value_parser = clap::value_parser!(u32).range(1..), help_heading = "Workload")]
     pub max_writes_per_key: u32,
     /// Consistency models that transactions must satisfy, separated by commas
     ///
-    /// Accepts the names used by Elle and by `anachron check`.
+    /// Accepts the names used by Jepsen's Elle checker and by `anachron check`.
     #[arg(long, value_name = "MODELS", default_value = "strict-serializable", action = ArgAction::Set, value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
     pub consistency_models: Vec<ConsistencyModel>,
-    /// Fraction of operations that must succeed: 0 to 1, or `total`
+    /// Fraction of operations that must succeed: 0 to 1, or `total` for all
     #[arg(long, value_name = "FRACTION", value_parser = parse_availability, help_heading = "Workload")]
     pub availability: Option<f64>,
     /// Fail if a node uses a Maelstrom service, such as lin-kv
@@ -149,13 +150,14 @@ pub(crate) struct TestArgs {
     pub nemesis: Vec<Nemesis>,
     /// Mean time between faults; implies `--generator classic` [default: 10]
     ///
-    /// A number of seconds, or a duration with a unit. It is capped at a quarter of `--time-limit`.
+    /// A number of seconds, or a duration with a unit. The interval is capped at a quarter of `--time-limit`.
     #[arg(long, value_name = "SECONDS", value_parser = parse_seconds, help_heading = "Network and faults")]
     pub nemesis_interval: Option<f64>,
-    /// Fault generator [default: swarm]
+    /// Algorithm for generating random faults [default: swarm]
     ///
     /// `swarm` randomizes fault rates and durations for each seed, and makes faults overlap. `classic` injects each fault type
-    /// independently, at a fixed rate. With `--nemesis partition` alone, both use Maelstrom's schedule.
+    /// independently, at a fixed rate. If `partition` is the only fault in `--nemesis`, both generators alternate between
+    /// partitioned and healthy periods, as Maelstrom does.
     #[arg(long, value_name = "NAME", value_parser = parse_generator(), help_heading = "Network and faults")]
     pub generator: Option<Generator>,
     /// Topology that the broadcast workload suggests to the nodes
@@ -164,8 +166,8 @@ pub(crate) struct TestArgs {
 
     /// Directory for the results, history, HTML report and node logs
     ///
-    /// Each test creates DIR/WORKLOAD/TIME and points DIR/latest to it. With `--seeds`, only the reported run is saved. Use
-    /// `anachron serve` to browse the directory.
+    /// Each test is saved in DIR/WORKLOAD/TIME, and DIR/latest links to the most recent test. With `--seeds`, only the run that
+    /// is shown in the output is saved. Use `anachron serve` to browse the directory.
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Debugging")]
     pub store: PathBuf,
     /// Do not save the run to the `--store` directory
