@@ -40,6 +40,7 @@ use crate::check::analysis::Deadline;
 use crate::scenarios::{self, Source};
 pub use anachron_experiment::metrics::CustomMetric;
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
+pub use anachron_experiment::watch::invariant_title;
 pub use anachron_trace::Fingerprint;
 pub use html::Html;
 pub use json::failures_json;

@@ -74,7 +74,7 @@ impl ReportInput<'_> {
                 .map(str::to_owned),
             [
                 format!("starts after op2 returns, so cannot read {old}"),
-                "follows op2, so is stale".to_owned(),
+                "follows op2, but misses it".to_owned(),
             ],
         ];
         let mut lines = counterexample_heading(

@@ -57,6 +57,28 @@ pub fn split(text: &str) -> (&str, &str) {
     text.find("\n\n").map_or((text, ""), |at| (&text[..=at], &text[at + 2..]))
 }
 
+/// Puts backticks around the name that opens a headline's summary if it could be mistaken for a word, so that
+/// [`violation`] does not capitalize it. A `client` before such a name is dropped.
+pub fn quote_leading_name(headline: &str, history: &History) -> String {
+    let (title, summary) = headline.split_at(headline.find(": ").map_or(0, |colon| colon + 2));
+    let quote = |sentence: &str| {
+        let (word, rest) = sentence.split_at(sentence.find([' ', '\''])?);
+        let is_word = word.len() > 1 && word.chars().all(|c| c.is_ascii_lowercase());
+        let is_name = || {
+            let mut records = history.records.iter();
+            records.any(|record| {
+                history.client_name(record.client) == word || history.key_name(record.key) == word
+            })
+        };
+        (is_word && is_name()).then(|| format!("{title}`{word}`{rest}"))
+    };
+    match summary.strip_prefix("client ") {
+        Some(rest) => quote(rest),
+        None => quote(summary),
+    }
+    .unwrap_or_else(|| headline.to_owned())
+}
+
 /// Formats a violation: the verdict, the counterexample and the cause.
 pub fn violation(details: &Violation<'_>, style: Style) -> String {
     let glyphs = style.glyphs();

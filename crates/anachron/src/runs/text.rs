@@ -81,7 +81,7 @@ impl Report<'_> {
         if let Some(state) = &result.run.rest {
             let replicas = if state.converged { "the replicas converge" } else { "the replicas diverge" };
             let requests = if state.progressed { "operations complete" } else { "no operation completes" };
-            text += &verdict::footer(&[format!("after healing, {replicas} and {requests}")], style);
+            text += &verdict::footer(&[format!("after all faults heal, {replicas} and {requests}")], style);
         }
         text
     }
@@ -94,7 +94,7 @@ impl Report<'_> {
     ) -> (String, String) {
         let (input, style) = (self.report_input(), wording.style);
         if input.history.is_vacuous() {
-            let reason = "No operation succeeded, so there is nothing to check. This is neither a pass nor a violation.";
+            let reason = "No operation succeeded, so linearizability is neither confirmed nor violated.";
             return (
                 format!("? NO SUCCESSFUL OPERATIONS\n{}", paragraph("  ", reason, style)),
                 String::new(),
@@ -137,8 +137,9 @@ impl Report<'_> {
         }
         let Some(isolation) = self.isolation() else { return String::new() };
         let clause = |verb, verdict, subsumes: fn(IsolationLevel, IsolationLevel) -> bool| {
-            let levels =
-                || IsolationLevel::STANDARD.iter().copied().filter(|&level| isolation.verdict(level) == verdict);
+            let levels = || {
+                IsolationLevel::STANDARD.iter().copied().filter(|&level| isolation.verdict(level) == verdict)
+            };
             let extremes =
                 levels().filter(|&level| !levels().any(|other| other != level && subsumes(other, level)));
             let titles: Vec<_> = extremes.map(IsolationLevel::title).collect();

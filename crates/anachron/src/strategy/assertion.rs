@@ -206,7 +206,7 @@ fn evidence(input: &ReportInput<'_>, result: &RunResult, style: Style) -> String
     let mut lines = Vec::new();
     if let Some((subhistory, counterexample)) = input.violation() {
         let violation = Violation {
-            headline: input.headline(),
+            headline: &verdict::quote_leading_name(input.headline(), input.history),
             sentences: &input.sentences(),
             core: counterexample.operations.len(),
             operations: subhistory.operations,

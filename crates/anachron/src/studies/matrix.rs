@@ -102,7 +102,7 @@ impl Matrix {
         let flag = match guarantee {
             Guarantee::Level(Level::Linearizable) | Guarantee::Convergence => "",
             Guarantee::Level(_) => " --levels",
-            Guarantee::MinorityReads | Guarantee::MinorityWrites | Guarantee::Crashes => " --whole",
+            Guarantee::MinorityReads | Guarantee::MinorityWrites | Guarantee::Crashes => " --full",
         };
         let arguments = match cell.shown {
             Some(run) => format!("run {} --variant {mode} --seed {}{flag}", run.world.id(), run.seed),

@@ -56,7 +56,13 @@ pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Cli
         }
     };
     let reason = result.as_ref().map_or_else(ToString::to_string, |verified| describe(verified, style));
-    output.line(&text::sanitize(&format!("{sign} certificate {status}: {claim}"), style))?;
+    // Only a verified claim is a verdict.
+    let conclusion = if result.is_ok() || claim == VerdictKind::Undecided {
+        claim.to_string()
+    } else {
+        format!("its claim, `{claim}`, is not proved")
+    };
+    output.line(&text::sanitize(&format!("{sign} certificate {status}: {conclusion}"), style))?;
     if !reason.is_empty() {
         output.text(&paragraph("  ", &reason, style))?;
     }

@@ -48,3 +48,15 @@ fn going_back_in_time_is_part_of_every_form_of_the_explanation() {
     // This client's reads are stale, but in order.
     assert!(!failing_run("bounded-staleness-k2").contains("back in time"));
 }
+
+#[test]
+fn names_and_labels_are_unambiguous() {
+    for (scenario, expected) in [
+        ("lamport-1-5-1", "stale read `reader` read X=1 after"),
+        ("list-append-fork", "remove n3 (sent to n1)"),
+        ("two-votes-one-term", "explain 'One Vote per Term'"),
+    ] {
+        let output = failing_run(scenario);
+        assert!(output.contains(expected), "{scenario} does not say `{expected}`:\n{output}");
+    }
+}

@@ -66,7 +66,7 @@ fn verbose_adds_the_background_and_the_details() {
         "\nlog ",
         "reads were stale",
         " messages ",
-        "after healing",
+        "after all faults heal",
         "Other variants, each with the verdict of one run:",
     ] {
         assert!(verbose.stdout.contains(detail) && !brief.stdout.contains(detail), "{detail}");

@@ -50,8 +50,8 @@ pub(crate) fn fault_bands(events: &[Event], node_rows: usize) -> [Vec<Band>; 2] 
         match &event.what {
             EventKind::FaultBegins { fault, label, nodes, separates, cuts } => {
                 let is_network = !separates.is_empty() || !cuts.is_empty();
-                let is_shown_in_node_rows =
-                    !nodes.is_empty() && nodes.iter().all(|&node| stopped_nodes.contains(&(event.time, node)));
+                let is_shown_in_node_rows = !nodes.is_empty()
+                    && nodes.iter().all(|&node| stopped_nodes.contains(&(event.time, node)));
                 if is_network || !is_shown_in_node_rows {
                     let row = usize::from(!is_network);
                     open.entry(*fault).or_default().push((row, bands[row].len()));
@@ -83,7 +83,11 @@ pub(crate) fn command_bands(
             let time = time_of(event);
             let name = name(*node);
             let label = label.to_lowercase();
-            let label = if command.nodes().contains(node) { label } else { format!("{label} {name}") };
+            let label = match command {
+                _ if command.nodes().contains(node) => label,
+                OperatorCommand::Promote => format!("{label} {name}"),
+                _ => format!("{label} (sent to {name})"),
+            };
             Some(Band { from: time, to: time, label })
         }
         _ => None,
@@ -137,8 +141,9 @@ pub(crate) fn band_rows(
     for band in bands.iter().filter(|band| scale.overlaps(band.from, band.to)) {
         let placement = lay_out(band, scale, style);
         let (first, last) = placement.span();
-        let is_free =
-            |occupied: &Vec<(usize, usize)>| occupied.iter().all(|&(start, end)| last + 1 < start || end + 1 < first);
+        let is_free = |occupied: &Vec<(usize, usize)>| {
+            occupied.iter().all(|&(start, end)| last + 1 < start || end + 1 < first)
+        };
         let lane = match lanes.iter().position(|(_, occupied)| is_free(occupied)) {
             Some(lane) => lane,
             None if lanes.len() < band_style.max_rows => {

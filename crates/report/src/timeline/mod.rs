@@ -247,7 +247,7 @@ impl TimelineBuilder<'_> {
 
     fn note_no_room(&mut self, number: usize, noun: &str) {
         if number > 0 {
-            self.notes.push(format!("No room for {}.", count(number as u64, noun)));
+            self.notes.push(format!("({} omitted for lack of space)", count(number as u64, noun)));
         }
     }
 

@@ -125,17 +125,19 @@ pub(crate) fn node_row(intervals: &[StateInterval], scale: Scale, style: Style, 
     }
     let mut row = Row::new(scale.columns);
     let mut first = 0;
-    let mut labelled = None;
+    let (mut labelled, mut label_end) = (None, None);
     for run in column_states.chunk_by(PartialEq::eq) {
         if let Some(state) = run[0] {
             // A role is not repeated after an interruption that was too short to label.
             let is_repeated = labelled == Some(state) && matches!(state, State::Role(_, _, false));
             let (body, labels, ink) = appearance(state, style);
             row.fill(first..=first + run.len() - 1, body, ink);
-            let label = labels.iter().find(|label| width(label) <= run.len());
+            // A label that fills its interval must not run into the next one.
+            let gap = usize::from(label_end == Some(first));
+            let label = labels.iter().find(|label| gap + width(label) <= run.len());
             if let Some(label) = label.filter(|_| !is_repeated) {
-                row.write(first, label, ink);
-                labelled = Some(state);
+                row.write(first + gap, label, ink);
+                (labelled, label_end) = (Some(state), Some(first + gap + width(label)));
             }
         }
         first += run.len();
@@ -158,5 +160,23 @@ fn appearance(state: State, style: Style) -> (char, Vec<String>, Ink) {
             (' ', [" crashed", "crashed", "down", glyphs.fail].map(str::to_owned).into(), Ink::Violation)
         }
         State::Paused => (glyphs.paused, vec!["paused".to_owned()], Ink::Unknown),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn adjacent_labels_are_separated() {
+        let intervals = [
+            StateInterval { from: 0, to: 9, state: State::Role("candidate", 1, false) },
+            StateInterval { from: 9, to: i64::MAX, state: State::Role("follower", 1, false) },
+        ];
+        let (scale, style) = (Scale { start: 0, end: 20, columns: 20 }, Style::default());
+        assert_eq!(
+            node_row(&intervals, scale, style, TermLabels::Hidden).render(style),
+            "candidate─follower──"
+        );
     }
 }

@@ -35,7 +35,7 @@ impl Evidence<'_> {
         };
         if let Some((subhistory, counterexample)) = input.violation() {
             let violation = Violation {
-                headline: input.headline(),
+                headline: &verdict::quote_leading_name(input.headline(), input.history),
                 sentences: &content.proof,
                 core: counterexample.operations.len(),
                 operations: subhistory.operations,

@@ -81,7 +81,8 @@ fn summary_table(results: &Results, style: Style) -> String {
     }
     let legend = format!(
         "({cross}: runs with a violation; 95%: confidence interval; ?: undecided runs; first: first seed with a \
-         violation; size: operations in the smallest counterexample; stuck: runs with no progress after healing)"
+         violation; size: operations in the smallest counterexample; diverged: runs whose replicas did not converge \
+         after all faults ended; stuck: runs in which no operation completed after all faults ended)"
     );
     table(&cells, style) + &paragraph("", &legend, style)
 }
