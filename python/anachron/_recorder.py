@@ -99,7 +99,9 @@ class Recorder:
             if outcome is None:
                 raise
         else:
-            if f == "acquire" and getattr(operation, "ret", True) in (None, False):
+            # Compare by identity, because a fencing token of 0 equals `False`.
+            granted = getattr(operation, "ret", True)
+            if f == "acquire" and (granted is None or granted is False):
                 self._complete(record, operation, {"outcome": "fail"})
             else:
                 result = {"ret": to_json(operation.ret, f"{f}, ret")} if hasattr(operation, "ret") else {}

@@ -84,6 +84,13 @@ def test_denied_acquire_is_recorded_as_failed() -> None:
     assert an.check(recorder, model="mutex").anomaly == "two-holders"
 
 
+def test_acquire_with_token_zero_succeeds() -> None:
+    recorder = an.Recorder()
+    with recorder.operation("acquire") as lock:
+        lock.ret = 0
+    assert [(op.get("outcome", "ok"), op.get("ret")) for op in recorder._operations] == [("ok", 0)]
+
+
 def test_file_is_valid_from_the_first_call(tmp_path: Path) -> None:
     file = tmp_path / "history.jsonl"
     file.write_text("stale contents")

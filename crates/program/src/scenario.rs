@@ -158,7 +158,8 @@ pub fn final_reads_start(scenario: &Scenario, history: &History) -> Option<Virtu
     let mut last =
         write_times.chain(scenario.fault_plan.iter().map(|plan| plan.until)).max().unwrap_or_default();
     for fault in &scenario.faults {
-        last = last.max(if let Fault::ClockStep { .. } = fault.fault { fault.at } else { fault.until? });
+        let is_step = fault.fault.parts().iter().all(|part| matches!(part, Fault::ClockStep { .. }));
+        last = last.max(if is_step { fault.at } else { fault.until? });
     }
     let acknowledged = history.records.iter().filter_map(update_ack_time).max().unwrap_or_default();
     Some(VirtualTime(
@@ -281,5 +282,17 @@ mod tests {
         assert_eq!(final_reads_start(&scenario, &history), Some(VirtualTime(35 * SECOND)));
         scenario.faults[0].until = None;
         assert_eq!(final_reads_start(&scenario, &history), None);
+    }
+
+    #[test]
+    fn clock_steps_on_several_nodes_need_no_end() {
+        let mut scenario = test(Workload::GSet).scenario(3);
+        scenario.faults.push(ScheduledFault {
+            at: VirtualTime(5_000_000_000),
+            until: None,
+            fault: Fault::Together([0, 1].map(|node| Fault::ClockStep { node: NodeId(node), by: 1 }).into()),
+            label: String::new(),
+        });
+        assert_eq!(final_reads_start(&scenario, &History::default()), Some(VirtualTime(15_000_000_000)));
     }
 }

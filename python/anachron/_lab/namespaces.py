@@ -72,24 +72,30 @@ class Namespaces:
 
     def add_rule(self, request: dict[str, Any]) -> int:
         """Activates a rule and returns its ID. A delay affects everything that the source nodes send."""
-        if request.get("delay") or request.get("jitter"):
-            for node in {*request["from"]} - {CLIENTS}:
-                delay, jitter = (f"{request.get(name, 0) * 1000:.0f}ms" for name in ("delay", "jitter"))
-                self._run_in(
-                    node, "tc", "qdisc", "replace", "dev", "eth0", "root", "netem", "delay", delay, jitter
-                )
         self._last_rule_id += 1
         self._rules[self._last_rule_id] = request
+        self._apply_delays(request)
         self._apply_rules()
         return self._last_rule_id
 
     def remove_rule(self, rule_id: int) -> None:
         """Deactivates a rule."""
-        request = self._rules.pop(rule_id, None)
-        if request and (request.get("delay") or request.get("jitter")):
-            for node in {*request["from"]} - {CLIENTS}:
-                self._run_in(node, "tc", "qdisc", "delete", "dev", "eth0", "root")
+        if request := self._rules.pop(rule_id, None):
+            self._apply_delays(request)
         self._apply_rules()
+
+    def _apply_delays(self, changed: dict[str, Any]) -> None:
+        """Sets the delay of each source node of `changed` to the sum over its active rules, as the proxies do."""
+        if not (changed.get("delay") or changed.get("jitter")):
+            return
+        for node in {*changed["from"]} - {CLIENTS}:
+            rules = [rule for rule in self._rules.values() if node in rule["from"]]
+            totals = [sum(rule.get(name, 0) for rule in rules) for name in ("delay", "jitter")]
+            if any(totals):
+                times = [f"{total * 1000:.0f}ms" for total in totals]
+                self._run_in(node, "tc", "qdisc", "replace", "dev", "eth0", "root", "netem", "delay", *times)
+            else:
+                self._run_in(node, "tc", "qdisc", "delete", "dev", "eth0", "root")
 
     def _apply_rules(self) -> None:
         """Rebuilds the nftables rules. Packets are dropped at the receiver, or at the sender if they go to a client."""

@@ -116,7 +116,7 @@ class Node:
         self.name = name
         self.directory = directory
         """The data directory, initially empty."""
-        self.log = directory.with_suffix(".log")
+        self.log = directory.with_name(f"{directory.name}.log")
         """The file that receives the server's standard output and standard error."""
         self._supervisor, self._fault_log = supervisor, fault_log
         self._ports: dict[str, Ports] = {}

@@ -29,6 +29,13 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
     if matches!(parsed.initial_hint, Some(Value::Text(_))) {
         return Ok(Model::KeyValue);
     }
+    if is_unique_ids_test(history) {
+        return Err(format!(
+            "the history comes from the `unique-ids` workload, which records each generated ID as a `dequeue`\n\
+             hint: pass `--names generate=dequeue` to check that the IDs are unique, or {} if this is a queue",
+            model_setting("queue")
+        ));
+    }
     if let Some(result) = lock_model(history, syntax) {
         return result;
     }
@@ -81,6 +88,15 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
             names.join(", "), model_setting("<MODEL>")
         )
     })
+}
+
+/// Returns whether `anachron test -w unique-ids` wrote the history. Checked as a queue, every ID in it would be
+/// a violation, because nothing is enqueued.
+fn is_unique_ids_test(history: &History) -> bool {
+    let is_generate = |record: &Record| {
+        record.operation == Operation::Dequeue && history.key_name(record.key) == "unique-ids"
+    };
+    !history.records.is_empty() && history.records.iter().all(is_generate)
 }
 
 /// Returns the other models that could apply to the history and may give a different verdict.

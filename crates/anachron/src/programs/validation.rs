@@ -65,15 +65,20 @@ impl Test {
         let mut random_faults = scenario.fault_plan.iter().flat_map(|plan| &plan.kinds);
         random_faults
             .any(|planned| matches!(planned.kind, Pause | ClockStep(_) | ClockDrift(_) | ClockFreeze))
-            || scenario.faults.iter().any(|scheduled| {
-                matches!(
-                    scheduled.fault,
-                    Fault::Pause { .. }
-                        | Fault::ClockStep { .. }
-                        | Fault::ClockDrift { .. }
-                        | Fault::ClockFreeze { .. }
-                )
-            })
+            || scenario.faults.iter().any(|scheduled| affects_time(&scheduled.fault))
+    }
+}
+
+/// Returns whether `fault`, or any fault inside it, pauses a node or changes its clock.
+fn affects_time(fault: &Fault) -> bool {
+    match fault {
+        Fault::Pause { .. }
+        | Fault::ClockStep { .. }
+        | Fault::ClockDrift { .. }
+        | Fault::ClockFreeze { .. } => true,
+        Fault::Together(faults) | Fault::AtLeader(faults) => faults.iter().any(affects_time),
+        Fault::Acknowledged { fault, .. } | Fault::AtRandom { fault, .. } => affects_time(fault),
+        _ => false,
     }
 }
 
@@ -98,4 +103,19 @@ fn validate_node_names(names: &[String]) -> Result<(), String> {
         return Err(format!("invalid node name `{}`: {problem}", name.escape_debug()));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use anachron_vocabulary::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn nested_pauses_affect_time() {
+        let pauses = Fault::Together([0, 1].map(|node| Fault::Pause { node: NodeId(node) }).into());
+        assert!(affects_time(&pauses));
+        assert!(affects_time(&Fault::AtLeader(vec![pauses])));
+        assert!(!affects_time(&Fault::Together(vec![Fault::DiskFull { node: NodeId(0) }])));
+    }
 }

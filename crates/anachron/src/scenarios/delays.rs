@@ -5,7 +5,7 @@
 //! ```
 //!
 //! The path is relative to the scenario. The file has one delay per line, with a unit or in milliseconds. Blank lines and `#`
-//! comments are ignored. The list is inlined on a single line, so that line numbers in errors stay correct.
+//! comments are ignored. The list takes as many lines as the reference, so that line numbers in errors stay correct.
 
 use std::fs;
 use std::path::Path;
@@ -25,6 +25,7 @@ pub(super) fn inline(text: &str, scenario_path: &Path) -> Result<String, Error> 
             out += &text[copied..text.len() - after_key.len()];
             out += ": [";
             out += &read_delays(&scenario_path.with_file_name(name))?;
+            out.extend(after_key[..after_key.len() - after_value.len()].matches('\n'));
             out.push(']');
             (rest, copied) = (after_value, text.len() - after_value.len());
         }
@@ -34,7 +35,14 @@ pub(super) fn inline(text: &str, scenario_path: &Path) -> Result<String, Error> 
 
 /// Returns the files of measured delays that a scenario's text refers to.
 pub fn delay_files(text: &str) -> Vec<&str> {
-    text.split("\"empirical\"").skip(1).filter_map(|rest| Some(file_reference(rest)?.0)).collect()
+    // Stripping comments preserves byte offsets, so each name can be borrowed from `text`.
+    let stripped = strip_comments(text);
+    let name = |(at, key): (usize, &str)| {
+        let (name, _) = file_reference(&stripped[at + key.len()..])?;
+        let start = name.as_ptr().addr() - stripped.as_ptr().addr();
+        text.get(start..start + name.len())
+    };
+    stripped.match_indices("\"empirical\"").filter_map(name).collect()
 }
 
 /// Parses `: { "file": "NAME" }`. Returns the name and the remaining text.
@@ -81,5 +89,23 @@ mod tests {
         fs::write(&file, "1\nsoon\n").unwrap();
         assert!(inline(text).unwrap_err().to_string().contains("delays.txt:2: "));
         assert!(matches!(inline(&text.replace("delays", "missing")), Err(Error::Read { .. })));
+    }
+
+    #[test]
+    fn inlining_preserves_line_numbers() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("delays.txt"), "1\n2\n").unwrap();
+        let text = "{\"empirical\": {\n  \"file\": \"delays.txt\" // measured\n},\n\"title\": \"x\"}";
+        let inlined = inline(text, &dir.path().join("scenario.json")).unwrap();
+        assert_eq!(inlined, "{\"empirical\": [\"1ms\", \"2ms\"\n\n],\n\"title\": \"x\"}");
+    }
+
+    #[test]
+    fn delay_files_ignores_comments() {
+        let text = r#"{
+            // "empirical": { "file": "old.txt" }
+            "empirical": /* µs */ { "file": "new.txt" }
+        }"#;
+        assert_eq!(delay_files(text), ["new.txt"]);
     }
 }

@@ -40,12 +40,10 @@ impl<'a> Figures<'a> {
             html.extend(match arguments[..] {
                 ["run", id] => run(id, None)?,
                 ["run", id, "--variant", variant] => run(id, Some(variant))?,
-                ["check", file, "--model", model] => history_figure(file, model, Value::Null),
-                ["check", file, "--model", model, "--initial", initial] => history_figure(
-                    file,
-                    model,
-                    initial.parse().map_or_else(|_| Value::from(initial), Value::Integer),
-                ),
+                ["check", file, "--model", model] => history_figure(file, model, None),
+                ["check", file, "--model", model, "--initial", initial] => {
+                    history_figure(file, model, Some(initial))
+                }
                 _ => None,
             });
         }
@@ -86,12 +84,14 @@ pub(super) fn scenario_figure(
 
 /// Checks and renders a history file. Returns `None` if it is not one of the course's downloads, or if the model is
 /// unknown.
-fn history_figure(file: &str, model: &str, initial: Value) -> Option<String> {
+fn history_figure(file: &str, model: &str, initial: Option<&str>) -> Option<String> {
+    let initial_value =
+        initial.map_or(Value::Null, |text| text.parse().map_or_else(|_| Value::from(text), Value::Integer));
     let (_, text) = DOWNLOADS.iter().find(|(path, _)| file.strip_prefix("docs/") == Some(path))?;
     let model = Model::from_name(model)?;
     let (history, options) = (
         &parse(text.as_bytes(), Some(Format::JsonLines)).expect(file).history,
-        &CheckOptions::new(model).initial(initial),
+        &CheckOptions::new(model).initial(initial_value),
     );
     let verdict = &check_history(history, options, Limits::default(), &AtomicBool::new(false)).expect(file);
     let explanation = explain_first(history, options, verdict);
@@ -110,7 +110,7 @@ fn history_figure(file: &str, model: &str, initial: Value) -> Option<String> {
             beside: &[],
         },
         unanswered: Vec::new(),
-        command: format!("anachron check {name} --model {model}"),
+        command: check_command(name, model, initial),
         run: None,
         ruling: None,
     };
@@ -119,8 +119,26 @@ fn history_figure(file: &str, model: &str, initial: Value) -> Option<String> {
     Some(format!("<div class=\"told\">{}</div>\n", capture(|out| page.write_figure(out))))
 }
 
+/// Returns the command that reproduces a history figure's verdict.
+fn check_command(file: &str, model: Model, initial: Option<&str>) -> String {
+    let initial = initial.map(|text| format!(" --initial {text}")).unwrap_or_default();
+    format!("anachron check {file} --model {model}{initial}")
+}
+
 fn capture(write: impl FnOnce(&mut Vec<u8>) -> std::io::Result<()>) -> String {
     let mut html = Vec::new();
     write(&mut html).expect("writing to a Vec cannot fail");
     String::from_utf8(html).expect("HTML is UTF-8")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_includes_the_initial_value() {
+        let command = |initial| check_command("h.jsonl", Model::Register, initial);
+        assert_eq!(command(Some("0")), "anachron check h.jsonl --model register --initial 0");
+        assert_eq!(command(None), "anachron check h.jsonl --model register");
+    }
 }

@@ -288,3 +288,16 @@ fn unavailable_commands_point_to_an_alternative() {
     anachron("analyze").run().assert_code(2).assert_stderr_has("--history FILE");
     anachron("demo").run().assert_code(2).assert_stderr_has("anachron new my-node --node python");
 }
+
+#[test]
+fn unique_ids_history_is_not_checked_as_a_queue() {
+    let dir = TestDir::new();
+    for (mode, code) in [("unique", 0), ("same", 1)] {
+        let flags = format!("-w unique-ids --nodes 1 --no-store --history {mode}.jsonl");
+        let Some(output) = test(&dir, &flags, mode) else { return };
+        output.assert_code(code);
+        let check = |flags: &str| dir.anachron(&format!("check {mode}.jsonl{flags}")).run();
+        check("").assert_code(2).assert_stderr_has("--names generate=dequeue");
+        check(" --names generate=dequeue").assert_code(code);
+    }
+}

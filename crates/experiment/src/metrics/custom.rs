@@ -321,6 +321,7 @@ mod tests {
         let proportion = |hits, total| Ok(Some(MetricValue::Share { hits, of: total }));
         assert_eq!(evaluate_definition("slow = took > 50ms"), proportion(2, 3));
         assert_eq!(evaluate_definition("slow=took>50ms where f=read"), proportion(1, 2));
+        assert_eq!(evaluate_definition("x=took+5ms"), times(&[10, 75, 95]));
         assert_eq!(evaluate_definition("x = took where not f = read or took < 6ms"), times(&[5, 90]));
         assert_eq!(
             evaluate_definition("x = took - 60ms where stale or took >= 70ms and f != 'write'"),

@@ -105,7 +105,7 @@ impl<'a> Decimal<'a> {
         let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
         let (integer, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
         let digits = integer.strip_prefix('-');
-        let exponent = exponent.parse().ok().filter(|exponent: &i64| exponent.abs() < 1_000)?;
+        let exponent = exponent.parse().ok().filter(|exponent: &i64| exponent.unsigned_abs() < 1_000)?;
         Some(Self { is_negative: digits.is_some(), integer: digits.unwrap_or(integer), fraction, exponent })
     }
 
@@ -241,6 +241,13 @@ mod tests {
             "é",
         ] {
             assert!(!is_time(text), "{text}");
+        }
+    }
+
+    #[test]
+    fn rejects_extreme_exponents() {
+        for text in ["1e-9223372036854775808", "1e9223372036854775807"] {
+            assert_eq!(read(&mut TimeFormat::default(), text), None, "{text}");
         }
     }
 }

@@ -250,8 +250,8 @@ export function renderEventLog(view: View, filter: string, cursor: number | null
   const matching = allEvents(view).filter(
     (event) => query === "" || `${name(event.where)} ${event.text}`.toLowerCase().includes(query),
   );
-  const first =
-    cursor === null ? 0 : Math.max(0, matching.findIndex((event) => event.at >= cursor) - MAX_EVENT_ROWS / 2);
+  const next = cursor === null ? 0 : matching.findIndex((event) => event.at >= cursor);
+  const first = Math.max(0, next < 0 ? matching.length - MAX_EVENT_ROWS : next - MAX_EVENT_ROWS / 2);
   const shown = matching.slice(first, first + MAX_EVENT_ROWS);
   const rows = shown.map((event) =>
     htmlEl(

@@ -85,6 +85,7 @@ test("custom scenarios run in cross-origin frames, including sandboxed ones", as
   const sandboxed = page.frameLocator("iframe").nth(1);
   await sandboxed.getByRole("button", { name: "Copy link" }).click();
   const link = await sandboxed.getByRole("textbox", { name: "Copy link" }).inputValue();
+  assert.equal(await sandboxed.getByRole("textbox", { name: "Copy link" }).isEditable(), false);
   assert.ok(link.startsWith(`${site}stories/${names[1]}.html#`) && link.includes("changes="), link);
   await context.close();
 });

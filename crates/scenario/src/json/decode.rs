@@ -52,7 +52,8 @@ impl DecodeError {
     fn mismatch(expected: &dyn Expected) -> Self {
         let expected = match expected.to_string().as_str() {
             "a boolean" => "`true` or `false`".to_owned(),
-            "u8" | "u16" => "an integer from 0 to 65535".to_owned(),
+            "u8" => format!("an integer from 0 to {}", u8::MAX),
+            "u16" => format!("an integer from 0 to {}", u16::MAX),
             "u32" => format!("an integer from 0 to {}", u32::MAX),
             "u64" | "usize" => format!("an integer from 0 to {}", u64::MAX),
             "i32" => format!("an integer from {} to {}", i32::MIN, i32::MAX),
@@ -243,5 +244,16 @@ impl<'de> MapAccess<'de> for Members<'_> {
         let member = self.current.expect("serde reads a key before its value");
         seed.deserialize(&member.value)
             .map_err(|error| error.at(&member.value).with_parent(Segment::Field(member.key.clone())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn integer_types_are_described_by_their_range() {
+        assert_eq!(DecodeError::mismatch(&"u8").message, "expected an integer from 0 to 255");
+        assert_eq!(DecodeError::mismatch(&"u16").message, "expected an integer from 0 to 65535");
     }
 }

@@ -171,7 +171,7 @@ pub(crate) fn resolve_node_choice(
             "nearest" => NodeChoice::Nearest,
             name => {
                 let hint = suggestion(name, ["sticky", "round-robin", "leader", "nearest"]);
-                if hint.is_empty() {
+                if hint.is_empty() || names.find_node(name).is_some() {
                     names.node(cx, path, name).map_or(NodeChoice::Nearest, NodeChoice::Fixed)
                 } else {
                     cx.error(path, format!("unknown node `{}`{hint}", excerpt(name)));

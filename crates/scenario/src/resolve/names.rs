@@ -186,13 +186,18 @@ impl Names {
 
     /// Resolves the name of a single node.
     pub(crate) fn node(&self, cx: &mut Context<'_>, path: &Path, name: &str) -> Option<NodeId> {
-        if let Some([Endpoint::Node(node)]) = self.members.get(name).map(Vec::as_slice) {
-            return Some(*node);
+        if let Some(node) = self.find_node(name) {
+            return Some(node);
         }
         let known = self.members.iter().filter(|(_, ids)| matches!(ids[..], [Endpoint::Node(_)]));
         let hint = suggestion_or_all(name, known.map(|(name, _)| &**name));
         cx.error(path, format!("unknown node `{}`{hint}", excerpt(name)));
         None
+    }
+
+    /// Returns the node called `name`, without reporting an error if there is none.
+    pub(crate) fn find_node(&self, name: &str) -> Option<NodeId> {
+        if let [Endpoint::Node(node)] = self.members.get(name)?[..] { Some(node) } else { None }
     }
 
     /// Resolves a list of names to nodes, rejecting duplicates. `nodes` and region names expand to their

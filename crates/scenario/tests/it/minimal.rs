@@ -169,3 +169,11 @@ fn newlines_in_names_are_escaped_in_errors() {
         [r"clients[0].node: unknown node `a\nb`"]
     );
 }
+
+#[test]
+fn a_node_name_may_resemble_a_policy() {
+    parse(
+        r#"{"strategy": "raft", "cluster": {"nodes": ["leader1", "n2", "n3"]},
+            "clients": [{"name": "A", "node": "leader1", "operations": [{"at": "10ms", "f": "read"}]}]}"#,
+    );
+}

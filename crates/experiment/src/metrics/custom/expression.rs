@@ -136,7 +136,7 @@ pub(super) fn tokenize(text: &str) -> Result<Vec<String>, String> {
             '\'' | '"' => rest[1..].find(first).map(|end| end + 2).ok_or("unterminated string")?,
             '(' | ')' | '+' => 1,
             '=' | '!' | '<' | '>' => 1 + usize::from(rest[1..].starts_with('=')),
-            _ => rest.find(|c: char| c.is_whitespace() || "()=!<>'\"".contains(c)).unwrap_or(rest.len()),
+            _ => rest.find(|c: char| c.is_whitespace() || "()+=!<>'\"".contains(c)).unwrap_or(rest.len()),
         };
         tokens.push(rest[..length].to_owned());
         rest = rest[length..].trim_start();

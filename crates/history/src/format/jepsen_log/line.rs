@@ -25,9 +25,9 @@ pub(super) fn classify(line: &str) -> Line {
     let rest = skip_time(skip_blank(message.unwrap_or(line)));
     let offset = line.len() - rest.len();
     let event = Line::Event { offset, has_logger_prefix };
-    let after_digits =
-        rest.strip_prefix('-').unwrap_or(rest).trim_start_matches(|c: char| c.is_ascii_digit());
-    let has_process = after_digits.len() < rest.len() && rest != "-";
+    let unsigned = rest.strip_prefix('-').unwrap_or(rest);
+    let after_digits = unsigned.trim_start_matches(|c: char| c.is_ascii_digit());
+    let has_process = after_digits.len() < unsigned.len();
     let next_column = skip_blank(after_digits);
     let has_separator = next_column.len() < after_digits.len();
     if has_process && (has_separator && next_column.starts_with(':')) {
@@ -115,4 +115,16 @@ pub(super) fn trim_end(line: &str) -> &str {
         line = &line[..start];
     }
     line
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_process_needs_a_digit() {
+        assert_eq!(classify("- :note hello"), Line::Other);
+        assert_eq!(classify("- :invoke :read nil"), Line::Malformed(0));
+        assert_eq!(classify("-1 :invoke :read nil"), Line::Event { offset: 0, has_logger_prefix: false });
+    }
 }

@@ -198,7 +198,7 @@ export async function renderAnswersPage(
   const note = isLocal
     ? "Your answers are stored only in this browser. To submit them, send the link below. It contains your answers, which are checked again when it is opened."
     : "These answers were checked in your browser, and nothing was uploaded. The link contains no name and does not prove who solved the exercises.";
-  const linkInput = htmlEl("input", { readonly: "", "aria-label": "Link to these answers" });
+  const linkInput = htmlEl("input", { readonly: "readonly", "aria-label": "Link to these answers" });
   linkInput.value = link;
   root.append(
     htmlEl("p", {}, note),

@@ -10,7 +10,7 @@ async function copyToClipboard(button: HTMLElement, text: string): Promise<void>
     setTimeout(() => (button.textContent = label), 2000);
   } catch {
     // Clipboard access was denied, so let the user copy the text manually.
-    const field = htmlEl("input", { readonly: "", "aria-label": label });
+    const field = htmlEl("input", { readonly: "readonly", "aria-label": label });
     field.value = text;
     button.replaceWith(field);
     field.select();
