@@ -17,7 +17,7 @@ from typing import Any
 
 Body = dict[str, Any]
 
-# Maelstrom's error codes. Each of them guarantees that the request had no effect.
+# Maelstrom error codes. Each of these four guarantees that the request had no effect.
 NOT_SUPPORTED = 10
 TEMPORARILY_UNAVAILABLE = 11
 KEY_DOES_NOT_EXIST = 20

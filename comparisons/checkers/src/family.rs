@@ -9,9 +9,9 @@ use anachron_history::History;
 pub enum InjectedViolation {
     /// No violation: the history is linearizable by construction.
     None,
-    /// This many operations return the result of another operation.
+    /// This many operations return the result of another operation, which may be earlier or later.
     StaleResults(u64),
-    /// This many updates take effect but are recorded as failed.
+    /// False failures: this many updates take effect but are recorded as failed. No acknowledged write is lost.
     LostWrites(u64),
 }
 

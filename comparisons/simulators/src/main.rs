@@ -14,8 +14,8 @@
 //! - turmoil advances time in ticks (1 ms, its default) and samples latencies from its default exponential distribution.
 //! - madsim adds a short delay to every socket call and schedules tasks in random order.
 //!
-//! The workloads are light enough that all three deliver the same number of messages. At 100 requests per millisecond,
-//! turmoil delivers a third as many as Anachron, and madsim almost none.
+//! The workloads are light enough that all three deliver about the same number of messages. At 100 requests per
+//! millisecond, turmoil delivers a third as many as Anachron, and madsim almost none.
 
 mod anachron_echo;
 mod madsim_echo;

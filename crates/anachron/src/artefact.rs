@@ -24,9 +24,9 @@
 //! An artefact is created from a figure list: a text file with one `anachron` command for each figure of the paper.
 //!
 //! Artefacts and figure lists are untrusted input. A command runs only if its subcommand and all of its arguments are on
-//! an allow-list, which contains nothing that can start another program. The command runs in a temporary directory, with
-//! an [`Executable`] that the caller chooses, and its paths cannot lead outside that directory. Reproducing never
-//! modifies the artefact.
+//! an allow-list, which contains no argument that names a program. The only other program that a command can start is
+//! `rsvg-convert`, for PDF and PNG plots. The command runs in a temporary directory, with an [`Executable`] that the
+//! caller chooses, and its paths cannot lead outside that directory. Reproducing never modifies the artefact.
 //!
 //! [`published`] reruns the experiments of other papers and compares the results with their numbers.
 
@@ -73,7 +73,7 @@ pub enum Error {
     /// The directory has no manifest.
     #[error("`{}` is not an artefact: it has no `{MANIFEST}`", display_path(.0))]
     NotAnArtefact(PathBuf),
-    /// The directory to create exists and is not empty.
+    /// The destination is a file, or a directory that is not empty.
     #[error("`{}` already exists\nhint: choose a new directory, or remove this one first", display_path(.0))]
     AlreadyExists(PathBuf),
     /// A manifest, figure list or scenario is malformed, or contains something that is not allowed.
@@ -219,8 +219,8 @@ impl Artefact {
         })
     }
 
-    /// Returns whether this release created the artefact. If not, a rerun compares only the results, and ignores wording
-    /// and layout.
+    /// Returns whether the artefact was created with this build's version number and revision of human-readable output. If
+    /// not, a rerun compares only the results, and ignores wording and layout.
     pub fn is_from_this_release(&self) -> bool {
         self.manifest.anachron == env!("CARGO_PKG_VERSION") && self.manifest.text_format == TEXT_FORMAT
     }

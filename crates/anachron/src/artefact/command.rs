@@ -71,8 +71,8 @@ impl Command {
         self
     }
 
-    /// Returns the existing files under `root` that the command reads. An input that does not exist is skipped, because it
-    /// may be a built-in scenario or the output of an earlier command.
+    /// Returns the files under `root` that the command reads, including its scenarios' delay files. An argument that is not
+    /// an existing file is skipped, because it may be a built-in scenario or the output of an earlier command.
     ///
     /// Fails if a scenario refers to a file outside `root`.
     pub(super) fn inputs(&self, root: &Path) -> Result<Vec<String>, Error> {

@@ -1,7 +1,8 @@
 //! Compares a figure's files with those recorded in the artefact.
 //!
-//! Files from the same release must be identical, except for running times. Wording and layout change between releases, so
-//! files from another release are compared by their results instead: see [`super::results`].
+//! Files from the same release must be identical, except for the wall-clock times that `check` and `run` print. Wording
+//! and layout change between releases, so files from another release are compared by their results instead: see
+//! [`super::results`]. Its plots and HTML reports are not compared, and its CSV and `.dat` files must be identical.
 
 use std::path::Path;
 
@@ -15,7 +16,8 @@ use super::{Artefact, Error, Figure, checksum, results};
 pub struct Differences {
     /// A description of each difference in the results. It is empty if the figure was reproduced.
     pub results: Vec<String>,
-    /// The files that have the same results, but that this release presents differently.
+    /// The files that differ from those of another release, but have the same results. Plots and HTML reports are assumed
+    /// to have the same results.
     pub reformatted: Vec<String>,
     /// The command's standard error, if it failed.
     pub error: Option<String>,
@@ -30,7 +32,7 @@ impl Differences {
     ) -> Result<Self, Error> {
         let mut differences = Self { error: run.stderr.clone(), ..Self::default() };
         if run.code != figure.code {
-            differences.results.push(format!("the exit code is {}, but was {}", run.code, figure.code));
+            differences.results.push(format!("expected exit code {}, found {}", figure.code, run.code));
         }
         for name in run.files.keys() {
             let Some(sum) = figure.files.get(name) else {
@@ -87,8 +89,8 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
     }
 }
 
-/// Describes the first line that differs by more than wall-clock times, as a suffix for "FILE differs". Extra lines at
-/// the end of the longer text are ignored.
+/// Describes the first line that differs by more than wall-clock times and layout, as a suffix for "FILE differs". Extra
+/// lines at the end of the longer text are ignored.
 fn first_difference(old: &str, new: &str) -> Option<String> {
     let truncate = |line: &str| line.chars().take(80).collect::<String>();
     let is_different =
@@ -97,8 +99,8 @@ fn first_difference(old: &str, new: &str) -> Option<String> {
     Some(format!(" in line {number}:\n      was  {}\n      is   {}", truncate(old), truncate(new)))
 }
 
-/// Returns whether two outputs are equal apart from wall-clock times. Always false for subcommands other than `check`
-/// and `run`.
+/// Returns whether two outputs are equal apart from wall-clock times and layout (see [`without_timings`]). Always false
+/// for subcommands other than `check` and `run`.
 fn differs_only_in_timings(subcommand: &str, old: &str, new: &str) -> bool {
     matches!(subcommand, "check" | "run") && without_timings(old) == without_timings(new)
 }

@@ -3,7 +3,8 @@
 //! Anything that is not listed here is rejected. The decision is based on the parsed arguments, which makes it independent of
 //! spelling: `--bin sh`, `--bin=sh` and any alias are the same option.
 //!
-//! Before listing an option, make sure that it cannot start a program, and give it the right [`Role`] if it names a file.
+//! Before listing an option, make sure that it cannot name a program to run, and give it the right [`Role`] if it names a
+//! file.
 
 use Role::{Input, Output, Scenario, Value};
 

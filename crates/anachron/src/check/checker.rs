@@ -250,6 +250,7 @@ impl Checker {
     ///
     /// # Errors
     /// Fails if the model cannot be inferred, or does not support the operations, the initial value or the isolation level.
+    /// With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
     pub fn check_input(&self, input: Input) -> Result<Report, Error> {
         let mut notes = input.notes();
         let Input(mut parsed) = input;

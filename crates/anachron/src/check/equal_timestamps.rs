@@ -1,4 +1,4 @@
-//! Warns when a history is linearizable only because a client's consecutive operations share a timestamp.
+//! Warns when a history may be linearizable only because a client's consecutive operations share a timestamp.
 //!
 //! Intervals are closed, so if a client calls an operation at the very timestamp at which its previous operation
 //! returned, the two count as concurrent. If the linearization reverses such a pair on one object, the history is checked

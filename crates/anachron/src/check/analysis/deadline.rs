@@ -265,7 +265,7 @@ impl OptionalChecks<'_> {
         (!left.is_zero() && !self.deadline.is_interrupted()).then_some(left)
     }
 
-    /// Checks a history. Returns `None` unless it is decided in time.
+    /// Checks a history. Returns `None` if it is invalid or undecided, or if time ran out while checking a violation.
     pub(crate) fn check(&self, history: &History, options: &CheckOptions) -> Option<HistoryVerdict> {
         let limits = Limits { time: Some(self.remaining()?), ..self.deadline.limits };
         let verdict = check_history(history, options, limits, self.deadline.interrupt).ok()?;

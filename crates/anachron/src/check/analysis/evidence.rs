@@ -22,7 +22,7 @@ pub struct Evidence<'a> {
 }
 
 impl Evidence<'_> {
-    /// Renders the verdict, the evidence for one object, and the names of any other objects that did not pass.
+    /// Renders the verdict, the evidence for one object, and the names of the first few other objects that did not pass.
     pub fn text(&self, wording: Wording) -> String {
         self.main_object(wording) + &self.other_objects(wording.style)
     }

@@ -10,7 +10,7 @@ use anachron_checker::{CheckOptions, HistoryVerdict, Model, combine, partition};
 use super::Deadline;
 use crate::check::{History, OperationId, Verdict};
 
-/// Up to this many transactions, classifying all levels takes no noticeable time, so it is always done.
+/// Up to this many transactions, a bounded search of all standard levels takes no noticeable time, so it is always done.
 const SMALL_HISTORY: usize = 2_000;
 
 /// The isolation levels to check.

@@ -214,7 +214,7 @@ impl Isolation {
                     "too many reads have several possible writers; write each value once per key".to_owned()
                 }
                 (Some(Limit::Configurations), _) => {
-                    format!("a short search did not settle it; try {}", quote(Setting::Level, level.name()))
+                    format!("a bounded search did not decide it; try {}", quote(Setting::Level, level.name()))
                 }
                 (None, Some((weaker, stronger))) => format!(
                     "it lies between {}, which holds, and {}, which is violated, and has no check of its own",
