@@ -117,7 +117,7 @@ impl std::fmt::Debug for ResourceRequest {
 /// A journal record. `R` is the lock service's record type.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Record<R> {
-    /// A record of the lock service's own strategy.
+    /// A journal record of the lock service.
     Lock(R),
     /// The resource raised its highest fencing token for an object, and rejects lower tokens.
     Fence {

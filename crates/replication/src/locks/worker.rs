@@ -222,7 +222,7 @@ impl Worker {
                             lock.on_timer(JobTimer::Again, lock_cx, cx);
                         });
                     }
-                    // The resend timer will fire soon and try the next node.
+                    // The resend timer will fire soon and retry the request.
                     _ => self.lock_node = self.layout.next_lock_node(from),
                 }
             }

@@ -18,7 +18,7 @@
 //! **Guarantees.** An acknowledged write is durable on its leader. Every update reaches every leader that is
 //! up and reachable, despite crashes and dropped or duplicated messages. With conflict resolution, leaders
 //! that have the same updates have the same state. Reads are local, so they may miss other leaders' writes.
-//! With causal delivery, no client sees a write without the writes that it depends on.
+//! With causal delivery, no leader applies a write before the writes that it depends on.
 //!
 //! Not implemented: followers (see single-leader replication), log truncation, custom conflict handlers, and
 //! conflict avoidance by routing each key to one leader (which clients can do).
@@ -282,7 +282,8 @@ impl<V: Versioning> Replica for MultiLeader<V> {
                 (None, Operation::Contains(_)) if self.config.reading == ReadPolicy::Union => {
                     self.read(&request, cx);
                 }
-                // The other operations depend on the current value across all leaders.
+                // Set operations need `ReadPolicy::Union`. The other operations depend on the latest value,
+                // which no leader is guaranteed to have.
                 (None, _) => cx.refuse(request.id, Refusal::Unsupported),
             },
         }

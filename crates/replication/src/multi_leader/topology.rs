@@ -1,4 +1,4 @@
-//! Replication topologies (DDIA §5, Multi-Leader Replication Topologies, figure 5-8).
+//! Replication topologies (DDIA chapter 5, Multi-Leader Replication Topologies, figure 5-8).
 
 use anachron_vocabulary::NodeId;
 

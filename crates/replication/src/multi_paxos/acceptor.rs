@@ -8,8 +8,8 @@
 //!
 //! A promise covers all slots, which turns single-decree Paxos into a log. Only the last accepted value is
 //! kept for each slot, and a chosen value replaces it ("state reduction", section 4.2). The chosen value is
-//! then reported in promises and in response to any proposal for that slot. Discarding the accepted value
-//! without reporting the chosen one is the bug `paxos-state-pruned`.
+//! then reported in promises and sent instead of a vote when that slot is proposed again. Discarding the
+//! accepted value without reporting the chosen one is the bug `paxos-state-pruned`.
 
 use anachron_node::{Context, Position};
 use anachron_sorted::SortedMap;

@@ -1,9 +1,9 @@
 //! Pre-vote and check-quorum, which keep the leader *quorum-connected* (Ng, Haridi and Carbone 2023,
 //! "Omni-Paxos"). Raft has the same two rules (Ongaro 2014, sections 9.6 and 6.2).
 //!
-//! The Paxos papers do not specify when a node starts phase 1. A timeout alone can fail in two ways, and a
-//! single failed link is enough for either:
-//! - A node that cannot hear from the leader preempts it, and the two keep preempting each other.
+//! The Paxos papers do not specify when a node starts phase 1. A timeout alone can fail in two ways:
+//! - A node that cannot hear from the leader preempts it, and the two keep preempting each other. A single
+//!   failed link is enough to cause this.
 //! - A leader that can send but not receive is never replaced.
 //!
 //! The `check_quorum` setting therefore enables two rules:

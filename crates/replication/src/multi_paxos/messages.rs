@@ -69,7 +69,7 @@ pub enum Message {
         /// The last slot of the prefix that the leader knows to be chosen.
         chosen: Slot,
     },
-    /// A follower's response to `Heartbeat`.
+    /// A follower's response to `Heartbeat`, sent only if `check_quorum` is enabled.
     Following {
         /// The leader's ballot.
         ballot: Ballot,

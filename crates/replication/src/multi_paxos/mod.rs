@@ -8,7 +8,7 @@
 //! **Liveness.** The cluster makes progress while some node can exchange timely messages with a majority,
 //! regardless of the other links.
 //!
-//! Every node plays all of the paper's roles. Each rule has its own module:
+//! Every node plays all of the paper's roles. The modules:
 //! - `ballot`: ballot and slot numbers.
 //! - `acceptor`: promises and accepted values (Lamport 2001, section 2.2).
 //! - `scout`: phase 1, which runs once for all slots. The new leader re-proposes accepted values and fills
@@ -21,7 +21,7 @@
 //! - `requests`: client requests. Reads go through the log, except for the non-linearizable [`Reads::Local`].
 //! - `consensus_log`: the log as an interface for higher layers, without the state machine.
 //! - `audit`: the claims reported to the invariant monitor.
-//! - `injected_bugs`: bugs that can be injected to violate these rules.
+//! - `injected_bugs`: bugs that can be injected to violate the protocol's rules.
 //!
 //! A node that is not the leader rejects requests, other than local reads, without proposing them. A
 //! preempted leader responds with *unknown* to requests that it has proposed but does not know to be chosen.

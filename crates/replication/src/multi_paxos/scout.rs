@@ -77,7 +77,7 @@ impl MultiPaxos {
         cx.note(|| format!("starts phase 1 of ballot {ballot} from slot {from}"));
         // The candidate's own promise prevents ballot reuse, so it must be durable before the ballot is sent.
         // Otherwise, n1 could have A accepted by n2 in ballot 1.n1, crash, and reuse 1.n1 to propose B to n3.
-        // With two values in one ballot, the highest ballot would no longer identify a unique value.
+        // With two values in one ballot, the highest ballot would not identify a unique value.
         let position = if self.has_bug(InjectedBug::BallotReuse) {
             self.acceptor.promise_position()
         } else {
@@ -162,8 +162,8 @@ impl MultiPaxos {
         cx.note(|| {
             let details = match (slots.len(), gaps) {
                 (0, _) => String::new(),
-                (total, 0) => format!("; re-proposes {total}"),
-                (total, gaps) => format!("; re-proposes {} and fills {gaps} with no-ops", total - gaps),
+                (total, 0) => format!("; re-proposed values: {total}"),
+                (total, gaps) => format!("; re-proposed values: {}, no-ops for gaps: {gaps}", total - gaps),
             };
             format!("becomes leader in ballot {} with promises from a majority{details}", scout.ballot)
         });

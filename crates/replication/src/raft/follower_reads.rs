@@ -1,7 +1,7 @@
 //! Follower reads (dissertation, section 6.4).
 //!
 //! A follower or learner that receives a read requests a read index from the leader. The leader determines
-//! the index as it would for a local read, including the heartbeat round. The follower waits until it has
+//! the index as it would for a client's read, including the heartbeat round. The follower waits until it has
 //! applied that index and then serves the read from its own state, which takes load off the leader.
 //!
 //! Each request carries a nonce (its *ticket*) that is unique even across restarts. Otherwise a delayed

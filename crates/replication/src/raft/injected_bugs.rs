@@ -3,8 +3,8 @@
 //!
 //! Each bug is injected next to the rule that it breaks. "Dissertation" is Ongaro 2014.
 //!
-//! Most of the bugs violate safety. The last three violate only liveness, so they are visible in the trace
-//! but not in the history.
+//! Most of the bugs violate safety. The last three violate only liveness, so they can delay or block
+//! operations but do not make the history non-linearizable.
 //!
 //! Serving reads before the log has been replayed is not listed, because this implementation applies entries
 //! in the same step in which it learns that they are committed. The remaining case, a leader that does not

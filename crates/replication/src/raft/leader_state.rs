@@ -42,8 +42,8 @@ pub(super) struct LeaderState {
 
 /// The replication progress of one follower.
 ///
-/// Invariants: `next_index > match_index` once the follower has responded correctly, and `sent >= next_index`
-/// while entries are in flight.
+/// While entries are in flight, `sent >= next_index`. Normally `next_index > match_index`, but a delayed
+/// rejection can lower `next_index` until the follower acknowledges those entries again.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Progress {
     /// The index of the next entry to send (`nextIndex`).

@@ -6,12 +6,12 @@
 //! reads immediately.
 //!
 //! If each clock's rate is within ρ of real time, a fast follower's timeout E expires after E / (1 + ρ) of
-//! real time, and a slow leader's lease of length L expires after L / (1 - ρ). The lease therefore lasts L =
-//! E (1 - ρ) / (1 + ρ) on the leader's monotonic clock. Without this margin, a partitioned leader with a slow
-//! clock could serve a stale read after a node with a fast clock had timed out, been elected and acknowledged
-//! a write.
+//! real time, and a slow leader's lease of length L expires after L / (1 - ρ). The lease therefore lasts
+//! L = E (1 - ρ) / (1 + ρ) on the leader's monotonic clock. Without this margin, a partitioned leader with a
+//! slow clock could serve a stale read after a node with a fast clock had timed out, been elected and
+//! acknowledged a write.
 //!
-//! Other pitfalls, each of which has an injected bug:
+//! Leases depend on four more rules, each of which an injected bug breaks:
 //! - A lease starts when the heartbeat is sent, not when it is acknowledged.
 //! - A lease must not use the wall clock.
 //! - Leader stickiness must survive a follower's restart.

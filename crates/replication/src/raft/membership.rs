@@ -266,7 +266,7 @@ impl Configurations {
         self.entries.last().expect("never empty").0
     }
 
-    /// Returns the configuration before the latest, unless it has been compacted.
+    /// Returns the configuration before the latest, or `None` if there is none or it has been compacted.
     pub(super) fn previous(&self) -> Option<&Arc<Configuration>> {
         self.entries.len().checked_sub(2).map(|position| &self.entries[position].1)
     }

@@ -74,7 +74,7 @@ fn section_2_5_ballot_is_never_reused() {
 #[test]
 fn section_3_gaps_are_filled_with_no_ops() {
     let output = run("gap", paper_config());
-    assert!(output.contains("re-proposes 1 and fills 1 with no-ops"));
+    assert!(output.contains("re-proposed values: 1, no-ops for gaps: 1"));
     assert!(output.contains("n2 holds y=a\n  n3 holds y=a\n"));
 }
 
