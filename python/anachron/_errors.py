@@ -21,4 +21,4 @@ class InputError(AnachronError, ValueError):
 
 
 class UncertainValue(InputError):
-    """A value may have been altered by a type conversion, which could make the verdict wrong."""
+    """Input has no unambiguous JSON form, or a type conversion may have altered it. The verdict could be wrong."""

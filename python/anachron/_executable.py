@@ -67,7 +67,8 @@ def _find_installed() -> str:
     if on_path := shutil.which(NAME):
         return on_path
     raise AnachronError(
-        "`anachron` executable not found\nhint: install this package with pip, or set ANACHRON_PROGRAM to its path"
+        "`anachron` executable not found\n"
+        "hint: install this package with pip, or set ANACHRON_PROGRAM to the path of the executable"
     )
 
 

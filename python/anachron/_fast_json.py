@@ -1,4 +1,4 @@
-"""Fast path that serializes columns of integers and short strings as JSON Lines.
+"""Fast path that serializes columns of non-negative integers, booleans and short strings as JSON Lines.
 
     {"client": 0,"f":"write","ret":null,"arg":17}
     {"client":10,"f": "read","ret":  17         }
@@ -29,7 +29,7 @@ FLOAT_DTYPES = ("float64", "double[pyarrow]")
 """The dtypes that pandas uses for an integer column with missing values."""
 
 MAX_STRING_BYTES = 40
-"""The maximum length of a string in bytes, since the entire column is padded to the longest."""
+"""The maximum length of a JSON-encoded string. It is small because every cell is padded to the longest."""
 
 
 def encode_rows(columns: Sequence[pd.Series[Any]], null_columns: Collection[str]) -> bytes | None:

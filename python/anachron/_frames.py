@@ -23,7 +23,7 @@ NULL_IF_MISSING = ("ret", "return")
 """Columns in which a missing cell means `null`: a read that found no value, or a call that never returned.
 
 In other columns the field is omitted, so a write with a missing `arg` is an error rather than a write of
-`null`.
+`null`. The exception is an explicit `None` in `arg`, which also means `null`.
 """
 
 VALUE_COLUMNS = ("arg", "ret")
@@ -92,7 +92,7 @@ def to_json_lines(frame: pd.DataFrame) -> Iterator[bytes]:
 def _null_columns(frame: pd.DataFrame) -> Collection[str] | None:
     """Returns the columns in which a missing cell means `null`, or `None` if each cell must be examined.
 
-    That is the case if a key is missing, or if `arg` mixes `None`, which means `null`, with NaN or `NA`.
+    The result is `None` if a key is missing, or if `arg` mixes `None`, which means `null`, with NaN or `NA`.
     """
     if "key" in frame and frame["key"].isna().any():
         return None

@@ -20,8 +20,10 @@ Json = Any
 """`None`, a bool, a number, a string, or a list or dict of these."""
 
 FLOAT64_EXACT_LIMIT = 2.0**53
+"""The magnitude from which a 64-bit float may be a rounded integer."""
+
 FLOAT32_EXACT_LIMIT = 2.0**24
-"""The limit for 32-bit floats, which is also applied to 16-bit floats."""
+"""The magnitude from which a 32-bit float may be a rounded integer. It is also applied to 16-bit floats."""
 
 
 def to_json(value: object, location: str, *, from_frame: bool = False) -> Json:
@@ -69,7 +71,7 @@ def _decimal_to_json(value: Decimal, location: str) -> Json:
             return int(value)
         if Decimal(repr(float(value))) == value:
             return float(value)
-    raise UncertainValue(f"{location}: {value} cannot be represented as a float\nhint: pass it as a string")
+    raise UncertainValue(f"{location}: {value} has no exact JSON representation\nhint: pass it as a string")
 
 
 def _numpy_to_json(value: Any, location: str, from_frame: bool) -> Json:

@@ -135,7 +135,7 @@ class Client(Store):
         ("", {}, "hint: use FILE:CLASS"),
         ("Store", {"CLIENTS": "0"}, "invalid ANACHRON_CLIENTS `0`"),
         ("Store", {"RATE": "nan"}, "invalid ANACHRON_RATE `nan`"),
-        ("Store", {"MODEL": "queue"}, "the client has no operation of the model `queue`"),
+        ("Store", {"MODEL": "queue"}, "implements none of the operations of the `queue` model"),
     ],
 )
 def test_invalid_input(tmp_path: Path, name: str, settings: dict[str, str], message: str) -> None:

@@ -89,8 +89,8 @@ class Injector:
 
         The delay is `delay` plus a random amount up to `jitter`. `peers` and `clients` are as in `partition`.
 
-        With network namespaces, the delay applies to everything that the node and its peers send, whatever the
-        destination, and to nothing that clients send.
+        With network namespaces, the delay varies by up to `jitter` in either direction. It applies to everything
+        that the node and its peers send, whatever the destination, and to nothing that clients send.
         """
         return self._network_fault(
             "slow", nodes, duration, peers, clients, False, delay=to_seconds(delay), jitter=to_seconds(jitter)

@@ -125,7 +125,8 @@ class Lab(Injector):
 
         `factory` is called with each client's index, and again after each error. It returns an object with one
         method per operation, such as `read(key)`, `write(key, value)` and `cas(key, old, new)`. The model is
-        inferred from these methods unless `model` is given. The factory and the methods may be `async`.
+        inferred from these methods unless `model` is given. To find them, one extra client with index 0 is
+        created and closed first. The factory and the methods may be `async`.
 
         `rate` is the total number of operations per second. `initial` is the initial value of each key, or
         `an.ANY` if it is unknown. `unknown` and `failed` classify additional exception types, as in
@@ -180,7 +181,7 @@ class Lab(Injector):
     def check(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
     ) -> Verdict:
-        """Raises `NotLinearizable` unless the history is linearizable and at least 10% of operations returned.
+        """Raises `NotLinearizable` unless the history is linearizable and at most 90% of operations raised.
 
         To require an isolation level instead, pass `options=["--expect", "snapshot-isolation"]`.
         """
@@ -192,7 +193,7 @@ class Lab(Injector):
         if passed and self._unanswered > total * MAX_ERROR_RATE:
             responded = total - self._unanswered
             raise NotLinearizable(
-                f"only {responded} of {total} operations received a response\n{self._error_summary()}"
+                f"only {responded} of {total} operations returned without an error\n{self._error_summary()}"
             )
         if passed:
             return verdict

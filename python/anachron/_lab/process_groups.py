@@ -82,7 +82,7 @@ class ProcessGroups:
         return []
 
     def connection_owners(self) -> dict[tuple[int, int], str]:
-        """Maps the local and remote port of each connection to the node that opened it."""
+        """Maps the local and remote port of each connection to the node that owns the local socket."""
         owners = self._owners()
         return {
             (local, remote): owners[group]

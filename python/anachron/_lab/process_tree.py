@@ -103,7 +103,7 @@ class ProcessTree:
         return sorted(address for address in addresses if not ip_address(address).is_loopback)
 
     def connection_owners(self) -> dict[tuple[int, int], str]:
-        """Maps the local and remote port of each connection to the node that opened it.
+        """Maps the local and remote port of each connection to the node that owns the local socket.
 
         New connections wait for this lookup during a fault, so it must be fast. On Linux, reading the
         system-wide connection table takes most of the time, so the table is read once for all processes.

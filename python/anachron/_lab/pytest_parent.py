@@ -171,7 +171,7 @@ class Simulation:
         return pytest.TestReport(item.nodeid, item.location, {}, "failed" if error else "passed", error, when)
 
     def _describe(self, record: dict[str, Any]) -> str:
-        """Returns the details for a failure report: the artifacts, the fingerprint and the replay command."""
+        """Returns the details for a failure report: the directory, the fingerprint and the replay command."""
         options = ["--lab-simulate", f"--lab-seed={self._seed}", *self._options]
         lines = [f"files        {self._directory}"]
         if record.get("unsupported"):

@@ -70,7 +70,7 @@ class SupervisorHandle:
             except (OSError, ValueError):
                 line = ""
         if not line:
-            raise AnachronError("the lab has been shut down")
+            raise AnachronError("the lab has been shut down, or its supervisor process has crashed")
         response: dict[str, Any] = json.loads(line)
         if "error" in response:
             raise AnachronError(response["error"])
@@ -125,7 +125,7 @@ class Node:
         self._ready: Callable[[], object] | None = None
         self._timeout = 0.0
         self._lifecycle_lock = threading.RLock()
-        """Held during startup, so that faults are injected only into a server that is ready."""
+        """Held during startup, so that the server is not paused, stopped or killed until `start` returns."""
         self._run_as = _prepare_user(user, directory)
 
     @property
@@ -172,8 +172,9 @@ class Node:
     ) -> None:
         """Starts the server and waits until it is ready.
 
-        `command` is the executable and its arguments, either separately or as one string. If it is omitted,
-        the previous command is used. Extra keyword arguments are environment variables.
+        `command` is the executable and its arguments, either separately or as one string. Extra keyword
+        arguments are environment variables. If `command` is omitted, the previous command, environment, `ready`
+        and `timeout` are reused, and only `wait` has an effect.
 
         The server is ready when all of its ports accept connections and `ready()`, if given, neither raises
         nor returns `False`. If servers need each other to become ready, start them with `wait=False` and then

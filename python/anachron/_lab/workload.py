@@ -79,7 +79,8 @@ class Workload:
         if not self.operations & WEIGHTS.keys():
             expected = ", ".join(sorted(model_operations or WEIGHTS))
             raise AnachronError(
-                f"the client has no operation of the model `{self.model}`\nhint: define methods such as {expected}"
+                f"the client implements none of the operations of the `{self.model}` model\n"
+                f"hint: define methods such as {expected}"
             )
 
     def _infer_model(self) -> str:
