@@ -12,7 +12,8 @@ pub(crate) const PROGRAM_VAR: &str = "ANACHRON_PROGRAM";
 
 static SELECTED: OnceLock<PathBuf> = OnceLock::new();
 
-/// Makes later steps test the binary at `path`, which saves them a release build.
+/// Makes later steps test the binary at `path`, which saves them a release build. [`PROGRAM_VAR`] takes
+/// precedence.
 pub(crate) fn select(path: PathBuf) {
     let _ = SELECTED.set(path);
 }

@@ -96,7 +96,7 @@ fn build_wheel(root: &Path, scripts: &Path, out_dir: &Path) -> Result<PathBuf, S
     }
     run_command(maturin.env("CARGO_ENCODED_RUSTFLAGS", flags))?;
     let is_wheel = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "whl");
-    files_in(out_dir)?.into_iter().find(is_wheel).ok_or_else(|| "maturin wrote no wheel".to_owned())
+    files_in(out_dir)?.into_iter().find(is_wheel).ok_or_else(|| "maturin did not build a wheel".to_owned())
 }
 
 /// Fills `dir` with the contents of the archive.

@@ -1,4 +1,4 @@
-//! Tests the published forms of Anachron as a user would install them.
+//! Tests the crates, the release archive and the Python packages by installing them as a user would.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -109,7 +109,10 @@ fn check_wheel(wheel: &Path, venv: &Path) -> Result<(), String> {
     let verdict =
         command_output(python.arg(format!("import anachron; print(anachron.run({SCENARIO:?}).verdict)")))?;
     if verdict.trim() != "not-linearizable" {
-        return Err(format!("the Python package gave the verdict `{}` for {SCENARIO}", verdict.trim()));
+        return Err(format!(
+            "the Python package gave the verdict `{}` for `{SCENARIO}`, expected `not-linearizable`",
+            verdict.trim()
+        ));
     }
     let script = "import importlib.metadata as m; print(*m.files('anachron'))";
     let files = command_output(Command::new(scripts.join("python")).current_dir(venv).args(["-c", script]))?;
@@ -171,7 +174,7 @@ fn run_smoke_test(anachron: &mut Command) -> Result<(), String> {
         ));
     }
     if !report.contains("</html>") {
-        return Err(format!("`{}` wrote no complete report", command_line(anachron)));
+        return Err(format!("`{}` wrote an incomplete report, or none", command_line(anachron)));
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Development tasks: `cargo xtask test`, `dist`, `bench`, `renew`, `engine` and `bless`.
 //!
-//! `cargo xtask test` runs the same checks locally and in CI. If a tool is missing, it prints the command that installs
-//! it. This crate has few dependencies, because it is the first thing that a new checkout builds.
+//! `cargo xtask test` runs the same checks locally and in CI. It names any missing tool, usually with an install
+//! command. This crate has few dependencies, because it is the first thing that a new checkout builds.
 
 mod binary;
 mod cargo_tests;

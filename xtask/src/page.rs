@@ -13,8 +13,8 @@ use crate::step::{Counts, record_skip, run_command};
 use crate::tools::Tool;
 use crate::{binary, target_dir, tools};
 
-/// The scenarios for which a full report is generated: one from each family, and one whose nodes store sibling
-/// values.
+/// The scenarios for which a full report is generated. They cover several strategies and models, and
+/// nodes that store sibling values.
 const SCENARIOS: [&str; 6] = [
     "lost-acked-write-on-failover",
     "lamport-1-5-1",

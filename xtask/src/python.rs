@@ -12,7 +12,7 @@ use crate::step::{Counts, record_skip, run_command};
 use crate::tools::Tool;
 use crate::{binary, target_dir, tools};
 
-const SERVERS: [Tool; 6] = [
+const TEST_TOOLS: [Tool; 6] = [
     (&["etcd"], "etcd-server"),
     (&["redis-server"], "redis-server"),
     (&["redis-sentinel"], "redis-sentinel"),
@@ -40,8 +40,8 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
         command.current_dir(root).args(arguments);
         command
     };
-    // Installs the servers if `ANACHRON_INSTALL=1`. The tests report any that are missing.
-    tools::ensure_installed(&SERVERS);
+    // Installs the servers and network tools if `ANACHRON_INSTALL=1`. The tests report any that are missing.
+    tools::ensure_installed(&TEST_TOOLS);
     run_command(&mut python(&["-m", "ruff", "check", "--quiet"]))?;
     run_command(&mut python(&["-m", "ruff", "format", "--quiet", "--check"]))?;
     run_command(&mut python(&["-m", "mypy"]))?;
