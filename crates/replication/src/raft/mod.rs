@@ -35,8 +35,8 @@
 //! committed. The response to a committed request comes from the state machine, which may reject it (for
 //! example, if a lock is held).
 //!
-//! Flow control, chunked snapshots and session expiry are not implemented. A node that loses its disk must
-//! not rejoin under the same ID, because Raft does not tolerate that.
+//! Byte-based flow control, chunked snapshots and session expiry are not implemented. A node that loses its
+//! disk must not rejoin under the same ID, because Raft does not tolerate that.
 
 mod audit;
 mod check_quorum;
@@ -148,7 +148,7 @@ pub struct Raft {
     last_leader_contact: Option<VirtualTime>,
 
     /// The highest index known to be committed. It starts at the snapshot's index on boot and never
-    /// decreases.
+    /// decreases, unless a bug is injected.
     commit_index: Index,
     /// The highest index applied. At most `commit_index`, except under `raft-apply-on-append`.
     last_applied: Index,
@@ -187,7 +187,7 @@ impl Raft {
     }
 
     /// Returns the highest index known to be durably replicated on `node` (`matchIndex`), or zero if this
-    /// node is not the leader.
+    /// node is not the leader or is `node` itself.
     pub fn matched(&self, node: NodeId) -> Index {
         match &self.role {
             Role::Leader(leader_state) => leader_state.progress[node.index()].match_index,
@@ -216,8 +216,8 @@ impl Raft {
     }
 
     /// Handles a write, or a read through the log. The leader appends it and starts replicating it
-    /// immediately, unless it is a retry of an applied request or a leadership transfer is in progress. Other
-    /// nodes reject it.
+    /// immediately, unless the client's session shows it to be a duplicate or outdated, or a leadership
+    /// transfer is in progress. Other nodes reject it.
     fn propose(&mut self, request: Request, cx: &mut Context<'_, Self>) {
         if !self.is_leader() {
             return cx.refuse(request.id, Refusal::NotLeader { leader: self.leader });

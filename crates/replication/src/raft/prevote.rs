@@ -2,8 +2,8 @@
 //!
 //! Without pre-vote, a partitioned node keeps incrementing its term, and deposes a healthy leader when it
 //! rejoins. A node that can send but not receive would do so indefinitely. With pre-vote, a node first checks
-//! whether it could win the next term, which changes no node's term. It starts an election only if a majority
-//! agrees.
+//! whether it could win the next term, without incrementing its own term. It starts an election only if a
+//! majority agrees.
 //!
 //! A node grants a pre-vote if it would vote for the candidate in that term and has not heard from a leader
 //! within the minimum election timeout. A pre-vote is not binding, so a node may grant several.

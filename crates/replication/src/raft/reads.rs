@@ -3,8 +3,8 @@
 //! For a *read-index* read (dissertation, section 6.4), the leader records its commit index, confirms its
 //! leadership with a round of heartbeats, waits until that index is applied, and reads its state machine.
 //! There are two pitfalls, each with an injected bug:
-//! - A new leader does not yet know the commit index. However, every committed entry precedes the no-op that
-//!   started its term, so the read index is never lower than the index of that no-op.
+//! - A new leader does not yet know the commit index. However, every entry committed by an earlier leader
+//!   precedes the new leader's no-op, so it uses a read index no lower than the index of that no-op.
 //! - Only heartbeats sent after the read arrived can confirm it. Requests and replies carry a round number,
 //!   and a read waits until a majority has acknowledged its round or a later one.
 //!
@@ -32,7 +32,7 @@ use super::{Raft, Role};
 pub(super) enum ReadRequester {
     /// A client of this node.
     Client(Request),
-    /// Another node, for a follower read.
+    /// Another node, for a follower read. `ticket` is the ID of its `ReadIndex` request.
     Node { node: NodeId, ticket: Nonce },
 }
 
@@ -100,9 +100,9 @@ impl Raft {
     }
 
     /// Serves this node's ready follower reads and, on the leader, the pending reads whose round is
-    /// confirmed. A client's read also waits for its index to be applied, whereas another node is sent its
-    /// read index as soon as the round is confirmed. Rounds and indices never decrease, so reads become ready
-    /// in order. Called at the end of a step.
+    /// confirmed. A client's read also waits for its index to be applied, whereas a read index for another
+    /// node needs only the confirmation. Rounds and indices never decrease, so reads are served in order,
+    /// stopping at the first that is not ready. Called at the end of a step.
     #[inline(never)]
     pub(super) fn serve_ready_reads(&mut self, cx: &mut Context<'_, Self>) {
         self.serve_follower_reads(cx);

@@ -171,7 +171,7 @@ impl TestNode {
     }
 
     /// Takes the sent messages and returns the outcome of the `AppendReply`, or `None` if nothing was sent.
-    /// Panics unless that reply is the only message.
+    /// Panics if anything other than a single `AppendReply` was sent.
     pub(super) fn take_append_outcome(&mut self) -> Option<AppendOutcome> {
         match self.take_sent().as_slice() {
             [(_, Message::AppendReply { outcome, .. })] => Some(*outcome),

@@ -2,8 +2,8 @@
 //!
 //! The leader stops appending client requests, brings the target up to date, and sends it `TimeoutNow` to
 //! start an election immediately. The target has an up-to-date log and a head start, so it usually wins
-//! within one round trip. If it has not won within the maximum election timeout, the leader resumes accepting
-//! requests.
+//! within one round trip. If it has not won within the maximum election timeout, the leader resumes appending
+//! requests. Reads that bypass the log are served throughout.
 //!
 //! The target's vote requests bypass leader stickiness (`check_quorum.rs`). The leader must therefore give up
 //! its lease as soon as it sends `TimeoutNow`, whether or not the transfer succeeds. `TimeoutNow` is valid

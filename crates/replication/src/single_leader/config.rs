@@ -58,7 +58,7 @@ pub enum Failover {
     Manual,
     /// A node that has not heard from a leader starts an election, and becomes leader if a majority votes for
     /// it. A node votes once per epoch, and only for a candidate whose log is at least as up to date as its
-    /// own. A leader steps down if no majority responds for four suspicion timeouts.
+    /// own. With fencing, a leader steps down if no majority responds for four suspicion timeouts.
     Automatic {
         /// How often the leader sends heartbeats.
         heartbeat_interval: VirtualDuration,
@@ -173,7 +173,8 @@ impl Config {
         Ok(())
     }
 
-    /// Returns whether nodes reject messages from old epochs.
+    /// Returns whether a node rejects its leader's messages as soon as it has seen a higher epoch number.
+    /// Without fencing, it does so only once it follows a newer leader.
     pub(super) fn fencing_enabled(&self) -> bool {
         self.fencing == Fencing::ByEpoch
     }

@@ -16,7 +16,8 @@ pub struct Epoch {
     pub number: u64,
     /// The leader of this epoch.
     pub leader: NodeId,
-    /// Starts at 1 and increases each time the leader restarts.
+    /// Starts at 1 and increases each time the leader restarts. In `in_sync`, it is the leader's boot count
+    /// at the time of its election.
     pub incarnation: u32,
 }
 

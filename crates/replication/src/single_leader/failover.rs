@@ -109,7 +109,7 @@ impl SingleLeader {
         self.leader = None;
         self.role = Role::Candidate { votes: [me].into() };
         let last = self.log.last();
-        cx.note(|| format!("suspects the leader and starts an election for epoch {number}"));
+        cx.note(|| format!("starts an election for epoch {number}"));
         // The self-vote must be durable before any request is sent. Otherwise this node could vote again
         // after a restart.
         for peer in cx.peers() {

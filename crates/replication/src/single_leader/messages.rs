@@ -26,14 +26,14 @@ pub enum Message {
     Appended {
         /// The leader's epoch.
         epoch: Epoch,
-        /// The last index at which the follower's log matches the leader's.
+        /// The index up to which the follower's log is known to match the leader's.
         upto: Index,
     },
     /// A follower rejects an `Append` because it is missing the previous entry or has a conflicting one.
     Lacking {
         /// The leader's epoch.
         epoch: Epoch,
-        /// The last index at which the two logs may match.
+        /// The conflict hint: the index after which the leader should resend entries.
         perhaps: Index,
     },
     /// Rejects a message from an old epoch and reports the newer one.
@@ -43,7 +43,7 @@ pub enum Message {
         /// The epoch that the sender leads or follows.
         follows: Epoch,
     },
-    /// Asks whether the receiver would vote for the sender, without changing either node's epoch or vote.
+    /// Asks whether the receiver would vote for the sender. The request changes no epoch or vote.
     PreVoteRequest {
         /// The epoch number that the sender would lead.
         number: u64,

@@ -18,12 +18,12 @@
 //!
 //! **Guarantees.**
 //! - *Asynchronous*: an acknowledged write may be lost if its leader fails.
-//! - *Semi-synchronous with k followers*: an acknowledged write is on k + 1 disks, so it survives a failover
-//!   whose election quorum includes one of those nodes. With majority quorums for both writes and elections,
-//!   automatic failover, fencing and reads at the leader, no acknowledged write is lost. A connected majority
-//!   makes progress regardless of the other links. Reads may still be stale, because a partitioned leader
-//!   serves them until it learns that it was deposed. Consensus protocols prevent this by confirming
-//!   leadership or holding a lease.
+//! - *Semi-synchronous with k followers*: an acknowledged write is on k + 1 disks (with
+//!   `Durability::SyncThenAcknowledge`), so it survives a failover whose election quorum includes one of
+//!   those nodes. With majority quorums for both writes and elections, automatic failover, fencing and reads
+//!   at the leader, no acknowledged write is lost. A connected majority makes progress regardless of the
+//!   other links. Reads may still be stale, because a partitioned leader serves them until it learns that it
+//!   was deposed. Consensus protocols prevent this by confirming leadership or holding a lease.
 //! - *Synchronous*: no write is acknowledged while any node is unreachable.
 //! - *Reads at any node* are only eventually consistent.
 //!
@@ -130,7 +130,7 @@ pub struct SingleLeader {
     last_leader_contact: Option<VirtualTime>,
     log: Log,
     state: StateMachine,
-    /// Truncated writes that are waiting to be merged, in their original order.
+    /// Truncated writes that are waiting to be merged, ordered by truncation and then by index.
     to_merge: Vec<Request>,
     durable: DurablePrefix,
     /// The journal position at the start of this step. If it has advanced by the end, a sync is needed.

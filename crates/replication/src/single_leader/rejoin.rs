@@ -3,8 +3,8 @@
 //! For example, leader n1 accepts `x = 2` and crashes before replicating it. Then n2 is promoted and accepts
 //! `x = 3`, and n1 restarts.
 //! - *Truncate*: `x = 2` is discarded, even if it was acknowledged. All nodes converge on 3.
-//! - *Merge*: n1 copies `x = 3` and reapplies `x = 2` on top. It stores 2 while the others store 3. The
-//!   divergence is permanent, because the log has no record of it.
+//! - *Merge*: n1 copies `x = 3` and reapplies `x = 2` on top. It stores 2 while the others store 3. The log
+//!   has no record of the merge, so the divergence lasts until `x` is overwritten.
 
 use anachron_node::{Context, Request};
 
@@ -36,7 +36,7 @@ impl SingleLeader {
             self.state.rebuild(&self.log);
         }
         if self.config.rejoin == Rejoin::Merge {
-            // Writes from an earlier truncation are older, so they stay first.
+            // Writes that are still queued from an earlier truncation are merged first.
             self.to_merge.extend(self.state.effective_writes(&self.log, &removed));
         }
         removed

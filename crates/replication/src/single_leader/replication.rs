@@ -85,8 +85,8 @@ impl SingleLeader {
         leader.resend_timer_set = needs_resend;
     }
 
-    /// Resends unacknowledged entries. A follower that has acknowledged nothing in this epoch is sent a
-    /// message from where the last one ended, to probe its log.
+    /// Resends unacknowledged entries. A follower that has acknowledged nothing in this epoch is instead
+    /// probed with an `Append` that follows the last entry sent to it.
     pub(super) fn resend(&mut self, cx: &mut Context<'_, Self>) {
         let end = self.log.end();
         let Role::Leader(leader) = &mut self.role else { return };
@@ -150,7 +150,8 @@ impl SingleLeader {
         let Role::Leader(leader) = &mut self.role else { return };
         let follower = leader.followers.get_mut(&from).expect("every peer is a follower");
         follower.last_response = cx.now();
-        // Back up only if the hint is within the unacknowledged range. Otherwise the rejection is outdated.
+        // Back up only if the hint is within the unacknowledged range. Otherwise treat the rejection as
+        // outdated.
         if hint >= follower.match_index && hint < follower.sent {
             follower.sent = hint;
             self.ship(from, true, cx);

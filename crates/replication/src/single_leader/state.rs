@@ -93,7 +93,7 @@ impl StateMachine {
 
     /// Returns the writes among the truncated entries (`removed`) that took effect and so need to be merged.
     /// Rejected requests, duplicates and failed compare-and-sets are omitted, and a successful
-    /// compare-and-set becomes a plain write.
+    /// compare-and-set becomes an unconditional write.
     ///
     /// `log` is the remaining log, and this state must not have applied anything beyond it.
     pub(super) fn effective_writes(&self, log: &Log, removed: &[Entry]) -> Vec<Request> {

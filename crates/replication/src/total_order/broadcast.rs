@@ -54,7 +54,7 @@ pub trait Broadcast: Sized {
     /// Handles a message, which may be delayed, duplicated or reordered.
     fn receive(&mut self, from: NodeId, message: Self::Message, out: &mut Output<'_, Self>);
 
-    /// Handles a timer that has fired and is no longer set.
+    /// Handles a timer that has fired. It does not fire again unless it is set again.
     fn on_timer(&mut self, timer: Self::Timer, out: &mut Output<'_, Self>);
 
     /// Handles a completed sync: the journal is durable up to `position`.

@@ -29,9 +29,9 @@ pub struct Config {
     /// Consensus protocols use this as the minimum election timeout, and require it to be set. Lamport's
     /// protocol ignores it.
     pub suspicion_timeout: Option<VirtualDuration>,
-    /// Replaces the sequencer only when a majority suspects it. Otherwise one suspicion is enough, and a
-    /// single failed link can cause endless epoch changes. Only [`Sequencer`](super::Sequencer) uses this
-    /// setting: the consensus protocols always run a pre-vote.
+    /// Whether the sequencer is replaced only when a majority suspects it. Otherwise one suspicion is enough,
+    /// and a single failed link can cause endless epoch changes. Only [`Sequencer`](super::Sequencer) uses
+    /// this setting: the consensus protocols always run a pre-vote.
     pub check_quorum: bool,
     /// The value of an object before its first write.
     pub initial_value: Value,

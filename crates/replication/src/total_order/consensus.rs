@@ -1,6 +1,6 @@
-//! Total order broadcast on a consensus log ("destinations agreement" in Défago, Schiper and Urbán 2004). The
-//! two problems are equivalent (Chandra and Toueg, *Unreliable Failure Detectors for Reliable Distributed
-//! Systems*, JACM 1996, section 7).
+//! Total order broadcast on a consensus log ("destinations agreement" in Défago, Schiper and Urbán 2004).
+//! Total order broadcast and consensus are equivalent (Chandra and Toueg, *Unreliable Failure Detectors for
+//! Reliable Distributed Systems*, JACM 1996, section 7).
 //!
 //! Each node embeds a replica of a [`ConsensusLog`], either Raft or Multi-Paxos:
 //! - A node persists each message that it broadcasts, and resubmits it to the leader until it has delivered
@@ -51,8 +51,8 @@ pub enum Message<M> {
 /// A journal record.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Record<R> {
-    /// A message that this node broadcasts, persisted before it is sent. Records are implicitly numbered in
-    /// order.
+    /// A message that this node broadcasts, persisted before it is sent. The sequence number is implicit: the
+    /// nth `Broadcast` record holds message n.
     Broadcast(Request),
     /// A record of the consensus protocol.
     Log(R),

@@ -50,8 +50,8 @@ pub(super) struct Controller {
     session_timeout: VirtualDuration,
     /// Whether an out-of-sync replica may be elected. True only under `isr-unclean-election`.
     unclean_election: bool,
-    /// Whether a proposal must come from the current leader and be based on the latest version. False only
-    /// under `isr-change-not-fenced`.
+    /// Whether a proposal must come from the current leader and be based on the latest version, and whether
+    /// the removal of a live replica is delayed. False only under `isr-change-not-fenced`.
     fences_changes: bool,
 }
 

@@ -4,8 +4,8 @@
 //!
 //! In the parent module, the leader waits for a fixed *number* of followers and is promoted manually or
 //! elected by a majority. Here the leader waits for *all* in-sync replicas, and a separate controller
-//! maintains that set. Two replicas can therefore survive a failure without data loss, where majority quorums
-//! need three.
+//! maintains that set. Two replicas can therefore tolerate a failure without data loss, where majority
+//! quorums need three.
 //!
 //! Each rule has its own module:
 //! - `controller`: the choice of the leader and the in-sync set, which together form a `configuration`.
@@ -25,8 +25,8 @@
 //! The *controller is a single node with a single disk*. It may crash, but must restart with that disk.
 //! (Kafka stores this state in ZooKeeper or in a Raft quorum, KRaft.) While the controller is down, the
 //! leader and the in-sync set cannot change and no read is confirmed, but writes and unconfirmed reads
-//! continue if all in-sync replicas are up. Progress requires that the controller and `min_in_sync` in-sync
-//! replicas can communicate, regardless of the other links.
+//! continue if all in-sync replicas are up. The cluster makes progress while the controller and `min_in_sync`
+//! in-sync replicas can communicate, regardless of the other links.
 //!
 //! Lost disks and syncs that lose data are outside the model, because the controller trusts each replica to
 //! keep what it has acknowledged. With `Durability::AcknowledgeThenSync`, which is how Kafka runs, a crash
