@@ -221,7 +221,7 @@ impl Chain {
     }
 
     /// Sends the successor what it may be missing: the entire state if it is joining, and otherwise the
-    /// pending updates.
+    /// oldest pending updates, up to `UPDATES_PER_MESSAGE`.
     pub(super) fn catch_up_successor(&mut self, cx: &mut Context<'_, Self>) {
         let Some(successor) = self.configuration.successor(self.me).filter(|_| self.is_active()) else {
             return;

@@ -29,8 +29,8 @@
 //! chain, and `n - 1` acknowledgements, which do not delay the tail's response. A read at the tail costs one
 //! round trip to the master, plus one message to the tail if the client contacted another node.
 //!
-//! Clients may contact any node. A non-member rejects the request and redirects it to a member, and a member
-//! forwards updates to the head. The *tail* responds, as in the paper.
+//! Clients may contact any node. A non-member rejects the request and redirects the client to a member, and a
+//! member forwards updates to the head. The *tail* responds, as in the paper.
 //!
 //! Multiple chains, journal compaction, and serving updates during a state transfer are not implemented.
 

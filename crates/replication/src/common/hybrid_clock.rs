@@ -110,7 +110,7 @@ mod tests {
 
     const MS: i64 = 1_000_000;
 
-    /// DDIA figure 8-3: the second write happens later, but its wall clock reads 20 ms earlier.
+    /// As in DDIA figure 8-3, the second write happens later, but its wall clock reads 20 ms earlier.
     #[test]
     fn causally_later_write_has_greater_timestamp_despite_skew() {
         let (mut ahead, mut behind) = (HybridClock::default(), HybridClock::default());

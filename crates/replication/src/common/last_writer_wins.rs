@@ -29,9 +29,9 @@ impl<S: Timestamp> Timestamped<S> {
         Self { stamp, content: Content::Value(value) }
     }
 
-    /// Returns whether this write replaces `old`. If the timestamps are equal, which only happens with wall
-    /// clocks, the greater value wins, so that all nodes keep the same one. `CounterOnly` breaks no ties, by
-    /// node or by value.
+    /// Returns whether this write replaces `old`. If two writes have the same timestamp, as they can with
+    /// wall clocks, the greater value wins, so that all nodes keep the same one. `CounterOnly` breaks no
+    /// ties, by node or by value.
     pub fn is_newer(&self, old: &Self, order: VersionOrder) -> bool {
         match order {
             VersionOrder::Total | VersionOrder::GreatestOnly => {

@@ -10,9 +10,10 @@
 //! Semantics:
 //! - An object's first update determines its type. For example, an enqueue makes it a queue. Operations that
 //!   the type does not support are rejected and have no effect. A write or delete replaces an object of
-//!   any type.
-//! - Appending text to null or to text yields text. Appending anything to a list, or a number to null, yields
-//!   a list.
+//!   any type with a register.
+//! - An append adds an element if the object is a list, queue or stack. An object that has never been updated
+//!   becomes a list if its initial value is a list, or if it is null and the appended value is not text. Any
+//!   other append concatenates text or an integer to a text or null value, and yields text.
 //! - Removing from an empty collection returns `null`.
 //! - Locks are not re-entrant. If the initial value is an integer, a lock issues strictly increasing fencing
 //!   tokens, starting with the next integer (Kleppmann, *How to do distributed locking*, 2016).

@@ -16,9 +16,10 @@ use super::{Content, Encoder, Nonce, VersionVector};
 /// The rule for deciding which of two versions is newer. All but `Total` are for injected bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum VersionOrder {
-    /// Compares counters, then node IDs. The order is total, so all nodes agree on the newest version.
+    /// Compares timestamps, breaking ties by node ID. The order is total, so all nodes agree on the newest
+    /// version. Version vectors are compared causally instead, and concurrent versions are kept as siblings.
     Total,
-    /// Compares counters only. On a tie, each node keeps the write that it received first.
+    /// Compares timestamps without their node IDs. On a tie, each node keeps the write that it received first.
     CounterOnly,
     /// Like `Total`, but also discards all siblings except the one with the greatest clock.
     GreatestOnly,

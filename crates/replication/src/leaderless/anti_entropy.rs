@@ -3,7 +3,8 @@
 //!
 //! In the simplest form, a node pushes all of its data to a random peer. With Merkle trees, it sends the root
 //! digest and the two nodes take turns descending the tree. The exchange is stateless, so a lost message only
-//! delays it. Only keys for which both nodes are preferred replicas are compared.
+//! postpones the repair until a later exchange. Only keys for which both nodes are preferred replicas are
+//! compared.
 
 use std::sync::Arc;
 

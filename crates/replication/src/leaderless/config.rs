@@ -95,8 +95,9 @@ pub enum Replaces {
     #[default]
     WhatTheCoordinatorHolds,
     /// The versions that the client has read through this coordinator since the coordinator booted. This is
-    /// Dynamo's context (§4.4), kept by the coordinator because the register interface cannot carry it. A
-    /// client that has not read supersedes nothing.
+    /// Dynamo's context (§4.4), kept by the coordinator because the register interface cannot carry it. The
+    /// context is empty if the client has not read the key. This applies only to writes and deletes: a set
+    /// update always supersedes all versions that the coordinator stores.
     WhatTheClientRead,
 }
 

@@ -49,7 +49,8 @@ impl<V: Versioning> Leaderless<V> {
             Operation::Delete => Some(Content::Deleted),
             Operation::Add(element) if supports_sets => Some(update_set(element, true)),
             Operation::Remove(element) if supports_sets => Some(update_set(element, false)),
-            // The other operations depend on the current value, so they need consensus.
+            // Set operations require `ReadPolicy::Union`. The remaining operations are not implemented: a
+            // read-modify-write such as compare-and-set would need consensus.
             _ => return cx.refuse(request.id, Refusal::Unsupported),
         };
         if !self.pending.admits(request.id, cx) {

@@ -7,7 +7,7 @@
 //! from its own registers, and resends it until the preferred replica acknowledges it.
 //!
 //! With *sloppy* quorums, a hint counts towards `w`. A write can then succeed without reaching any node that
-//! a read will query, so `r + w > n` no longer guarantees that the quorums overlap.
+//! a read will query, so `r + w > n` does not guarantee that the quorums overlap.
 //!
 //! A tombstone is purged only when no node has an older hint (see the `tombstones` module). Cassandra expires
 //! hints by age instead, which needs a clock that keeps running across restarts. The coordinator tracks

@@ -14,16 +14,16 @@ use crate::common::{Nonce, Versions};
 pub enum Message<V: Versions> {
     /// A write or read repair from a coordinator.
     Store {
-        /// The client's request.
+        /// The ID of the client's request.
         id: RequestId,
         /// The register.
         key: Key,
         /// The versions to store if they are newer.
         versions: V,
     },
-    /// Acknowledges that the replica has persisted these versions or newer ones.
+    /// Acknowledges that the replica has persisted these versions or newer ones, or a hint for them.
     Stored {
-        /// The client's request.
+        /// The ID of the client's request.
         id: RequestId,
         /// Identifies the acknowledged versions. The request ID is not enough, because a request that is
         /// retried after the coordinator restarts gets new versions.
@@ -31,14 +31,14 @@ pub enum Message<V: Versions> {
     },
     /// A read from a coordinator.
     Query {
-        /// The client's request.
+        /// The ID of the client's request.
         id: RequestId,
         /// The register.
         key: Key,
     },
     /// The response to `Query`.
     Found {
-        /// The client's request.
+        /// The ID of the client's request.
         id: RequestId,
         /// The replica's versions of the register.
         versions: V,
@@ -65,7 +65,7 @@ pub enum Message<V: Versions> {
     /// Asks a fallback replica to store a hint for an unreachable preferred replica. Acknowledged by
     /// `Stored`.
     Hinted {
-        /// The client's request.
+        /// The ID of the client's request.
         id: RequestId,
         /// The register.
         key: Key,

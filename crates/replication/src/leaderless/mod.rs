@@ -9,19 +9,20 @@
 //!   *coordinator*, which versions a write and sends it to those replicas (`coordinator`).
 //! - The [`Versioning`] scheme is either last-writer-wins with a Lamport, wall-clock or hybrid timestamp, or
 //!   a plain or dotted version vector that keeps concurrent writes as siblings.
-//! - A node advances its clock past every timestamp that it receives (Lamport 1978, rule IR2), and stores a
-//!   version only if it is newer than, or a sibling of, the local one (`replica`).
+//! - A node with a Lamport or hybrid clock orders its later writes after every timestamp that it receives
+//!   (Lamport 1978, rule IR2). A node stores a version only if it is newer than, or a sibling of, the local
+//!   one (`replica`).
 //! - A write is acknowledged once `w` replicas have persisted it. A read merges `r` responses.
 //! - A replica that missed a write catches up through read repair (`read_repair`), hinted handoff (`hints`)
 //!   or anti-entropy (`anti_entropy`, `merkle`). Each is enabled separately.
 //! - A delete leaves a tombstone, which can be purged later (`tombstones`).
 //!
-//! **Guarantees.** With anti-entropy, the replicas eventually converge once the network is quiescent. With
-//! siblings, an acknowledged write remains until a causally later write supersedes it, provided that no disk
-//! is lost. There is no bound on staleness, and even `r + w > n` is not linearizable: one read may see a
-//! write in progress and the next may miss it (DDIA figure 9-6). With timestamps, a coordinator that missed
-//! the latest write may also give its own write an older timestamp, which loses an acknowledged write. ABD
-//! fixes both problems.
+//! **Guarantees.** With anti-entropy, the replicas eventually converge once writes stop and the network
+//! heals. With siblings, an acknowledged write remains until it is superseded by a write whose vector covers
+//! it, provided that no disk is lost. There is no bound on staleness, and even `r + w > n` is not
+//! linearizable: one read may see a write in progress and the next may miss it (DDIA figure 9-6). With
+//! timestamps, a coordinator that missed the latest write may also give its own write an older timestamp,
+//! which loses an acknowledged write. ABD fixes both problems.
 //!
 //! Only the coordinator that first accepted a request recognizes a retry, and only until it restarts. Any
 //! other node treats the retry as a new write, which may overwrite intervening writes, so clients should

@@ -1,4 +1,4 @@
-//! The replica role: storing the newest versions, and advancing the clock past every version received.
+//! The replica role: storing the newest versions, and updating the logical clock with those received.
 
 use anachron_node::{Context, RequestId};
 use anachron_vocabulary::{Key, NodeId};
@@ -36,7 +36,8 @@ impl<V: Versioning> Leaderless<V> {
         self.store(key, versions, cx);
     }
 
-    /// Advances the clock past `versions` (Lamport 1978, rule IR2).
+    /// Advances the logical clock, if there is one, so that later writes are ordered after `versions`
+    /// (Lamport 1978, rule IR2).
     pub(super) fn observe(&mut self, versions: &VersionsOf<V>) {
         if !self.has_bug(InjectedBug::LamportNotMergedOnReceive) {
             self.versioning.observe(versions);

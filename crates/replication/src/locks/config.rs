@@ -38,7 +38,8 @@ pub struct Settings {
     /// How long a worker waits before it retries a failed acquisition. With Redlock, this is the maximum of a
     /// random delay.
     pub retry_delay: VirtualDuration,
-    /// How long a worker waits for a response before it resends a request.
+    /// How long a worker waits for a response before it resends a request. With Redlock, this is also the
+    /// timeout for a round of acquisition.
     pub resend_interval: VirtualDuration,
     /// Whether the resource rejects fencing tokens below the highest that it has seen.
     pub checks_token: bool,

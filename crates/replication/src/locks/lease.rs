@@ -6,12 +6,12 @@
 //! wins and tokens always increase (Kleppmann, *How to do distributed locking*, 2016).
 //!
 //! **Expiry** (Gray and Cheriton, *Leases*, SOSP 1989). In systems where the lock service itself expires
-//! leases, a new leader must know or estimate their age (Chubby, section 2.9; etcd extends every lease). This
-//! implementation instead never compares the clocks of two nodes. A contender remembers the record that it
-//! read, and takes over if the record is still unchanged one TTL later *by its own clock* (as in Kubernetes'
-//! `leaderelection` and the DynamoDB lock client). The holder subtracts a drift allowance and measures its
-//! lease from *before* it sent the request, so the lease expires for the holder first. Safety therefore
-//! requires only that clock rates differ by less than the allowance.
+//! leases, a new leader must know or estimate their age (Chubby, section 2.9), or extend them all, as etcd
+//! does. This implementation instead never compares the clocks of two nodes. A contender remembers the record
+//! that it read, and takes over if the record is still unchanged one TTL later *by its own clock* (as in
+//! Kubernetes' `leaderelection` and the DynamoDB lock client). The holder subtracts a drift allowance and
+//! measures its lease from *before* it sent the request, so the lease expires for the holder first. Safety
+//! therefore requires only that two clocks drift apart by less than the allowance during one TTL.
 //!
 //! The takeover is a compare-and-set on the observed record. It fails if the holder has renewed in the
 //! meantime, even if the contender was paused after its wait or acted on a stale read.
@@ -237,7 +237,7 @@ impl Lease {
                 LockEvent::Unchanged
             }
             (RequestKind::Renew(_), Answer::Ok(_)) => self.mark_lost(cx),
-            // Another worker acquired the lock first.
+            // The record has changed since it was read, for example because another worker acquired the lock.
             (RequestKind::Acquire(_), Answer::Ok(_)) => {
                 Self::schedule_retry(lock_cx, cx);
                 LockEvent::Unchanged
