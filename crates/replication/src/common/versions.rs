@@ -19,7 +19,7 @@ pub enum VersionOrder {
     /// Compares timestamps, breaking ties by node ID. The order is total, so all nodes agree on the newest
     /// version. Version vectors are compared causally instead, and concurrent versions are kept as siblings.
     Total,
-    /// Compares timestamps without their node IDs. On a tie, each node keeps the write that it received first.
+    /// Compares timestamps, ignoring node IDs. On a tie, each node keeps the write that it received first.
     CounterOnly,
     /// Like `Total`, but also discards all siblings except the one with the greatest clock.
     GreatestOnly,
