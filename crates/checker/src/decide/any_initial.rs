@@ -4,8 +4,8 @@
 //! read → 50, cas 50→51, read → 51      linearizable with initial value 50
 //! ```
 //!
-//! Each candidate value is tried, starting with the one that was observed first. The verifier enumerates the
-//! candidates (`proof/initial_values.rs`), so a certificate cannot omit any.
+//! Each candidate value is tried, starting with the most likely. The verifier enumerates the candidates
+//! (`proof/initial_values.rs`), so a certificate cannot omit any.
 
 use crate::proof::{ObjectRecords, initial_candidates};
 use crate::{
@@ -13,7 +13,8 @@ use crate::{
     SubhistoryVerdict, Verdict,
 };
 
-/// Checks the subhistory with each candidate initial value until one makes it linearizable.
+/// Checks the subhistory with each candidate initial value until one makes it linearizable. The verdict is
+/// undecided if the candidates cannot be enumerated.
 pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
     let values = initial_candidates(
         &ObjectRecords::for_key(subhistory.history, subhistory.key),

@@ -15,7 +15,8 @@
 //! distinct suffix lengths.
 //!
 //! [`as_register`] returns `None` if the history does not determine which append produced which string:
-//! - A required string could have been produced in two ways.
+//! - A *required* string (one that was observed, or that an observed string was built from) could have been
+//!   produced in two ways.
 //! - A failed or pending compare-and-set expects a string that appends can produce but that is not required.
 //! - A value cannot be appended to, or an empty string is appended.
 //!

@@ -19,7 +19,8 @@
 //! In the example, the zone of 1 is forward: it begins with the return of `w(1)` and ends with the call of
 //! the read. The zone of 2 is backward and lies inside it.
 //!
-//! [`decide`] returns a linearization, or a few operations that have none. It returns `None` in three cases:
+//! [`decide`] returns a linearization, or a subset of the operations that has none. It returns `None` in
+//! three cases:
 //! - An operation is called at `i64::MIN`, which is reserved for the write of the initial value.
 //! - Two operations write the same value, or one writes the initial value.
 //! - A failed compare-and-set cannot be inserted into the linearization of the other operations. A different
@@ -74,7 +75,7 @@ use crate::table::to_u32;
 pub(crate) enum ZoneVerdict {
     /// A linearization.
     Linearizable(Vec<OperationId>),
-    /// The indices of a few operations that have no linearization.
+    /// The indices of operations that together have no linearization.
     Violation(Vec<usize>),
 }
 
@@ -98,7 +99,7 @@ type Value = u32;
 /// The index of an operation.
 type Index = u32;
 
-/// The indices of a few operations that have no linearization.
+/// The indices of operations that together have no linearization.
 struct Violation(Vec<usize>);
 
 /// The operations on one value.

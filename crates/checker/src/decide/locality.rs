@@ -9,7 +9,7 @@
 //! independent objects:
 //! - A set or multiset has one object per element, unless an operation reads the entire collection.
 //! - A multi-register has one object per connected component of registers that are accessed together.
-//! - A custom specification assigns each operation to a partition ([`Specification::part`]).
+//! - A custom specification assigns each operation to an object ([`Specification::part`]).
 //!
 //! A violation in one subhistory is a violation of the entire object. If all are linearizable, [`combine`]
 //! merges their linearizations.
@@ -110,7 +110,7 @@ fn find_root(parents: &mut [usize], mut node: usize) -> usize {
     node
 }
 
-/// Like [`split`], for a custom specification. Returns the indices of the events in each partition.
+/// Like [`split`], for a custom specification. Returns the indices of the events in each subhistory.
 pub(crate) fn split_events<S: Specification>(
     specification: &S,
     events: &[Event<S>],

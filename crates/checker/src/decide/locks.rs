@@ -18,7 +18,7 @@
 //! With fencing tokens, the next step is ambiguous if an operation's outcome or a grant's token is unknown.
 //! [`decide`] then returns `None`, and the caller searches using [`TokenMachine`]. That machine knows all
 //! tokens of the history in advance, and prunes every step that skips one. It cannot be used to minimize
-//! counterexamples, because they omit tokens.
+//! counterexamples, because dropping operations leaves gaps in the sequence of tokens.
 //!
 //! # Proof
 //!

@@ -7,10 +7,9 @@
 //!
 //! A *cluster* is a write and the reads of its value. Whether two clusters conflict depends only on their
 //! [`Zone`]s. A zone is *forward* if the cluster's earliest return is before its latest call, and *backward*
-//! otherwise. Every register checker uses the rules in this module and adds only bookkeeping:
-//! `decide::clusters` builds a certificate and has the proof that the test is exact, `stream::clusters`
-//! reports a violation at the return that makes it certain, and `bulk::registers` stores only a few
-//! timestamps per value.
+//! otherwise. Three modules apply these rules and add only bookkeeping: `decide::clusters` builds a
+//! certificate and has the proof that the test is exact, `stream::clusters` reports a violation at the return
+//! that makes it certain, and `bulk::registers` stores only a few timestamps per value.
 //!
 //! # Discarding clusters
 //!
@@ -95,8 +94,8 @@ impl PartialOrd for Zone {
 /// Returns the first conflict among the zones of one register, which must be sorted. The first zone of the
 /// pair is forward.
 pub(crate) fn first_conflict<T>(zones: impl IntoIterator<Item = (Zone, T)>) -> Option<[(Zone, T); 2]> {
-    // The earlier forward zone that ends last. If any earlier zone conflicts with the current zone, then
-    // `last_ending` does too.
+    // Of the forward zones seen so far, the one that ends last. If any earlier zone conflicts with the
+    // current zone, then `last_ending` does too.
     let mut last_ending: Option<(Zone, T)> = None;
     for (zone, label) in zones {
         if let Some(forward) = last_ending.take_if(|(forward, _)| forward.conflicts_with(zone)) {

@@ -5,8 +5,9 @@
 //! append "a" ├──┤    append "b" ├──┤    r→"a" ├──┤     lost append: "b" had been appended
 //! ```
 //!
-//! Lost appends and incompatible orders are reported only if no operation can have overwritten the string in
-//! the relevant interval.
+//! A lost append is reported only if no operation can have overwritten the string between the append and the
+//! read. Incompatible orders and stale reads are reported only if no operation in the history can overwrite
+//! it.
 
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, OperationId};
@@ -149,7 +150,8 @@ pub(crate) fn find_garbage_read(
         .collect()
 }
 
-/// Finds a read that contains a suffix more often than it was appended, or before any append of it started.
+/// Finds a read that contains a suffix more often than it can have been appended by the time the read
+/// returned. If no append of the suffix had started, this is a read of a future value.
 pub(crate) fn find_duplicate_append(
     subject: &Subject<'_>,
     counterexample: &[CounterexampleOperation],
@@ -171,7 +173,7 @@ pub(crate) fn find_duplicate_append(
                 (AnomalyKind::FromTheFuture, headline)
             } else {
                 let headline = format!(
-                    "{}, which contains {quoted} {}, but it was appended only {}",
+                    "{}, which contains {quoted} {}, but it had been appended only {}",
                     renderer.operation(read),
                     super::render::format_occurrences(count),
                     super::render::format_occurrences(appends.len())

@@ -17,8 +17,8 @@ pub(crate) enum ObjectVerdict {
 }
 
 /// Checks a queue, stack or priority queue. Returns `None` if the model is a different one, the subhistory
-/// contains a `drain`, the specialized algorithm is inconclusive, or the budget runs out while matching
-/// duplicate values.
+/// contains a `drain`, the specialized algorithm is inconclusive, a peek cannot be placed, or matching
+/// duplicate values reaches a limit or exhausts the budget.
 pub(crate) fn decide(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Option<ObjectVerdict> {
     let (check, removal_order): (CheckFn, RemovalOrder) = match subhistory.model {
         Model::Queue => (super::queue, RemovalOrder::Fifo),

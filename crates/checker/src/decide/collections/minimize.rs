@@ -39,8 +39,8 @@ pub(super) fn check_and_minimize(collection: &Collection, decide: RawCheckFn) ->
     let mut minimizer = Minimizer { collection, decide, work_left: MAX_WORK };
     let verdict = match decide(collection)? {
         RawVerdict::Linearizable(order) => return Some(CollectionVerdict::Order(order)),
-        // Prefer a contradiction among removed values, which is smaller than one that depends on counting
-        // pending removes.
+        // Prefer a contradiction among removed values, which is usually smaller than one that depends on
+        // counting pending removes.
         RawVerdict::Contradiction(contradiction) if minimizer.needs_pending(&contradiction) => {
             match minimizer.check_subset(removed_only(collection)) {
                 Some(verdict @ (RawVerdict::Contradiction(_) | RawVerdict::Blocked(..))) => verdict,

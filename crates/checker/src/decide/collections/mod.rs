@@ -33,7 +33,7 @@
 //! - **Presence.** A value is *certainly present* strictly between the return of its insert and the call of
 //!   its remove. A *gap* is an instant at which no value is certainly present. The collection can be empty at
 //!   a gap, so the history can be cut there: values whose remove has been called go before the cut, and all
-//!   other values go after it. A value that could go on either side (its insert has not yet returned) is
+//!   other values go after it. A value whose remove has been called but whose insert has not yet returned is
 //!   inserted and removed at the gap itself. Clamping the linearization points of each side to the gap keeps
 //!   them within their intervals, so the history is linearizable if and only if both sides are.
 

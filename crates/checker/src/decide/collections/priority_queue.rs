@@ -4,8 +4,8 @@
 //! insert 1 ├──┤   insert 2 ├──┤   extract-min → 2 ├──┤   extract-min → 1 ├──┤     not linearizable: 1 was present
 //! ```
 //!
-//! A history without operations of unknown outcome is linearizable if and only if (after Lee and Mathur 2025,
-//! section 6):
+//! A history without operations of unknown outcome is linearizable if and only if the following hold (based
+//! on Lee and Mathur 2025, section 6):
 //! 1. no value is removed before it is inserted;
 //! 2. the interval of every remove contains an instant at which no value of lower rank is certainly present.
 //!    For an empty remove, no value at all may be certainly present.

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! The following hold for a stack history without operations of unknown outcome (Lee and Mathur 2025, section
-//! 5; Abdulla et al. 2025, section 4; both after Gibbons, Bruno and Phillips 2002):
+//! 5; Abdulla et al. 2025, section 4; both based on Gibbons, Bruno and Phillips 2002):
 //! 1. A value whose remove was called no later than its insert returned can be ignored.
 //! 2. The history is linearizable if and only if each segment between gaps is (see the parent module). Each
 //!    empty remove needs a gap.
@@ -29,17 +29,18 @@
 //! bottom at the start, before all others, and pop it at the end, after all others.
 //!
 //! **Pending removes.** Let U be the values whose insert succeeded and that are not known to be removed.
-//! Initially, assume that they stay on the stack forever. Peeling gets stuck on a segment that contains
-//! values of U only if the segment's bottom would have to be a value outside U, that is, a value that is
-//! removed. So at some earlier gap, a pending remove must have popped the value of U whose insert returned
-//! first. That value is *evicted*, and peeling continues without it.
+//! Those that would block an empty remove are *deferred*: they are left out of the peeling and added to the
+//! linearization afterwards. Assume at first that the others stay on the stack forever. Peeling gets stuck on
+//! a segment that contains values of U only if the segment's bottom would have to be a value outside U, that
+//! is, a value that is removed. So at some earlier gap, a pending remove must have popped the value of U
+//! whose insert returned first. That value is deferred too, and peeling continues without it.
 //!
-//! Evicted values are therefore removed in every linearization, each by some deadline. If the pending removes
-//! cannot meet those deadlines, the history is not linearizable. Otherwise the evicted values are inserted
-//! into the linearization of the remaining values at the positions that give them the latest deadlines, and
-//! are assigned pending removes in deadline order (`placement`). This is tried with the other operations at
-//! their original points, and then at their latest points. If both attempts fail, a different linearization
-//! of the remaining values might succeed, so the result is inconclusive.
+//! Deferred values are therefore removed in every linearization, each by some deadline. If the pending
+//! removes cannot meet those deadlines, the history is not linearizable. Otherwise the deferred values are
+//! inserted into the linearization of the remaining values at the positions that give them the latest
+//! deadlines, and are assigned pending removes in deadline order (`placement`). This is tried with the other
+//! operations at their original points, and then at their latest points. If both attempts fail, a different
+//! linearization of the remaining values might succeed, so the result is inconclusive.
 
 mod nesting;
 mod placement;
@@ -53,7 +54,7 @@ use super::minimize::RawVerdict;
 use super::{Collection, Contradiction};
 
 use nesting::{Nesting, Status};
-use placement::{Effect, Step, insert_evicted, postpone};
+use placement::{Effect, Step, insert_deferred, postpone};
 
 /// Checks a stack. A contradiction in the result is not necessarily minimal.
 pub(super) fn decide(collection: &Collection) -> Option<RawVerdict> {
@@ -73,14 +74,14 @@ pub(super) fn decide(collection: &Collection) -> Option<RawVerdict> {
     }
     let deadline =
         |value: &Lifetime| value.is_unremoved().then(|| empty_deadlines.get(value.insert_return)).flatten();
-    let mut evicted: Vec<&Lifetime> = lifetimes.iter().filter(|value| deadline(value).is_some()).collect();
+    let mut deferred: Vec<&Lifetime> = lifetimes.iter().filter(|value| deadline(value).is_some()).collect();
     let is_nested = |value: &&Lifetime| value.has_presence() && deadline(value).is_none();
     let mut nesting = Nesting::new(lifetimes.iter().filter(is_nested).collect());
     if collection.pending.is_empty() {
         nesting.peel();
     } else {
-        let mut deadlines = nesting.peel_and_evict();
-        deadlines.extend(evicted.iter().filter_map(|value| deadline(value)));
+        let mut deadlines = nesting.peel_and_defer();
+        deadlines.extend(deferred.iter().filter_map(|value| deadline(value)));
         if any_missed(collection, deadlines) {
             return Some(RawVerdict::Contradiction(Contradiction::full(collection)));
         }
@@ -91,20 +92,20 @@ pub(super) fn decide(collection: &Collection) -> Option<RawVerdict> {
             ..Contradiction::default()
         }));
     }
-    evicted
-        .extend(nesting.statuses().filter(|&(_, status)| status == Status::Evicted).map(|(value, _)| value));
+    deferred
+        .extend(nesting.statuses().filter(|&(_, status)| status == Status::Deferred).map(|(value, _)| value));
     let steps = steps(collection, &lifetimes, &nesting, &points);
-    if evicted.is_empty() {
+    if deferred.is_empty() {
         return Some(RawVerdict::Linearizable(steps.iter().map(|step| step.id).collect()));
     }
     // Try the steps at their original points, then at the latest points that preserve their order.
-    let order = insert_evicted(&steps, &evicted, &collection.pending);
+    let order = insert_deferred(&steps, &deferred, &collection.pending);
     order
-        .or_else(|| insert_evicted(&postpone(steps), &evicted, &collection.pending))
+        .or_else(|| insert_deferred(&postpone(steps), &deferred, &collection.pending))
         .map(RawVerdict::Linearizable)
 }
 
-/// Returns the steps of the linearization in order, omitting the evicted values.
+/// Returns the steps of the linearization in order, omitting the deferred values.
 fn steps(
     collection: &Collection,
     lifetimes: &[Lifetime],
@@ -153,7 +154,8 @@ fn steps(
     steps.into_iter().map(|(_, step)| step).collect()
 }
 
-/// Selects a few values that form a contradiction from a segment that has no bottom.
+/// Selects a contradiction from a segment that has no bottom: a crossed pair if there is one, and otherwise a
+/// minimal cover of the segment.
 fn select_contradiction(stuck: &[&Lifetime]) -> Vec<usize> {
     if let Some(crossed) = find_crossed_pair(stuck) {
         return crossed.to_vec();

@@ -28,8 +28,8 @@ pub(super) enum Status {
         /// The number of values peeled before this one.
         sequence: u32,
     },
-    /// A pending remove must pop the value in every linearization.
-    Evicted,
+    /// The value is left out of the peeling, because a pending remove must pop it in every linearization.
+    Deferred,
 }
 
 /// The state of the peeling algorithm for the values that have a presence interval.
@@ -136,14 +136,14 @@ impl<'a> Nesting<'a> {
         }
     }
 
-    /// Peels off bottoms. Whenever that gets stuck on values that are not known to be removed, evicts the one
-    /// whose insert returned first and continues. Returns the deadlines of the evicted values.
+    /// Peels off bottoms. Whenever that gets stuck on values that are not known to be removed, defers the one
+    /// whose insert returned first and continues. Returns the deadlines of the deferred values.
     ///
     /// When peeling is stuck, the removed values of the last segment leave no gap from the segment's left end
-    /// until after the evicted value's insert returned. So one of those values, whose insert was called by
-    /// the left end, is at the bottom during that time, and the evicted value must be popped before that
+    /// until after the deferred value's insert returned. So one of those values, whose insert was called by
+    /// the left end, is at the bottom during that time, and the deferred value must be popped before that
     /// bottom value is.
-    pub(super) fn peel_and_evict(&mut self) -> Vec<i64> {
+    pub(super) fn peel_and_defer(&mut self) -> Vec<i64> {
         self.peel();
         let mut deadlines = Vec::new();
         for index in 0..self.values.len() {
@@ -151,8 +151,8 @@ impl<'a> Nesting<'a> {
                 let (left, right) = self.segment(index);
                 let last = self.reaching_left.last_min(&self.values_in(left, right));
                 deadlines.push(last.map_or(i64::MIN, |last| self.values[last].remove_return));
-                self.statuses[index] = Status::Evicted;
-                self.ends_reached[index] = EVICTED;
+                self.statuses[index] = Status::Deferred;
+                self.ends_reached[index] = DEFERRED;
                 self.remove(index);
                 self.peel();
             }
@@ -208,8 +208,8 @@ impl<'a> Nesting<'a> {
     }
 }
 
-/// The `ends_reached` count of an evicted value. It exceeds 2, so the value never becomes ready.
-const EVICTED: u8 = 3;
+/// The `ends_reached` count of a deferred value. It exceeds 2, so the value never becomes ready.
+const DEFERRED: u8 = 3;
 
 /// Records that a value reaches one more end of its segment. It is ready to be peeled once it reaches both.
 fn count_end(ends_reached: &mut [u8], ready: &mut Vec<usize>, index: usize) {

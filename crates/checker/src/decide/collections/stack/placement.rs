@@ -1,4 +1,6 @@
-//! Completes a stack's linearization by inserting the values that pending removes popped.
+//! Completes a stack's linearization by adding the deferred values, which no completed remove returned and
+//! which were left out of the peeling. A pending remove pops each one that blocks another operation. Any
+//! other stays on the stack.
 
 use anachron_vocabulary::OperationId;
 
@@ -24,7 +26,7 @@ pub(super) struct Step {
     pub(super) id: OperationId,
 }
 
-/// The position of an evicted value, given as the indices of the steps before which it is pushed (`push`) and
+/// The position of a deferred value, given as the indices of the steps before which it is pushed (`push`) and
 /// must be popped (`deadline`).
 struct Placement {
     push: usize,
@@ -34,23 +36,23 @@ struct Placement {
     insert_call: i64,
 }
 
-/// Inserts the evicted values into `steps`, with a pending remove to pop each one that blocks a step. Returns
-/// `None` if some value has no remove that was called early enough.
+/// Inserts the deferred values into `steps`, with a pending remove to pop each one that blocks a step.
+/// Returns `None` if some value has no remove that was called early enough.
 ///
 /// Each value is pushed at the last position of minimum stack depth within its insert's interval. The element
 /// on top of the stack at that position is popped no earlier than the top element at any other position in
-/// the interval, so the value gets the latest deadline that these steps allow. Other evicted values do not
+/// the interval, so the value gets the latest deadline that these steps allow. Other deferred values do not
 /// affect the deadline, because any that are on top of the value are popped just before it, at the same step.
 /// Assigning the earliest call to the earliest deadline is therefore optimal.
-pub(super) fn insert_evicted(
+pub(super) fn insert_deferred(
     steps: &[Step],
-    evicted: &[&Lifetime],
+    deferred: &[&Lifetime],
     removes: &[Pending],
 ) -> Option<Vec<OperationId>> {
     let depths = depths(steps);
     let depth_tree = MinTree::new(depths.iter().copied());
     let deadlines = deadlines(steps, &depths);
-    let mut placements: Vec<Placement> = evicted
+    let mut placements: Vec<Placement> = deferred
         .iter()
         .map(|value| {
             let first = steps.partition_point(|step| step.point < value.insert_call);
