@@ -1,7 +1,7 @@
 //! Formats errors in input files, with an excerpt of the offending line.
 //!
 //! ```text
-//! error: expected a known operation, found `"upsert"`
+//! error: expected an operation name such as `read`, `write` or `cas`, found `"upsert"`
 //!  --> custom.jsonl:1:17
 //!   |
 //! 1 | {"client":0,"f":"upsert","arg":1,"call":5,"return":9}

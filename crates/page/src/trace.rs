@@ -539,7 +539,7 @@ impl<'a> Builder<'a> {
         match &*name {
             "" => value.to_owned(),
             // A bare number would look like a value.
-            name if name.chars().all(|c| c.is_ascii_digit()) => format!("key {name}={value}"),
+            name if name.chars().all(|c| c.is_ascii_digit()) => format!("key[{name}]={value}"),
             name => format!("{name}={value}"),
         }
     }

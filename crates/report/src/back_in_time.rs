@@ -1,8 +1,8 @@
 //! Finds a client whose own reads of a register go back in time.
 //!
 //! ```text
-//! X went back in time: reader read 1, then 5, then 1 again (45 ms to 85 ms).
-//! X went back in time: B read 10, then the older value 5 (26 ms to 60 ms).
+//! Non-monotonic reads of X: reader read 1, then 5, then 1 again (45 ms to 85 ms).
+//! Non-monotonic reads of X: B read 10, then the older value 5 (26 ms to 60 ms).
 //! ```
 //!
 //! A counterexample ends at the first anomalous result, which is often a stale read that its client could not have noticed. A client
@@ -123,8 +123,8 @@ impl<'a> ReportInput<'a> {
             (name(self.history.client_name(first.client)), name(self.history.key_name(first.key)));
         let client =
             if client.chars().all(|c| c.is_ascii_digit()) { format!("client {client}") } else { client };
-        let object = if key.is_empty() { "The register" } else { &key };
-        Some(format!("{object} went back in time: {client} read {results} ({from} to {to})."))
+        let object = if key.is_empty() { "the register" } else { &key };
+        Some(format!("Non-monotonic reads of {object}: {client} read {results} ({from} to {to})."))
     }
 
     /// Returns the first reads that go back in time, for each client and register that has any.

@@ -51,7 +51,8 @@ fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String 
     let name = |text: &str| truncate(&escape(text, style), columns, style);
     let key = name(key);
     let object = |prefix: &str| if key.is_empty() { String::new() } else { format!("{prefix}{key}") };
-    let assigned = |value: &Value| if key.is_empty() { show(value) } else { format!("{key}={}", show(value)) };
+    let assigned =
+        |value: &Value| if key.is_empty() { show(value) } else { format!("{key}={}", show(value)) };
     let arrow = style.glyphs().arrow;
     let result = match &record.outcome {
         Outcome::Ok(Reply::Value(value)) => format!(" {arrow} {}", show(value)),
@@ -65,7 +66,8 @@ fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String 
         (Operation::Read, Outcome::Ok(Reply::Value(read))) => format!("read {}", assigned(read)),
         (Operation::Write(written), _) => format!("write {}", assigned(written)),
         (Operation::CompareAndSet { expected, new }, outcome) => {
-            let mismatch = if *outcome == Outcome::Ok(Reply::Answer(false)) { " (mismatch)" } else { "" };
+            let mismatch =
+                if *outcome == Outcome::Ok(Reply::Answer(false)) { " (returned false)" } else { "" };
             format!("CAS{} {}{arrow}{}{mismatch}", object(" "), show(expected), show(new))
         }
         (Operation::Acquire, Outcome::Ok(Reply::Value(token))) => {

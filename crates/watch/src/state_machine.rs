@@ -40,7 +40,10 @@ fn check_state_machine_safety(cluster: &ClusterState, observation: &Observation<
     let (first_digest, first) = *cluster.applied.get(&count)?;
     (first_digest != digest).then(|| {
         let [first, node] = [first, node].map(|node| cluster.name(node));
-        format!("{first} and {node} have applied different sequences of {count} updates")
+        match count {
+            1 => format!("{first} and {node} have applied different first updates"),
+            _ => format!("{first} and {node} have applied different sequences of {count} updates"),
+        }
     })
 }
 

@@ -152,6 +152,14 @@ pub(crate) fn format_name(name: &str, noun: &str) -> String {
     }
 }
 
+/// Formats `x=2`, or `key[7]=2` if `name`, a result of [`format_name`], starts with a noun.
+pub(crate) fn format_assignment(name: &str, value: impl std::fmt::Display) -> String {
+    match name.split_once(' ') {
+        Some((noun, name)) => format!("{noun}[{name}]={value}"),
+        None => format!("{name}={value}"),
+    }
+}
+
 /// Renders one object's operations and facts as text.
 pub(crate) struct Renderer<'a> {
     pub(crate) subject: &'a Subject<'a>,
@@ -223,7 +231,7 @@ impl<'a> Renderer<'a> {
     pub(crate) fn assignment(&self, value: &Value) -> String {
         let (object, value) = (self.object(), format_value(value));
         // An unnamed object is `the register`; a name with a space would have been quoted.
-        if object.starts_with("the ") { value } else { format!("{object}={value}") }
+        if object.starts_with("the ") { value } else { format_assignment(&object, value) }
     }
 
     /// Quotes and escapes a string.
@@ -348,7 +356,7 @@ impl<'a> Renderer<'a> {
             Operation::MultiRead(names) => match result {
                 Some(Value::List(values)) if values.len() == names.len() => {
                     let pair = |(register, value): (&Arc<str>, &Value)| {
-                        format!("{}={value}", format_name(register, "register"))
+                        format_assignment(&format_name(register, "register"), value)
                     };
                     let items: Vec<String> = names.iter().zip(values.iter()).map(pair).collect();
                     format!("{client} read {}", list(&items))
@@ -361,7 +369,7 @@ impl<'a> Renderer<'a> {
             },
             Operation::MultiWrite(pairs) => {
                 let pair = |(register, value): &(Arc<str>, Value)| {
-                    format!("{}={value}", format_name(register, "register"))
+                    format_assignment(&format_name(register, "register"), value)
                 };
                 let items: Vec<String> = pairs.iter().map(pair).collect();
                 let verb = if unknown { "'s write of" } else { " wrote" };
@@ -436,9 +444,13 @@ impl<'a> Renderer<'a> {
                 let step = |(index, step): (usize, &Step)| {
                     let register = format_name(step.register(), "key");
                     match (step, results.get(index)) {
-                        (Step::Read(_), Some(value)) => format!("read {register}={}", abbreviate(value)),
+                        (Step::Read(_), Some(value)) => {
+                            format!("read {}", format_assignment(&register, abbreviate(value)))
+                        }
                         (Step::Read(_), None) => format!("read {register}"),
-                        (Step::Write(_, value), _) => format!("wrote {register}={value}"),
+                        (Step::Write(_, value), _) => {
+                            format!("wrote {}", format_assignment(&register, value))
+                        }
                         (Step::Append(_, value), _) => format!("appended {value} to {register}"),
                     }
                 };

@@ -108,7 +108,7 @@ fn names_are_readable_and_escaped() {
         explain_from_start(&subject(&unusual_names, Model::Register, "0"), &all_operations(&unusual_names))
             .expect("an explanation")
             .to_string();
-    assert!(text.contains("client 4 wrote key 7=2"), "{text}");
+    assert!(text.contains("client 4 wrote key[7]=2"), "{text}");
     assert!(!text.contains('\u{1b}'), "{text}");
     let unnamed_key = history("c1: w . 1 @0-10; c1: w . 2 @20-30; c2: r . 1 @40-50", Nanoseconds);
     let text =

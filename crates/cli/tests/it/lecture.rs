@@ -23,12 +23,12 @@ fn lecture_examples_make_their_point() {
             &[
                 "X=1 has timestamp (1, A)",
                 "X=5 has timestamp (2, B)",
-                "X went back in time: reader read 1, then 5, then 1 again (45 ms to 85 ms).",
+                "Non-monotonic reads of X: reader read 1, then 5, then 1 again (45 ms to 85 ms).",
             ],
         ),
         (
             "lost-acked-write-on-failover",
-            &["n1 crashed", "X went back in time: B read 10, then the older value 5 (26 ms to 60 ms)."],
+            &["n1 crashed", "Non-monotonic reads of X: B read 10, then the older value 5 (26 ms to 60 ms)."],
         ),
         ("back-in-time-two-followers", &["user read 1, then the older value 0"]),
         ("tob-local-reads", &["R2 read x=1 after the write of x=2 had completed"]),
@@ -46,7 +46,7 @@ fn going_back_in_time_is_part_of_every_form_of_the_explanation() {
         assert!(failing_run(&format!("lamport-1-5-1 {flags}")).contains("then 1 again"), "{flags}");
     }
     // This client's reads are stale, but in order.
-    assert!(!failing_run("bounded-staleness-k2").contains("back in time"));
+    assert!(!failing_run("bounded-staleness-k2").contains("Non-monotonic reads of"));
 }
 
 #[test]

@@ -312,8 +312,8 @@ impl StepDescriber<'_> {
             let client = &self.scenario.clients[self.calls[usize::from(*call)].client].name;
             let response = match result {
                 Answer::Ok(Reply::Done) => "ok".to_owned(),
-                Answer::Ok(Reply::Value(value)) => value.to_string(),
-                Answer::Ok(Reply::Answer(flag)) => flag.to_string(),
+                Answer::Ok(Reply::Value(value)) => format!("the result {value}"),
+                Answer::Ok(Reply::Answer(flag)) => format!("the result {flag}"),
                 Answer::Refused(reason) => format!("an error ({reason})"),
                 Answer::Unknown => "an unknown outcome".to_owned(),
             };

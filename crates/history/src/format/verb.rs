@@ -229,7 +229,7 @@ impl Verb {
     /// Returns the error for an unknown operation name at offset `at`.
     #[cold]
     pub(super) fn unknown_name_error(at: usize) -> RawError {
-        RawError::expected(at, "a known operation")
+        RawError::expected(at, "an operation name such as `read`, `write` or `cas`")
             .note("map it to a supported operation with `--names`; for example, `--names write=upsert` treats `upsert` as `write`")
     }
 

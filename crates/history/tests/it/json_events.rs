@@ -77,7 +77,10 @@ fn malformed_events_are_rejected() {
     for (text, message) in [
         (r#"{"process":0,"type":"invoke","value":4}"#, "expected a field `f` before the end of the event"),
         (r#"{"type":"invoke","process":3}"#, "expected a field `f`"),
-        (r#"{"process":0,"type":"invoke","f":"teleport"}"#, "a known operation"),
+        (
+            r#"{"process":0,"type":"invoke","f":"teleport"}"#,
+            "an operation name such as `read`, `write` or `cas`",
+        ),
         (
             r#"[{"process":0,"type":"ok","f":"read","value":1},{"process":1,"type":"invoke","f":"read"}]"#,
             "expected a preceding `:invoke` by process `0`",

@@ -588,7 +588,7 @@ impl SentenceChecker<'_, '_> {
 
     fn check_reversal(&self, sentence: &str, step: &WalkthroughStep) -> CheckResult {
         let [client, values] =
-            captures("{} also goes back in time: {}", sentence).ok_or("a list of values")?;
+            captures("{} also reads non-monotonically: {}", sentence).ok_or("a list of values")?;
         let values: Vec<&str> = values.trim_end_matches(" again").split(", then ").collect();
         ensure(values.len() == step.operations.len(), "one value per read")?;
         for (&id, value) in step.operations.iter().zip(values) {

@@ -33,7 +33,7 @@ pub fn check_write_order(history: &History) -> Option<Finding> {
         format!("{}'s transaction at {}", history.client_name(record.client), Checker::return_time(record))
     };
     let sentences = cycle.iter().map(|&Overwrite { reader, writer, key, value }| {
-        format!(" {} read key {key}={value} from {} and then overwrote it.", name(reader), name(writer))
+        format!(" {} read key[{key}]={value} from {} and then overwrote it.", name(reader), name(writer))
     });
     Some(Finding {
         rule: "Write order",

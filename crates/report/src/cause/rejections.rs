@@ -49,8 +49,11 @@ impl Chain<'_> {
         let replies: Vec<_> = messages.replies(record.client, id).collect();
         if record.outcome == Outcome::Failed {
             if let Some(&(node, reply)) = replies.iter().rfind(|(_, reply)| !reply.is_result()) {
-                let reason = self.stale_token_reason(node, id, reply.sent).unwrap_or_default();
-                let text = format!("{} rejected {}{reason}", self.name(node), self.operation(id));
+                let (name, operation) = (self.name(node), self.operation(id));
+                let text = match self.stale_token_reason(node, id, reply.sent) {
+                    Some(reason) => format!("{name} reported that {operation} was rejected{reason}"),
+                    None => format!("{name} rejected {operation}"),
+                };
                 self.push(Priority::Rejection, reply.sent, text);
             }
             return;

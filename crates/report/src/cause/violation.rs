@@ -184,7 +184,8 @@ impl Chain<'_> {
             text = format!("{text} with the value from {}", self.name(source));
         }
         if let Some(write) = missed.and_then(|id| trace.write_of(id))
-            && let Some(expected) = written_value(self.input, write).map(|expected| self.format_truncated(expected))
+            && let Some(expected) =
+                written_value(self.input, write).map(|expected| self.format_truncated(expected))
             && trace.value(source, trace.history.record(write).key, at).is_some()
         {
             let subject = if source == node { "it".to_owned() } else { self.name(source) };
@@ -204,6 +205,7 @@ impl Chain<'_> {
         let record = self.input.history.record(id);
         match (&record.operation, &record.outcome) {
             (operation, _) if operation.is_read() => "served",
+            (Operation::CompareAndSet { .. }, Outcome::Ok(Reply::Answer(false))) => "returned false for",
             (_, Outcome::Ok(Reply::Answer(false)) | Outcome::Failed) => "rejected",
             (Operation::Acquire, _) => "granted the lock for",
             (Operation::Transaction(_), _) => "committed",

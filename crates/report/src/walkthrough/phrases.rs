@@ -69,7 +69,11 @@ impl<'a> Phrases<'a> {
     /// Formats a value as `10`, or as `x=10` if there are several keys.
     pub(super) fn keyed_value(&self, key: Key, value: &Value) -> String {
         if self.multiple_keys {
-            format!("{}={}", self.object(key, "register"), self.value(value))
+            let (object, value) = (self.object(key, "register"), self.value(value));
+            match object.strip_prefix("key ") {
+                Some(number) => format!("key[{number}]={value}"),
+                None => format!("{object}={value}"),
+            }
         } else {
             self.value(value)
         }

@@ -32,11 +32,11 @@ pub(super) fn find_reversal(input: &ReportInput<'_>, after: VirtualTime) -> Opti
 }
 
 impl Narrator<'_> {
-    /// Describes a reversal: `C also goes back in time: 1, then 5, then 1 again.`
+    /// Describes a reversal: `C also reads non-monotonically: 1, then 5, then 1 again.`
     pub(super) fn reversal(&self, reads: &[OperationId]) -> Vec<Span> {
         let history = self.trace.history;
         let client = self.phrases.client(history.record(reads[0]).client);
-        let opening = crate::content::capitalize_word(&format!("{client} also goes back in time: "));
+        let opening = crate::content::capitalize_word(&format!("{client} also reads non-monotonically: "));
         let mut spans = vec![Span::plain(opening)];
         for (position, &id) in reads.iter().enumerate() {
             if position > 0 {

@@ -39,7 +39,7 @@ fn older_value_after_a_newer_one_is_reported_once() {
     let (newer, older) = (run.read("r", 1, 10.0, 12.0), run.read("r", 0, 20.0, 22.0));
     assert_eq!(
         in_run(&run, &[write, older]).as_deref(),
-        Some("x went back in time: r read 1, then the older value 0 (10 ms to 20 ms).")
+        Some("Non-monotonic reads of x: r read 1, then the older value 0 (10 ms to 20 ms).")
     );
     assert_eq!(in_run(&run, &[newer, older]), None, "the counterexample already has both reads");
     assert_eq!(sentence(&run, &[write, older], &[]), None, "a recorded history may be an excerpt");
@@ -56,7 +56,7 @@ fn returning_to_a_value_is_reported_even_if_the_writes_are_concurrent() {
     run.read("r", 1, 30.0, 32.0);
     assert_eq!(
         in_run(&run, &[first]).as_deref(),
-        Some("x went back in time: r read 1, then 5, then 1 again (10 ms to 30 ms).")
+        Some("Non-monotonic reads of x: r read 1, then 5, then 1 again (10 ms to 30 ms).")
     );
 }
 

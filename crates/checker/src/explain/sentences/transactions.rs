@@ -2,7 +2,7 @@
 
 use anachron_vocabulary::{OperationId, Outcome, Step, Value};
 
-use crate::explain::render::{Renderer, abbreviate, format_name};
+use crate::explain::render::{Renderer, abbreviate, format_assignment, format_name};
 use crate::transactions::counterexample::{DependencyEdge, InvalidRead, Relation};
 use crate::transactions::{
     Axioms, IsolationLevel, ReadAnomaly, elements, find_internal_contradiction, read_values, steps, writes,
@@ -96,7 +96,7 @@ impl Renderer<'_> {
         if self.appends_to(writer, &edge.key) {
             format!("{possessive} append of {value} to {key}")
         } else {
-            format!("{possessive} write of {key}={value}")
+            format!("{possessive} write of {}", format_assignment(&key, value))
         }
     }
 
@@ -128,10 +128,14 @@ impl Renderer<'_> {
                 match source {
                     Some(source) => {
                         let (source, value) = (self.label(source), written(edge.to));
-                        format!("{from} read {key}={read} from {source}, which {to} overwrote with {value}")
+                        format!(
+                            "{from} read {} from {source}, which {to} overwrote with {value}",
+                            format_assignment(&key, &read)
+                        )
                     }
                     None => format!(
-                        "{from} read {key}={read} and did not see {}",
+                        "{from} read {} and did not see {}",
+                        format_assignment(&key, &read),
                         self.describe_write(edge, edge.to, edge.from, style)
                     ),
                 }
@@ -175,8 +179,9 @@ impl Renderer<'_> {
                     let (read, key) = (self.read_result(update.from, step), Self::format_key(&update.key));
                     let missed = self.describe_write(update, update.to, update.from, NameStyle::Clients);
                     return format!(
-                        "{} after reading {key}={read}, but did not see {missed}",
-                        write_clause(update.from, update)
+                        "{} after reading {}, but did not see {missed}",
+                        write_clause(update.from, update),
+                        format_assignment(&key, read)
                     );
                 }
             }
@@ -219,7 +224,7 @@ impl Renderer<'_> {
         let is_entire_result = read_values(record, key)
             .any(|read| read == value || (*value == Value::Null && elements(read).is_empty()));
         let observed = if is_entire_result {
-            format!("{key_name}={result}")
+            format_assignment(&key_name, &result)
         } else {
             format!("{} in {key_name}", abbreviate(value))
         };
@@ -264,8 +269,9 @@ impl Renderer<'_> {
                 )
             }
             ReadAnomaly::Interleaved => format!(
-                "{reader} read {key_name}={result}, so {other_actor} appended {value} between two appends of a \
+                "{reader} read {}, so {other_actor} appended {value} between two appends of a \
                  single transaction by {}",
+                format_assignment(&key_name, &result),
                 interrupted.map(|id| self.client(id)).unwrap_or_default()
             ),
             ReadAnomaly::Incompatible => {
@@ -293,9 +299,9 @@ impl Renderer<'_> {
                 match find_internal_contradiction(record, key) {
                     Some((step, earlier, later)) => {
                         format!(
-                            "{reader} {} and then read {key_name}={} in the same transaction",
+                            "{reader} {} and then read {} in the same transaction",
                             describe_action(step, earlier),
-                            abbreviate(later)
+                            format_assignment(&key_name, abbreviate(later))
                         )
                     }
                     None => format!(
@@ -311,8 +317,10 @@ impl Renderer<'_> {
 fn describe_action(step: &Step, result: Option<&Value>) -> String {
     let key = Renderer::format_key(step.register());
     match step {
-        Step::Read(_) => format!("read {key}={}", result.map(abbreviate).unwrap_or_default()),
-        Step::Write(_, value) => format!("wrote {key}={value}"),
+        Step::Read(_) => {
+            format!("read {}", format_assignment(&key, result.map(abbreviate).unwrap_or_default()))
+        }
+        Step::Write(_, value) => format!("wrote {}", format_assignment(&key, value)),
         Step::Append(_, value) => format!("appended {value} to {key}"),
     }
 }

@@ -44,9 +44,9 @@ impl Narrator<'_> {
         let inferred = match kind {
             _ if subject.is_none_or(is_transaction) => None,
             Some(AnomalyKind::FlipFlop) => subject.and_then(|id| self.reverted_value(id)),
-            Some(AnomalyKind::FalseRefusal | AnomalyKind::DoubleWinner) => {
-                subject.and_then(|id| self.anomalous_compare_and_set(id)).or_else(|| inferred_state(&headline))
-            }
+            Some(AnomalyKind::FalseRefusal | AnomalyKind::DoubleWinner) => subject
+                .and_then(|id| self.anomalous_compare_and_set(id))
+                .or_else(|| inferred_state(&headline)),
             Some(AnomalyKind::ImpossibleValue) => self.counter_too_high(subject),
             _ => inferred_state(&headline),
         };
@@ -118,7 +118,7 @@ impl Narrator<'_> {
         let numbered = input.contradiction().numbered;
         let key = numbered.first().map(|&id| input.history.key_name(input.history.record(id).key));
         let mut spans = self.headline.to_vec();
-        // Keep a numeric key: it is printed as `key 3=5`, and removing `3=` would leave `key 5`.
+        // Keep a numeric key: it is printed as `key[3]=5`.
         let is_name = |key: &&str| !key.chars().all(|c| c.is_ascii_digit());
         if let Some(key) = key.filter(is_name).filter(|_| !self.phrases.multiple_keys) {
             let name = format!("{key}=");
