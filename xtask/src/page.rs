@@ -54,8 +54,19 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     // Browser tests are mostly idle, so run two files at a time. On two cores, Node.js defaults to one.
     test.args(["--test", "--test-reporter=tap", "--test-concurrency=2"]).env("BROWSER_TIMEOUT_MS", "60000");
     test.args(
-        ["axe", "engine", "exercises", "frames", "link", "program", "report", "site", "walkthrough"]
-            .map(|name| format!("test/{name}.test.mjs")),
+        [
+            "axe",
+            "engine",
+            "exercises",
+            "frames",
+            "link",
+            "messages",
+            "program",
+            "report",
+            "site",
+            "walkthrough",
+        ]
+        .map(|name| format!("test/{name}.test.mjs")),
     );
     let output =
         test.stderr(Stdio::inherit()).output().map_err(|error| format!("cannot run `node`: {error}"))?;

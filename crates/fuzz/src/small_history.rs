@@ -96,15 +96,15 @@ impl SmallHistory {
                 (2..=9, Some((_, reply))) => Outcome::Ok(reply.clone()),
                 _ => Outcome::Ok(decode_reply(model, &operation, &mut bytes)),
             };
-            if outcome != Outcome::Failed
-                && let Some((next_state, _)) = sequential
-            {
-                state = next_state;
-            }
             // A client that never receives a response sends no more requests.
             idle_from[client] = if outcome == Outcome::Unknown { 1_000 } else { end };
             if call >= 1_000 {
                 continue;
+            }
+            if outcome != Outcome::Failed
+                && let Some((next_state, _)) = sequential
+            {
+                state = next_state;
             }
             records.push(Record {
                 client: ClientId::from_index(client),
@@ -140,6 +140,20 @@ mod tests {
             let linearizable = linearizable.count();
             println!("{model}: {linearizable} of 1000 are linearizable");
             assert!((20..=980).contains(&linearizable), "{model}: {linearizable}");
+        }
+    }
+
+    #[test]
+    fn skipped_operations_do_not_change_the_state() {
+        for seed in 0..=u8::MAX {
+            // The bytes select a client, an operation, its times and its outcome: 0 is unknown and 2 is correct.
+            let operation = |client, seed, outcome| [client, seed, 1, 1, 1, outcome];
+            let decode = |skipped: &[u8]| {
+                let last: Vec<u8> = (0..5).flat_map(|seed| operation(1, seed, 2)).collect();
+                let bytes = [&[0], &operation(0, 0, 0)[..], skipped, &last].concat();
+                SmallHistory::new(&[Model::Counter], 6, &bytes).history.records
+            };
+            assert_eq!(decode(&operation(0, seed, 2)), decode(&[]), "{seed}");
         }
     }
 }

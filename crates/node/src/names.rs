@@ -135,7 +135,7 @@ impl Names {
                 self.client(client).into_owned()
             }
             "Key" => self.key(Key(u32::try_from(number).ok()?)).into_owned(),
-            "Integer" => number.to_string(),
+            "Integer" | "Epoch" => number.to_string(),
             "VirtualTime" => VirtualTime(u64::try_from(number).ok()?).to_string(),
             "VirtualDuration" => VirtualDuration(u64::try_from(number).ok()?).to_string(),
             _ => return None,
@@ -228,6 +228,7 @@ mod tests {
             r#"Append { to: n1, id: B's 2nd request, key: x, value: -5, text: "NodeId(3) \" " }"#
         );
         assert_eq!(names.readable("Key(9) MyKey(0) VirtualDuration(5000000)"), "key9 MyKey(0) 5 ms");
+        assert_eq!(names.readable("Read { epoch: Epoch(0) }"), "Read { epoch: 0 }");
         assert_eq!(names.readable("Text(\"open"), "Text(\"open");
     }
 

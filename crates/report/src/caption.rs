@@ -106,7 +106,10 @@ fn describe_result(input: &TimelineInput<'_>, id: OperationId) -> String {
         Outcome::Ok(Reply::Value(result)) => {
             truncate(&format_value(result, input.style), MAX_VALUE_WIDTH, input.style)
         }
-        Outcome::Ok(Reply::Answer(answer)) if is_query => (if *answer { "yes" } else { "no" }).to_owned(),
+        Outcome::Ok(Reply::Answer(answer)) if is_query => answer.to_string(),
+        Outcome::Ok(Reply::Answer(answer)) if matches!(record.operation, Operation::CompareAndSet { .. }) => {
+            (if *answer { "successful" } else { "unsuccessful" }).to_owned()
+        }
         Outcome::Ok(Reply::Answer(true) | Reply::Done) => "acknowledged".to_owned(),
         Outcome::Ok(Reply::Answer(false)) => "rejected".to_owned(),
     }

@@ -74,6 +74,9 @@ fn describe(record: &Record, key: &str, columns: usize, style: Style) -> String 
             format!("acquire{} (token {})", object(" "), show(token))
         }
         (Operation::ReleaseToken(token), _) => format!("release{} (token {token})", object(" ")),
+        (Operation::Contains(element), _) if !key.is_empty() => {
+            format!("{key} contains {}{result}", show(element))
+        }
         (Operation::MultiRead(keys), _) => {
             format!("read {}{result}", abbreviated(keys.iter().map(|key| name(key))))
         }

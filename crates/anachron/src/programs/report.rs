@@ -137,13 +137,8 @@ impl TestRun<'_> {
 
     /// Returns the sentence that reports low availability, if any.
     pub(super) fn availability_failure(&self) -> Option<String> {
-        let [actual, required] =
-            [self.low_availability()?, self.test.availability].map(|fraction| fraction * 100.0);
-        // Round down, so that one failure among thousands of operations is not shown as 100%.
-        let actual = (actual * 10.0).floor() / 10.0;
-        Some(format!(
-            "Only {actual:.1}% of operations succeeded, but the required availability is {required:.1}%."
-        ))
+        let [actual, required] = format_availability(self.low_availability()?, self.test.availability);
+        Some(format!("Only {actual}% of operations succeeded, but the required availability is {required}%."))
     }
 
     /// Returns the headline of a run that passes.
@@ -357,5 +352,29 @@ pub(super) fn omitted_findings(findings: &[Finding], shown: usize) -> Option<Str
         0 => None,
         1 => Some("One more response is incorrect.".to_owned()),
         omitted => Some(format!("{} more responses are incorrect.", thousands(omitted as u64))),
+    }
+}
+
+/// Formats two fractions as percentages, with as many decimal places as `required` needs (from 1 to 6).
+fn format_availability(actual: f64, required: f64) -> [String; 2] {
+    let exact = format!("{:.6}", required * 100.0);
+    let decimals = exact.trim_end_matches('0').split_once('.').map_or(1, |(_, digits)| digits.len().max(1));
+    let scale = (0..decimals).fold(1.0, |scale, _| scale * 10.0);
+    // Round down, so that one failure among thousands of operations is not shown as 100%. The small offset
+    // absorbs floating-point error: 0.29 * 100 is just below 29.
+    let actual = (actual * 100.0 * scale + 1e-7).floor() / scale;
+    [actual, required * 100.0].map(|percent| format!("{percent:.decimals$}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::format_availability;
+
+    #[test]
+    fn availability_is_rounded_down_to_the_required_precision() {
+        assert_eq!(format_availability(0.29, 0.5), ["29.0", "50.0"]);
+        assert_eq!(format_availability(0.9999, 1.0), ["99.9", "100.0"]);
+        assert_eq!(format_availability(0.9998, 0.9999), ["99.98", "99.99"]);
+        assert_eq!(format_availability(0.0, 0.07), ["0.0", "7.0"]);
     }
 }

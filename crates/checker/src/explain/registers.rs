@@ -510,8 +510,17 @@ pub(crate) fn find_zone_conflict(
                 let (first_state, second_state) =
                     (Observation::Is((*first).clone()), Observation::Is((*second).clone()));
                 let mut sequences = [
-                    (*first, vec![(first_zone.earliest.1, first_state.clone()), (second_zone.latest.1, second_state.clone())]),
-                    (*second, vec![(second_zone.earliest.1, second_state), (first_zone.latest.1, first_state)]),
+                    (
+                        *first,
+                        vec![
+                            (first_zone.earliest.1, first_state.clone()),
+                            (second_zone.latest.1, second_state.clone()),
+                        ],
+                    ),
+                    (
+                        *second,
+                        vec![(second_zone.earliest.1, second_state), (first_zone.latest.1, first_state)],
+                    ),
                 ];
                 anachron_sorted::by_key(&mut sequences, |(_, sequence)| {
                     (subject.record(sequence[0].0).call, sequence[0].0)
@@ -519,7 +528,10 @@ pub(crate) fn find_zone_conflict(
                 let [(earlier, forward), (later, backward)] = sequences;
                 return vec![Candidate {
                     kind: AnomalyKind::FlipFlop,
-                    headline: zone_conflict_headline(&renderer, [(second, second_zone.latest.1), (first, first_zone.latest.1)]),
+                    headline: zone_conflict_headline(
+                        &renderer,
+                        [(second, second_zone.latest.1), (first, first_zone.latest.1)],
+                    ),
                     sentences: vec![
                         vec![Fact::InTurn(forward)],
                         vec![Fact::InTurn(backward)],
@@ -557,7 +569,8 @@ fn zone_conflict_headline(renderer: &Renderer<'_>, mut last: [(&Value, Operation
             [first_op, second_op].iter().all(|&read| subject.precedes(write, read))
                 || [first_op, second_op].iter().all(|&read| subject.precedes(read, write))
         };
-        let is_quiescent = subject.non_failed().filter(|&id| subject.may_change(id)).all(is_before_or_after_both_reads);
+        let is_quiescent =
+            subject.non_failed().filter(|&id| subject.may_change(id)).all(is_before_or_after_both_reads);
         return if !is_quiescent {
             format!(
                 "after both writes had completed, {first} read {first_value} but {second} read {second_value}"
@@ -568,8 +581,8 @@ fn zone_conflict_headline(renderer: &Renderer<'_>, mut last: [(&Value, Operation
             )
         } else {
             format!(
-                "concurrent reads of {} disagree with no write in progress: {first} read {first_value} and \
-                 {second} read {second_value}",
+                "concurrent reads of {} differ although no write was in progress: {first} read {first_value} \
+                 and {second} read {second_value}",
                 renderer.object()
             )
         };

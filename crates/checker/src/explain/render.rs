@@ -402,7 +402,7 @@ impl<'a> Renderer<'a> {
                 if *owner == Value::from(self.subject.history().client_name(record.client)) {
                     format!("{client} {verb} {object}")
                 } else {
-                    format!("{client} {verb} {object} for {owner}")
+                    format!("{client} {verb} {object} as owner {owner}")
                 }
             }
             Operation::AcquirePermits(number) | Operation::ReleasePermits(number) => {

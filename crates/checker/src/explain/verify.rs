@@ -27,12 +27,16 @@ impl Fact {
                 ids.iter().all(|&id| subject.includes(id) && subject.is_ok(id))
             }
             Self::AllDid(ids) => all_ok_and_same_kind(subject, ids),
-            Self::StillHeld { holder, taker: acquirer } => counting::is_still_held(subject, *holder, *acquirer),
+            Self::StillHeld { holder, taker: acquirer } => {
+                counting::is_still_held(subject, *holder, *acquirer)
+            }
             Self::FinishedBefore { earlier, later } => {
                 subject.includes(*earlier) && subject.includes(*later) && subject.precedes(*earlier, *later)
             }
             Self::InTurn(observations) => {
-                observations.iter().all(|(id, observation)| subject.includes(*id) && implies(subject, *id, observation))
+                observations
+                    .iter()
+                    .all(|(id, observation)| subject.includes(*id) && implies(subject, *id, observation))
                     && observations.windows(2).all(|pair| subject.precedes(pair[0].0, pair[1].0))
             }
             Self::OnlyMakers { value, starts: is_initial, makers: writers, until } => {
@@ -65,7 +69,9 @@ impl Fact {
                     && observed_in_order(earlier, first, second)
                     && observed_in_order(earlier, second, first)
             }
-            Self::TooManyWinners { value, winners } => are_conflicting_updates(subject, value, winners, earlier),
+            Self::TooManyWinners { value, winners } => {
+                are_conflicting_updates(subject, value, winners, earlier)
+            }
             Self::NothingReplaced { append, read } => {
                 subject.precedes(*append, *read)
                     && subject
@@ -118,20 +124,27 @@ impl Fact {
                     _ => None,
                 });
                 let known: Vec<Dependency> = known.collect();
-                dependency.holds(subject.history(), &known)
+                dependency.holds_given_write_order(subject.history(), &known)
             }
             Self::Misread(misread) => misread.holds(subject.history(), subject.initial()),
             Self::Element(fact) => fact.holds(subject, earlier),
-            Self::Others(OthersFact::Verified(counterexample)) => omitted::is_verified(subject, counterexample),
+            Self::Others(OthersFact::Verified(counterexample)) => {
+                omitted::is_verified(subject, counterexample)
+            }
             // Deprecated facts cannot be checked, so they are never accepted.
             #[allow(deprecated)]
             Self::Growth(_) | Self::Others(_) => false,
             Self::TokensFall { first, second } => tokens::is_regression(subject, *first, *second),
             Self::Ring(points) => cycle::cycle_holds(points, earlier),
-            Self::LongestOrder { order, only: elements, .. } => no_order::replay(subject, order, elements).is_some(),
-            Self::Blocked { order, next, only: elements } => no_order::is_blocked(subject, order, *next, elements),
+            Self::LongestOrder { order, only: elements, .. } => {
+                no_order::replay(subject, order, elements).is_some()
+            }
+            Self::Blocked { order, next, only: elements } => {
+                no_order::is_blocked(subject, order, *next, elements)
+            }
             Self::Tried { core: counterexample, configurations, all: exhaustive, only: elements } => {
-                let search = no_order::search(subject, counterexample, elements, &mut crate::Budget::default());
+                let search =
+                    no_order::search(subject, counterexample, elements, &mut crate::Budget::default());
                 search.linearization.is_none()
                     && search.is_exhaustive == *exhaustive
                     && search.configurations == *configurations

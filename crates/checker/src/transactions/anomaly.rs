@@ -56,7 +56,9 @@ impl IsolationCounterexample {
             Evidence::Read(read) => Some(Claims::Misread(read.misread())),
             Evidence::Cycle(refutation) => {
                 let edges = || refutation.cycle.iter();
-                let dependencies: Option<Vec<_>> = edges().map(|edge| edge.dependency(history)).collect();
+                let dependencies: Option<Vec<_>> = edges()
+                    .map(|edge| edge.dependency(history).filter(|claim| claim.holds(history, &[])))
+                    .collect();
                 dependencies
                     .map(|dependencies| Claims::Ring(edges().map(|edge| edge.from).collect(), dependencies))
             }
@@ -110,6 +112,6 @@ impl DependencyEdge {
             Relation::RealTime => DependencyKind::Time,
         };
         Some(Dependency { earlier: self.from, later: self.to, shown: kind })
-            .filter(|dependency| dependency.holds(history, &[]))
+            .filter(|dependency| dependency.holds_given_write_order(history, &[]))
     }
 }

@@ -125,6 +125,43 @@ fn wrote(record: &Record, register: &str, value: &Value) -> bool {
 impl Dependency {
     /// Checks the claim against `history`, assuming the dependencies in `established`.
     pub fn holds(&self, history: &History, established: &[Self]) -> bool {
+        self.holds_given_write_order(history, established)
+            && match &self.shown {
+                DependencyKind::Missed { register, value } => {
+                    self.read_older_version(history, established, register, value)
+                }
+                _ => true,
+            }
+    }
+
+    /// Returns whether the earlier transaction read a version of `register` that precedes the later one's write
+    /// of `value`. A list without `value` always does, but a register may hold a newer value instead.
+    fn read_older_version(
+        &self,
+        history: &History,
+        established: &[Self],
+        register: &str,
+        value: &Value,
+    ) -> bool {
+        let later = history.record(self.later);
+        let is_list =
+            steps(later).any(|(step, _)| matches!(step, Step::Append(name, _) if **name == *register));
+        let is_older = |read: &Value| {
+            // The initial value has no writer.
+            history.iter().filter(|(_, writer)| wrote(writer, register, read)).all(|(id, writer)| {
+                id != self.later
+                    && (writer.precedes(later)
+                        || read_values(later, register).any(|seen| seen == read)
+                        || has_path(established, id, self.later))
+            })
+        };
+        is_list
+            || read_values(history.record(self.earlier), register).any(|read| read != value && is_older(read))
+    }
+
+    /// Like [`holds`](Self::holds), but assumes that a missed write to a register follows the write that was
+    /// read. An explanation may derive that order from a lemma, which a [`Dependency`] cannot express.
+    pub(crate) fn holds_given_write_order(&self, history: &History, established: &[Self]) -> bool {
         let (first, second) = (history.record(self.earlier), history.record(self.later));
         let comes_before = |from: OperationId, to: OperationId| has_path(established, from, to);
         match &self.shown {

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use anachron_checker::explain::{AnomalyKind, Fact, circled, explain_first};
+use anachron_checker::transactions::{Dependency, DependencyKind};
 use anachron_checker::{CheckOptions, CounterexampleOperation, Model, OperationForm, check};
 use anachron_history::TimeUnit::{EventIndex, Nanoseconds, Unstated};
 use anachron_history::format::parse;
@@ -188,4 +189,16 @@ fn group_of_owned_lock_acquires_is_described_as_acquired() {
     let verdict = check(&history, &options).expect("supported operations");
     let text = explain_first(&history, &options, &verdict).expect("a violation").to_string();
     assert!(text.contains("acquired the lock 9 times"), "{text}");
+}
+
+#[test]
+fn reading_a_newer_value_is_not_an_antidependency() {
+    let misses = |read: &str, writer, written: &str| {
+        let text = format!("A: txn . w:x:1 @0-10; B: txn . w:x:2 @20-30; C: txn . {read} @40-50");
+        let shown = DependencyKind::Missed { register: "x".to_owned(), value: value(written) };
+        Dependency { earlier: id(2), later: id(writer), shown }.holds(&history(&text, Nanoseconds), &[])
+    };
+    assert!(!misses("v:x:2", 0, "1"));
+    assert!(misses("v:x:1", 1, "2"));
+    assert!(misses("v:x", 0, "1"));
 }

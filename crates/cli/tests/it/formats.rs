@@ -237,7 +237,7 @@ fn result_that_looks_like_an_outcome_is_reported() {
 {"client":0,"f":"write","value":"shipped","call":2,"return":3}
 {"client":1,"f":"read","result":"pending","call":4,"return":5}
 "#;
-    check(history, "").assert_stderr_has("--names ret=FIELD");
+    check(history, "").assert_stderr_has("interpreted 1 result as an outcome").assert_stderr_has("ret=FIELD");
     check(history, "--names ret=result").assert_code(1);
 }
 

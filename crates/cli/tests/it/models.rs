@@ -40,7 +40,7 @@ fn owned_lock_tracks_its_holder() {
     check("--verify", &[acquire, release])
         .assert_code(1)
         .assert_stdout_has("model owned-lock (inferred)")
-        .assert_stdout_has("without holding it");
+        .assert_stdout_has("as owner n2 without holding it");
     let twice = check("", &[acquire, acquire, r#""f":"release-as","arg":"n1""#]).assert_code(1);
     twice.assert_stdout_has("`--model reentrant-lock`");
     check("--model reentrant-lock", &[acquire, acquire]).assert_code(0);

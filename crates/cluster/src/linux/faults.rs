@@ -67,6 +67,8 @@ pub(super) struct HostFaults {
     is_active: Vec<bool>,
     /// For each node, the number of kills that have started.
     kills: Vec<u32>,
+    /// For each node, the number of times that it has restarted after a kill or a power loss.
+    restarts: Vec<u32>,
     power_losses: Vec<Option<PowerLoss>>,
 }
 
@@ -76,12 +78,13 @@ impl HostFaults {
             schedule: environment.faults.iter().map(|scheduled| scheduled.fault.clone()).collect(),
             is_active: vec![false; environment.faults.len()],
             kills: vec![0; environment.nodes.into()],
+            restarts: vec![0; environment.nodes.into()],
             power_losses: vec![None; environment.nodes.into()],
         }
     }
 
     /// Updates the active faults from a simulator event, and restores in that event the targets that [`for_simulator`] has
-    /// removed. Returns the crashes and restarts that the event implies.
+    /// removed. Renumbers boots to include kills. Returns the crashes and restarts that the event implies.
     pub(super) fn observe(&mut self, event: &mut EventKind) -> Vec<EventKind> {
         let (index, begins) = match event {
             EventKind::FaultBegins { fault, nodes, .. } => {
@@ -89,19 +92,22 @@ impl HostFaults {
                 (*fault, true)
             }
             EventKind::FaultEnds { fault } => (*fault, false),
+            EventKind::Booted { node, boot } if *boot > 1 => {
+                *boot = self.count_restart(*node);
+                return Vec::new();
+            }
             _ => return Vec::new(),
         };
         self.is_active[index] = false;
         let mut implied = Vec::new();
-        for part in self.schedule[index].parts() {
+        for part in self.schedule[index].clone().parts() {
             if let Some(node) = killed_node(part) {
                 self.kills[node.index()] += u32::from(begins);
                 if !self.is_down(node) {
-                    let boot = self.kills[node.index()] + 1;
                     implied.push(if begins {
                         EventKind::Crashed { node, lost_records: 0 }
                     } else {
-                        EventKind::Booted { node, boot }
+                        EventKind::Booted { node, boot: self.count_restart(node) }
                     });
                 }
             } else if let (&Fault::Crash { node, tail, wipe }, true) = (part, begins) {
@@ -118,6 +124,12 @@ impl HostFaults {
         }
         self.is_active[index] = begins;
         implied
+    }
+
+    /// Counts a restart and returns its boot number. A node's first boot is number 1.
+    fn count_restart(&mut self, node: NodeId) -> u32 {
+        self.restarts[node.index()] += 1;
+        self.restarts[node.index()] + 1
     }
 
     fn active(&self) -> impl Iterator<Item = &Fault> {
@@ -161,5 +173,29 @@ impl HostFaults {
             Some(PowerLoss { wipes: true, .. }) => host.erase_disk().map(|()| true),
             Some(PowerLoss { mode, .. }) => host.lose_power(mode, seed).map(|()| false),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn boot_numbers_count_kills_and_power_losses() {
+        let node = NodeId(0);
+        let mut faults = HostFaults {
+            schedule: vec![Fault::Crash { node, tail: UnsyncedTail::Keep, wipe: false }],
+            is_active: vec![true],
+            kills: vec![1],
+            restarts: vec![0],
+            power_losses: vec![None],
+        };
+        // The simulator numbers only the boots that follow a power loss.
+        faults.observe(&mut EventKind::Booted { node, boot: 2 });
+        let implied = faults.observe(&mut EventKind::FaultEnds { fault: 0 });
+        assert!(matches!(*implied, [EventKind::Booted { boot: 3, .. }]));
+        let mut event = EventKind::Booted { node, boot: 3 };
+        faults.observe(&mut event);
+        assert!(matches!(event, EventKind::Booted { boot: 4, .. }));
     }
 }

@@ -328,6 +328,9 @@ mod tests {
             times(&[0, 10])
         );
         assert_eq!(evaluate_definition("x = stale"), proportion(1, 2), "a write has no staleness");
+        assert_eq!(evaluate_definition("x = took where stale = false"), times(&[70]));
+        assert_eq!(evaluate_definition("x = took where true = stale"), times(&[5]));
+        assert_eq!(evaluate_definition("x = count where f = true"), counts(&[0]));
         assert_eq!(
             evaluate_definition("x = count where (f = write or f = read) and took > 6ms"),
             counts(&[2])

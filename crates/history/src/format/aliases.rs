@@ -230,7 +230,7 @@ pub(super) fn parse_outcome_word(word: &str) -> Option<ReportedOutcome> {
 }
 
 /// Returns whether `text` means that a key or element was not found.
-fn means_not_found(text: &str) -> bool {
+pub(super) fn means_not_found(text: &str) -> bool {
     let text = normalize_name(text);
     let text = text.strip_prefix("err").unwrap_or(&text);
     matches!(

@@ -20,7 +20,7 @@
 
 mod resolve;
 
-use super::aliases::{Ranks, normalize_name, parse_outcome_word, ranks};
+use super::aliases::{Ranks, means_not_found, normalize_name, parse_outcome_word, ranks};
 use super::conditions::Condition;
 use super::error::ParseResult;
 use super::json::Json;
@@ -259,8 +259,7 @@ impl Dialect {
         notes.extend((self.has_clients == Some(false)).then_some(Note::NoClients));
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
         let count = self.ambiguous_results;
-        let what = "results that look like an outcome (pass `--names ret=FIELD` if they are stored values)";
-        notes.extend((count > 0).then_some(Note::LeftOut { count, what }));
+        notes.extend((count > 0).then_some(Note::ResultsAsOutcomes(count)));
         notes.extend(self.unchecked.notes());
         notes
     }
@@ -283,5 +282,10 @@ impl Dialect {
     /// Returns the outcome that a word denotes, after applying the user's mappings.
     pub(super) fn outcome(&self, name: &str) -> Option<ReportedOutcome> {
         parse_outcome_word(self.naming.translate(name))
+    }
+
+    /// Returns whether the outcome word `name`, such as `ErrNoKey`, means that `verb` found no value.
+    pub(super) fn is_not_found(&self, name: &str, verb: Verb) -> bool {
+        verb.is_lookup() && means_not_found(self.naming.translate(name))
     }
 }

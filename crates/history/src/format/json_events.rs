@@ -16,7 +16,8 @@ use std::borrow::Cow;
 use anachron_vocabulary::Value;
 
 use super::aliases::{
-    OutcomeHint, is_call_or_return, normalize_name, parse_outcome_hint, parse_outcome_word, timestamp_rank,
+    OutcomeHint, is_call_or_return, means_not_found, normalize_name, parse_outcome_hint, parse_outcome_word,
+    timestamp_rank,
 };
 use super::arguments::is_transaction;
 use super::error::{ParseResult, RawError};
@@ -28,6 +29,7 @@ use super::naming::Naming;
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
 use super::timestamp::TimeFormat;
+use super::verb::Verb;
 use super::{Note, ReadOptions};
 use crate::{Names, Servers};
 
@@ -228,6 +230,14 @@ impl EventParser {
         let is_error = |at: usize| matches!(hint("error", at), OutcomeHint::Outcome(outcome) if outcome != ReportedOutcome::Ok);
         let is_error_mapped = self.naming.field("error").is_some();
         let mut has_error = is_error_mapped && offsets[EventField::Error as usize].is_some_and(is_error);
+        let word_at =
+            |at: usize| parse_name(text, at).ok().flatten().map(|word| self.naming.translate_cow(word));
+        let is_not_found = |at: usize| {
+            word_at(at).is_some_and(|word| means_not_found(&word))
+                && offsets[EventField::F as usize]
+                    .and_then(|f_at| Verb::from_alias(word_at(f_at)?.trim_start_matches(':')))
+                    .is_some_and(Verb::is_lookup)
+        };
         let mut kind = EventType::Ok;
         for_each_member(&mut Json::new(text, start), |_, name, at| {
             let is_mapped = NAMES.iter().any(|(_, field, _)| self.naming.field(field) == Some(&*name));
@@ -236,6 +246,7 @@ impl EventParser {
                 "error" | "err" | "exception" => has_error |= !is_error_mapped && is_error(at),
                 "status" | "outcome" if kind == EventType::Ok => {
                     kind = match (parse_event_type(text, at, &self.naming), hint("status", at)) {
+                        (Some(EventType::Info), _) if is_not_found(at) => EventType::Ok,
                         (Some(stated), _) if stated != EventType::Invoke => stated,
                         (_, OutcomeHint::Outcome(ReportedOutcome::NotOk)) => EventType::Info,
                         (_, OutcomeHint::Unrecognized) if !is_blank_or_success(text, at) => {

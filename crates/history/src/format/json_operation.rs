@@ -240,6 +240,14 @@ impl Completion {
                 Outcome::Ok(Reply::Answer(false))
             }
             (Some(ReportedOutcome::Fail | ReportedOutcome::Mismatch), _) => Outcome::Failed,
+            (Some(ReportedOutcome::Unknown), Some(_))
+                if let Some(offset) = fields.at(Field::Outcome)
+                    && parser_at(offset)
+                        .string("a string")
+                        .is_ok_and(|word| dialect.is_not_found(&word, verb)) =>
+            {
+                self.not_found_outcome(text)?
+            }
             (Some(ReportedOutcome::Maybe), Some(_)) if verb == Verb::WriteIfVersion => {
                 Outcome::Ok(Reply::Done)
             }

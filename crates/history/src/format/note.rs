@@ -32,6 +32,8 @@ pub enum Note {
         /// A plural description of the items.
         what: &'static str,
     },
+    /// This many results, such as `"pending"`, were interpreted as outcomes but could be stored values.
+    ResultsAsOutcomes(usize),
     /// A compressed file is truncated. Only the intact part was read.
     PackedFileCut,
     /// Register values have versions, which were ignored.
@@ -113,6 +115,12 @@ impl fmt::Display for Note {
             }
             Self::LastLineCut { line } => write!(f, "ignored the truncated last line (line {line})"),
             Self::LeftOut { count, what } => write!(f, "ignored {what}: {count}"),
+            Self::ResultsAsOutcomes(1) => {
+                f.write_str("interpreted 1 result as an outcome; pass `--names ret=FIELD` if it is a stored value")
+            }
+            Self::ResultsAsOutcomes(count) => {
+                write!(f, "interpreted {count} results as outcomes; pass `--names ret=FIELD` if they are stored values")
+            }
             Self::PackedFileCut => f.write_str("the compressed file is truncated; only the intact part was read"),
             Self::Versions => f.write_str("values are read as `[version value]`; versions are not checked"),
             Self::OneProcess => f.write_str("no event specifies a process, so all are assigned to one process"),

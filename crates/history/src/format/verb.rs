@@ -226,6 +226,12 @@ impl Verb {
         entry.expect("every verb has names").1[0]
     }
 
+    /// Returns whether the operation returns a stored value, so that "not found" is a result and not an error.
+    pub(super) fn is_lookup(self) -> bool {
+        self.result_shape() == ResultShape::Value
+            && !matches!(self, Self::Send | Self::Generate | Self::ListCommittedOffsets)
+    }
+
     /// Returns the error for an unknown operation name at offset `at`.
     #[cold]
     pub(super) fn unknown_name_error(at: usize) -> RawError {

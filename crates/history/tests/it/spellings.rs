@@ -458,3 +458,16 @@ fn error_word_as_a_result_is_not_an_acknowledgement() {
         assert_eq!(outcomes(&lines(&[fields])), [expected], "{fields}");
     }
 }
+
+#[test]
+fn not_found_error_is_the_result_of_a_read() {
+    for field in ["error", "status", "result", "outcome"] {
+        let text = lines(&[&format!(r#""f":"read","{field}":"ErrNoKey""#)]);
+        assert_eq!(outcomes(&text), ["nothing"], "{field}");
+    }
+    assert_eq!(outcomes(&lines(&[r#""f":"write","arg":1,"status":"ErrNoKey""#])), ["unknown"]);
+    assert_eq!(outcomes(&lines(&[r#""f":"read","status":"ErrWrongLeader""#])), ["unknown"]);
+    let events = r#"{"process":0,"type":"invoke","f":"read"}
+{"process":0,"type":"return","f":"read","value":null,"status":"ErrNoKey"}"#;
+    assert_eq!(outcomes(events), ["nothing"]);
+}

@@ -206,6 +206,7 @@ impl Chain<'_> {
         match (&record.operation, &record.outcome) {
             (operation, _) if operation.is_read() => "served",
             (Operation::CompareAndSet { .. }, Outcome::Ok(Reply::Answer(false))) => "returned false for",
+            (Operation::CompareAndSet { .. }, Outcome::Ok(Reply::Answer(true))) => "returned true for",
             (_, Outcome::Ok(Reply::Answer(false)) | Outcome::Failed) => "rejected",
             (Operation::Acquire, _) => "granted the lock for",
             (Operation::Transaction(_), _) => "committed",

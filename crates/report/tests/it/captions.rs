@@ -5,7 +5,7 @@ use anachron_node::{Clock, Datum, Property, Version};
 use anachron_report::{NodeName, ReportInput, Style, with_node_names};
 use anachron_trace::EventKind;
 use anachron_vocabulary::{
-    CaptionSegment, ClientId, Key, NodeId, Operation, OperationFact, Outcome, Placeholder, VirtualTime,
+    CaptionSegment, ClientId, Key, NodeId, Operation, OperationFact, Outcome, Placeholder, Reply, VirtualTime,
 };
 
 use crate::build::Run;
@@ -101,4 +101,18 @@ fn strategy_notes_use_scenario_node_names() {
     );
     let names = anachron_node::Names::default();
     assert_eq!(with_node_names("n1, nothing and no n", &names), "n1, nothing and no n");
+}
+
+#[test]
+fn describes_boolean_results() {
+    let cas = Operation::CompareAndSet { expected: 0.into(), new: 1.into() };
+    for (operation, answer, expected) in [
+        (cas.clone(), true, "=successful"),
+        (cas, false, "=unsuccessful"),
+        (Operation::Contains(1.into()), true, "=true"),
+    ] {
+        let mut run = Run::new();
+        run.operation("a", "x", operation, (0.0, Some(10.0)), Outcome::Ok(Reply::Answer(answer)));
+        assert_eq!(fill(&run, &[operation_fact(0, 1, OperationFact::Answer)]), [expected]);
+    }
 }

@@ -192,7 +192,11 @@ impl Simulation<'_> {
                     self.begin_session(*client);
                 }
             }
-            Fault::ClockStep { node, by } => self.processes[node.index()].clock.step_wall(*by),
+            Fault::ClockStep { node, by } => {
+                if begins {
+                    self.processes[node.index()].clock.step_wall(*by);
+                }
+            }
             Fault::ClockDrift { node, .. } => {
                 let drift_ppm = self.current_drift(*node);
                 self.processes[node.index()].clock.set_drift(now, drift_ppm);

@@ -201,6 +201,15 @@ fn wall_clock_steps_do_not_affect_timers() {
 }
 
 #[test]
+fn clock_step_in_a_lasting_fault_happens_once() {
+    let mut env = cluster(1);
+    let parts = [Fault::ClockStep { node: N1, by: 1_000_000 }, Fault::LyingSync { node: N1 }];
+    env.faults = vec![fault(10, 20, Fault::together(parts))];
+    let (_, trace) = run_rules(&env, &[(0, On::Boot, vec![timer("a", 30)])]);
+    assert_eq!(clocks_at(&trace, "timer a"), (30_000_000, 31_000_000));
+}
+
+#[test]
 fn clocks_are_per_node() {
     let mut env = cluster(2);
     env.clocks = vec![ClockSettings { offset: 0, drift_ppm: 500_000 }];

@@ -43,6 +43,7 @@ pub(super) enum Value<'r> {
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Expression {
     Field(usize),
+    Bool(bool),
     Time(i64),
     Number(i64),
     Text(String),
@@ -86,6 +87,7 @@ impl Expression {
     pub(super) fn evaluate<'r>(&'r self, fields: &[Option<Value<'r>>]) -> Option<Value<'r>> {
         Some(match self {
             Self::Field(index) => fields[*index].clone()?,
+            Self::Bool(flag) => Value::Bool(*flag),
             Self::Time(time) => Value::Time(*time),
             Self::Number(number) => Value::Number(*number),
             Self::Text(text) => Value::Text(text),
@@ -214,6 +216,9 @@ impl Parser<'_> {
         let parsed = self.primary();
         self.fields = saved_fields;
         let (expression, kind) = parsed?;
+        if let Expression::Bool(flag) = expression {
+            return Ok((Expression::Text(flag.to_string()), Kind::Text));
+        }
         let error = || {
             format!(
                 "cannot compare a string with {}\nhint: quote the value to compare it as a string",
@@ -245,6 +250,9 @@ impl Parser<'_> {
         self.tokens = rest;
         if let Some(index) = self.fields.iter().position(|(name, _)| name == token) {
             return Ok((Expression::Field(index), self.fields[index].1));
+        }
+        if let Ok(flag) = token.parse() {
+            return Ok((Expression::Bool(flag), Kind::Bool));
         }
         if let Ok(number) = token.parse() {
             return Ok((Expression::Number(number), Kind::Number));

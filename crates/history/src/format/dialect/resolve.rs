@@ -290,7 +290,13 @@ impl<'a> Line<'a, '_> {
                 continue;
             }
             let (name, name_at) = (extra.name, extra.name_at);
-            let Some(hint) = self.outcome_hint(extra) else { continue };
+            let Some(mut hint) = self.outcome_hint(extra) else { continue };
+            if matches!(hint, OutcomeHint::Outcome(ReportedOutcome::Unknown))
+                && let (Some(verb), Ok(word)) = (verb, self.json(extra.at).string("a string"))
+                && self.dialect.is_not_found(&word, verb)
+            {
+                hint = OutcomeHint::Found(false);
+            }
             self.extras[index].is_used = true;
             let word = match hint {
                 OutcomeHint::Outcome(word) => word,
@@ -300,7 +306,8 @@ impl<'a> Line<'a, '_> {
                     continue;
                 }
                 OutcomeHint::Known => {
-                    is_outcome_known |= self.fields.has_nested_input || self.dialect.names.name(name) == "Unknown";
+                    is_outcome_known |=
+                        self.fields.has_nested_input || self.dialect.names.name(name) == "Unknown";
                     continue;
                 }
                 OutcomeHint::Empty | OutcomeHint::Unrecognized => continue,

@@ -178,6 +178,7 @@ export class Run {
       endpoint >= 0 ? this.clients.includes(endpoint) : this.nodes.includes(nodeIndex(endpoint));
     // Prefer a message that has arrived to one that is still in flight.
     const rank = ({ sent, ended }: Message): number => (ended <= step.to ? sent : -1 - sent);
+    const outranks = (a: Message, b: Message): boolean => (rank(a) - rank(b) || a.index - b.index) > 0;
     return messages.filter(
       (message) =>
         // A message from a node to itself has no route.
@@ -185,7 +186,7 @@ export class Run {
         isDrawn(message.from) &&
         isDrawn(message.to) &&
         !messages.some(
-          (other) => other.from === message.from && other.to === message.to && rank(other) > rank(message),
+          (other) => other.from === message.from && other.to === message.to && outranks(other, message),
         ),
     );
   }

@@ -97,7 +97,7 @@ function layOutMessage(context: MessageContext, index: number): MessageLine | un
     return makeLine(
       [start, sent < axis.from ? across(axis.from) : near],
       [finish, arrived > axis.to ? across(axis.to) : far],
-      "delivered",
+      arrived > axis.to ? "in-flight" : "delivered",
     );
   }
   const length = Math.abs(far - near);
