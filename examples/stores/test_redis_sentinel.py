@@ -18,7 +18,7 @@ from redis.backoff import NoBackoff  # noqa: E402
 from redis.retry import Retry  # noqa: E402
 
 pytestmark = pytest.mark.skipif(
-    not shutil.which("redis-sentinel"), reason="Redis not found; run `apt-get install redis-sentinel`"
+    not shutil.which("redis-sentinel"), reason="Sentinel not found; run `apt-get install redis-sentinel`"
 )
 NO_RETRIES = {"retry": Retry(NoBackoff(), 0), "socket_timeout": 1}
 """Sets a timeout and disables retries, which could apply a write twice."""

@@ -82,7 +82,7 @@ pub struct Generated {
     pub start: VirtualTime,
     /// The number of operations.
     pub operations: u32,
-    /// The pause between an operation's end and the next call.
+    /// The pause before each call, including the first.
     pub think_time: Distribution,
     /// The objects, with weights.
     pub keys: Vec<(u32, Key)>,
@@ -211,8 +211,8 @@ pub enum NodeChoice {
     RoundRobin(Vec<NodeId>),
     /// Starts with a random node from the list, and moves to the next only after an unsuccessful attempt.
     Sticky(Vec<NodeId>),
-    /// Uses the node with the lowest mean latency from this client, and the next nearest after an
-    /// unsuccessful attempt.
+    /// Starts with the node that has the lowest mean latency from this client, and moves to the next nearest
+    /// after an unsuccessful attempt.
     Nearest,
     /// Starts with the first node and follows redirects to the leader. Moves to the next node after any other
     /// unsuccessful attempt.
@@ -226,7 +226,7 @@ pub struct Retry {
     pub attempts: u32,
     /// The delay before the next attempt. It is skipped after a redirect to the leader.
     pub backoff: Distribution,
-    /// The action to take after an attempt times out.
+    /// The action to take after an attempt times out or its response leaves the outcome unknown.
     pub after_timeout: AfterTimeout,
     /// The interval at which to retry an acquire while another client holds the lock. Each retry uses a new
     /// request ID. Retries are limited by `deadline` but not by `attempts`. If `None`, the acquire fails

@@ -1,7 +1,7 @@
 //! Probability distributions of durations.
 //!
-//! All use inverse transform sampling, so a sample consumes a fixed number of random words: one, plus one to
-//! choose a mixture's component. `log`, `exp` and `pow` come from the pure Rust `libm`, so samples are the
+//! All use inverse transform sampling, so a sample needs at most two random words: one for the value and one
+//! to choose a mixture's component. `log`, `exp` and `pow` come from the pure Rust `libm`, so samples are the
 //! same on every platform.
 
 use std::sync::Arc;

@@ -324,7 +324,7 @@ impl Fault {
             if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) {
                 fields.wrong(
                     "",
-                    "this fault applies only to links between nodes, because clients send only requests",
+                    "this fault applies only to links between nodes\nhint: use `slow-link` to delay client links",
                 );
             }
             fault
@@ -572,11 +572,11 @@ fn on_links(fields: &mut dyn Fields, fault: &dyn Fn(Vec<Endpoint>, Vec<Endpoint>
     Fault::together(fields.links().into_iter().map(|(from, to)| fault(from, to)))
 }
 
-/// Parses a probability that must be greater than zero.
+/// Parses a probability or fraction that must be greater than zero.
 pub(crate) fn nonzero_probability(fields: &mut dyn Fields, field: &'static str) -> Ratio {
     let ratio = fields.probability(field);
     if ratio.is_zero() {
-        fields.wrong(field, "the probability must be greater than zero");
+        fields.wrong(field, "the value must be greater than zero");
     }
     ratio
 }

@@ -66,9 +66,9 @@ pub enum FaultKind {
     Narrow(u32),
     /// Makes one node take this long to process each input.
     Busy(Distribution),
-    /// Crashes and restarts one client.
+    /// Crashes and restarts one client. Has no effect unless it is wrapped in `AtClients`.
     ClientCrash,
-    /// Expires one client's session.
+    /// Expires one client's session. Has no effect unless it is wrapped in `AtClients`.
     SessionExpiry,
     /// Targets the leader at the fault's start time. The kind must be in [`AT_LEADER`](Self::AT_LEADER).
     AtLeader(Box<FaultKind>),
@@ -133,7 +133,7 @@ impl FaultKind {
     /// The kinds that affect only clients.
     pub const CLIENT_ONLY: &'static [&'static str] = &["client-crash", "session-expiry"];
 
-    /// The kinds that can target the leader: those that affect one node or its links.
+    /// The kinds that can target the leader. Each affects one node or its links.
     pub const AT_LEADER: &'static [&'static str] = &[
         "cut",
         "isolate",

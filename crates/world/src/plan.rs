@@ -1,9 +1,10 @@
 //! Random fault schedules, generated from the seed.
 //!
 //! Each kind of fault is a renewal process with a separate random stream. Durations and the intervals between
-//! starts are exponentially distributed, and targets are chosen uniformly. A kind's stream depends only on
-//! the seed and its index in the plan, so omitting one kind does not change the faults of the other kinds.
-//! The limits on crashed and down nodes are applied afterwards, across all kinds.
+//! starts are exponentially distributed, except that a fault waits for the previous one of its kind to end.
+//! Targets are chosen uniformly. A kind's stream depends only on the seed and its index in the plan, so a run
+//! that omits a [`FaultKind::Sometimes`] kind samples the same faults for the other kinds. The limits on
+//! crashed and down nodes are applied afterwards, across all kinds.
 
 use anachron_vocabulary::{ClientId, Endpoint, NodeId, VirtualDuration, VirtualTime};
 
@@ -31,8 +32,8 @@ pub struct FaultPlan {
 pub struct PlannedFault {
     /// The kind of fault.
     pub kind: FaultKind,
-    /// The mean time between the starts of consecutive faults. A fault never starts before the previous one
-    /// of its kind has ended.
+    /// The mean of the sampled time between the starts of consecutive faults. The actual mean is longer,
+    /// because a fault is postponed until the previous one of its kind has ended.
     pub mean_interval: VirtualDuration,
     /// The mean duration.
     pub mean_duration: VirtualDuration,

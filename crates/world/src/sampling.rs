@@ -27,7 +27,7 @@ impl FaultRng {
     fn stream(seed: u64, kind_index: usize, purpose: u64) -> Self {
         assert!(kind_index < 1 << 24, "the fault index does not fit in a stream number");
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        // The simulator's streams use the other values of the top byte. See `Purpose` in `sim/src/streams.rs`.
+        // The simulator's streams use other values of the top byte. See `Purpose` in `sim/src/streams.rs`.
         rng.set_stream(5 << 56 | (kind_index as u64) << 32 | purpose);
         Self(rng)
     }

@@ -102,7 +102,7 @@ impl Environment {
                 Endpoint::Node(node) => self.validate_nodes([&node], context)?,
                 Endpoint::Client(client) => ensure!(
                     client.index() < clients,
-                    "{context} refers to client {client}, but there are only {clients} clients"
+                    "{context} refers to client {client}, but the number of clients is {clients}"
                 ),
             }
         }
@@ -117,7 +117,7 @@ impl Environment {
         for node in nodes {
             ensure!(
                 node.0 < self.nodes,
-                "{context} refers to {node}, but there are only {} nodes",
+                "{context} refers to {node}, but the number of nodes is {}",
                 self.nodes
             );
         }
@@ -182,10 +182,7 @@ impl Fault {
             Self::Partition { groups } => {
                 let mut seen = BTreeSet::new();
                 for member in groups.iter().flatten() {
-                    ensure!(
-                        seen.insert(member),
-                        "{context} puts {member} on more than one side of the partition"
-                    );
+                    ensure!(seen.insert(member), "{context} lists {member} more than once in a partition");
                 }
             }
             Self::Flapping { period, .. } => {
@@ -221,12 +218,12 @@ impl Fault {
                         matches!(part, Self::AtRandom { .. } | Self::Acknowledged { .. } | Self::AtLeader(_));
                     ensure!(
                         !is_dynamic,
-                        "{context} targets the leader, so it cannot contain another targeted, random or triggered fault"
+                        "{context} targets the leader, so it cannot contain a fault that also targets the leader or has a random or triggered start"
                     );
                     part.validate(nodes, context)?;
                 }
             }
-            Self::Together(_) => return Err(format!("{context} contains nested fault groups")),
+            Self::Together(_) => return Err(format!("{context} nests one `Fault::Together` inside another")),
             _ => {}
         }
         for (_, field) in self.details().into_iter().flat_map(|details| details.fields) {

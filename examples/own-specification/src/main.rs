@@ -42,7 +42,7 @@ impl Specification for Account {
         reply.is_none_or(|reply| *reply == expected).then_some(next)
     }
 
-    // Optional: lets the checker leave these operations out of a counterexample.
+    // Optional: identifies read-only operations, which the checker may leave out of a counterexample.
     fn is_observer(&self, request: &Request, reply: Option<&Reply>) -> bool {
         *request == Request::Balance || reply == Some(&Reply::Rejected)
     }

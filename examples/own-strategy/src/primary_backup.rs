@@ -195,7 +195,7 @@ impl Replica for PrimaryBackup {
             Message::Update { number, request } => self.store_write(number, request, cx),
             Message::Forward(request) => self.route(request, cx),
             Message::Ack { number } => {
-                // The backup discards writes that arrive out of order, so resending alone would take too long to clear a backlog.
+                // The backup discards writes that arrive out of order, so the timer alone would take too long to clear a backlog.
                 if number > self.acknowledged && self.last_number() > number + MAX_BACKLOG {
                     let request = self.log[usize::try_from(number).expect("the log is in memory")].clone();
                     cx.send_after_sync(

@@ -13,7 +13,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["search", seconds] => print!("{}", campaign.time(Duration::from_secs(seconds.parse()?)).run()?),
         ["shrink", seed] => campaign.seeds(seed.parse().map(|seed| seed..seed + 1)?).assert(),
-        _ => return Err("usage: raft-rs-example search SECONDS | shrink SEED [--workarounds]".into()),
+        _ => return Err("usage: raft-rs-example (search SECONDS | shrink SEED) [--workarounds]".into()),
     }
     Ok(())
 }

@@ -62,13 +62,13 @@ fn rejects_invalid_references_and_duplicate_names() {
     // Without validation, an out-of-range node would silently be treated as a client or select the wrong
     // link.
     let pause = |node| permanent(1, Fault::Pause { node: NodeId(node) });
-    assert_rejected("fault 0 (fault at 1) refers to n3, but there are only 2 nodes", |env| {
+    assert_rejected("fault 0 (fault at 1) refers to n3, but the number of nodes is 2", |env| {
         env.faults = vec![pause(2)];
     });
     let cut = |from, to| permanent(1, Fault::Cut { from: vec![from], to: vec![to] });
     assert_rejected("refers to n3", |env| env.faults = vec![cut(n(2), n(0))]);
     assert_rejected("refers to n3", |env| env.faults = vec![cut(n(0), n(2))]);
-    assert_rejected("refers to client c2, but there are only 1 clients", |env| {
+    assert_rejected("refers to client c2, but the number of clients is 1", |env| {
         env.faults = vec![cut(n(0), c(1))];
     });
     let partition = Fault::Partition { groups: vec![vec![n(0)], vec![Endpoint::Client(ClientId(u32::MAX))]] };
@@ -145,7 +145,7 @@ fn rejects_invalid_faults() {
     assert_rejected("must end after it starts", |env| env.faults = vec![fault(50, 40, pause.clone())]);
     assert_rejected("must end after it starts", |env| env.faults = vec![fault(50, 50, pause)]);
     let overlapping = Fault::Partition { groups: vec![vec![n(0)], vec![n(1), n(0)]] };
-    assert_rejected("puts n1 on more than one side", |env| env.faults = vec![permanent(1, overlapping)]);
+    assert_rejected("lists n1 more than once", |env| env.faults = vec![permanent(1, overlapping)]);
     let zero_period = Fault::Flapping {
         from: vec![n(0)],
         to: vec![n(1)],
