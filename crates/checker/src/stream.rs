@@ -18,8 +18,8 @@
 //! ```
 //!
 //! The search is just-in-time linearization (Lowe 2017, section 5). An object falls back to it when a value
-//! is written again or an operation such as compare-and-set occurs. Each element of a set is checked as a
-//! separate object until the entire set is read.
+//! that is still tracked is written again, or an operation such as compare-and-set occurs. Each element of a
+//! set is checked as a separate object until the entire set is read.
 //!
 //! Results are certain up to the *watermark*: the caller guarantees that every operation that it has not
 //! recorded yet was called at that time or later. If calls are recorded as they happen
@@ -28,11 +28,12 @@
 //! operations are recorded, the caller must know how late they can arrive.
 //!
 //! An operation is *late* if it is recorded after the watermark has passed its call. A late operation of
-//! unknown outcome can be omitted, so the stream may still be linearizable. However, a violation on its
-//! object is no longer certain, and is reported as undecided. Any other late operation is rejected. A
-//! violation that was reported before a late operation arrived assumed that it did not exist. A caller that
-//! allows late operations must therefore treat violations as provisional, and replay the operations on a
-//! clone of an earlier state when one arrives.
+//! unknown outcome can be omitted, so the stream may still be linearizable. However, the windowed search
+//! cannot try a late mutation at every position, so if it finds no linearization, it reports the object as
+//! undecided. Any other late operation is rejected. A violation that was reported before a late operation
+//! arrived does not take that operation into account. A caller that allows late operations must therefore
+//! treat violations as provisional, and replay the operations on a clone of an earlier state when one
+//! arrives.
 //!
 //! There are no certificates, because the linearization of an unbounded stream is unbounded too. A
 //! [`Violation`] lists the operations that prove it, from which the batch checker can usually derive a
@@ -122,10 +123,11 @@ impl StreamOperation {
 pub struct Violation {
     /// The object.
     pub key: Key,
-    /// The ID of the operation at whose return the violation became certain. No operation that returned later
-    /// contributes to it.
+    /// The ID of the operation whose return or failure made the violation certain. No operation that returned
+    /// later contributes to it.
     pub at: u64,
-    /// The operations that prove the violation, in return order, followed by those that did not return.
+    /// The operations that prove the violation, in return order, followed by those that did not return. For
+    /// transactions, this holds every recorded transaction that did not fail, in call order.
     pub window: Vec<StreamOperation>,
     /// How the operations prove the violation.
     pub why: ViolationKind,
@@ -499,7 +501,7 @@ impl OnlineChecker {
     }
 
     /// Returns a violation that is certain regardless of the open operations, each of which may return any
-    /// result or never take effect. Does not change the checker's state.
+    /// result or never take effect. Does not check transactions, and does not change the checker's state.
     pub fn look_ahead(&self, budget: &mut Budget<'_>) -> Option<Violation> {
         self.objects.iter().find_map(|(&(key, _), object)| {
             object.look_ahead(key, &self.options.for_key(key), self.watermark, budget)
@@ -515,8 +517,8 @@ impl OnlineChecker {
         self.advance_to(END, true, budget)
     }
 
-    /// Returns the watermark. Every operation that returned before it has been checked or is waiting for the
-    /// next batch.
+    /// Returns the watermark. Every operation that returned before it has been checked, or is waiting for the
+    /// next batch or for an open operation to end.
     pub fn watermark(&self) -> i64 {
         self.watermark
     }
@@ -526,7 +528,8 @@ impl OnlineChecker {
         self.objects.iter().filter(|(_, object)| object.is_abandoned()).map(|(&(key, _), _)| key)
     }
 
-    /// Returns the number of live configurations across all objects.
+    /// Returns the number of live configurations across all objects. An object that does not use the windowed
+    /// search counts as one.
     pub fn configurations(&self) -> usize {
         self.objects.values().map(ObjectChecker::configurations).sum()
     }

@@ -26,7 +26,8 @@
 //!
 //! One more rule exists for readability and is not needed for the proof: if an operation requires a value
 //! that was written, one write of that value must be included. This keeps a read in a register's
-//! counterexample from looking like a garbage read.
+//! counterexample from looking like a garbage read. The rule applies only to non-initial values of registers,
+//! mutexes, and key-value objects that do not mix appends with compare-and-sets.
 //!
 //! # Proof
 //!
@@ -82,7 +83,7 @@ enum Precondition<'h> {
 #[derive(Clone, Copy, Debug)]
 enum Effect<'h> {
     Value(&'h Value),
-    /// This value, or a string with this prefix.
+    /// This value, or a string with this prefix. Null counts as the empty prefix.
     Prefix(&'h Value),
     /// A string that contains this substring.
     Substring(&'h str),
@@ -313,6 +314,7 @@ struct IncludedAccess<'h> {
     record: &'h Record,
     is_required: bool,
     precondition: Precondition<'h>,
+    /// Whether the access replaces the cell's value. An append does not.
     writes: bool,
     /// Whether this is a read of an entire set. Its result for this cell may be ignored (see the module
     /// documentation).

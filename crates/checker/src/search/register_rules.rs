@@ -71,7 +71,8 @@ impl Rules<'_> {
         is_stranded.then_some(first)
     }
 
-    /// *Write clusters*: returns a write that is a forced move, if there is one.
+    /// *Write clusters*: returns a write that is a forced move, if there is one. Does not apply in a stream
+    /// window, where the remaining operations are not all known.
     pub(super) fn forced_write(&mut self, at: Position, enabled: &[u32]) -> Option<Move> {
         let applies = self.reductions.write_clusters
             && self.machine.has_fixed_results()

@@ -6,8 +6,9 @@
 //!
 //! A *cluster* is a write and the reads of its value. A search frontier would contain every subset of the
 //! open writes that may have taken effect, whereas four timestamps determine whether two clusters conflict
-//! (see `decide::zones`, and Golab, Li and Shah 2011, section 4). Each return costs O(log n), and memory is
-//! proportional to the number of operations that overlap the longest open read.
+//! (see `decide::zones`, and Golab, Li and Shah 2011, section 4). With n tracked values, a return costs
+//! O(log n), plus a scan of the clusters that it newly orders before its own. Memory is proportional to the
+//! number of operations that overlap the longest open read.
 //!
 //! If a value that is still tracked is written again, or an operation other than read, write or delete
 //! occurs, the object falls back to the search ([`UniqueRegister::into_frontier`]).
@@ -403,12 +404,12 @@ impl UniqueRegister {
         let retained = self.values.get(value).map(|&index| &self.clusters[index]);
         let cluster =
             retained.filter(|cluster| cluster.is_overwritten).or_else(|| discarded.find(key, value));
-        let settled = || self.by_return.iter().map(|&(_, index)| &self.clusters[index]);
+        let returned = || self.by_return.iter().map(|&(_, index)| &self.clusters[index]);
         if let Some(cluster) = cluster {
             let is_overwriter =
                 |other: &&Cluster| other.returned_before(read.call) && cluster.precedes(other);
             let overwriter =
-                discarded.for_key(key).find(is_overwriter).or_else(|| settled().find(is_overwriter));
+                discarded.for_key(key).find(is_overwriter).or_else(|| returned().find(is_overwriter));
             if let Some(overwriter) = overwriter {
                 return (
                     union(union(cluster.witnesses(), overwriter.witnesses()), vec![read]),
@@ -416,7 +417,7 @@ impl UniqueRegister {
                 );
             }
         }
-        let overwriter = settled().rfind(|cluster| cluster.returned_before(since));
+        let overwriter = returned().rfind(|cluster| cluster.returned_before(since));
         let overwriter = overwriter.map_or(Vec::new(), Cluster::witnesses);
         (union(overwriter, vec![read]), ViolationKind::Forgotten { since })
     }
@@ -424,9 +425,9 @@ impl UniqueRegister {
     /// Discards the overwritten clusters.
     fn discard_overwritten(&mut self, key: Key, now: i64, discarded: &mut DiscardedClusters) {
         let horizon = self.open_reads.first().map_or(now, |&(call, _)| call.min(now));
-        let settled = self.by_return.partition_point(|&(first, _)| first < horizon);
+        let count = self.by_return.partition_point(|&(first, _)| first < horizon);
         let latest_call = |&&(_, index): &&(i64, usize)| self.clusters[index].zone.latest_call;
-        let Some(&(_, latest)) = self.by_return[..settled].iter().max_by_key(latest_call) else { return };
+        let Some(&(_, latest)) = self.by_return[..count].iter().max_by_key(latest_call) else { return };
         let overwriter = &self.clusters[latest];
         let is_newly_overwritten = |(index, cluster): (usize, &Cluster)| {
             index != latest

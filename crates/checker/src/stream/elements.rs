@@ -35,7 +35,7 @@ use crate::collections::{self, Action, BuildError, Collection, CollectionVerdict
 use crate::table::{Interner, to_u32};
 use crate::{Budget, CheckOptions, Limit, Model, Specification};
 
-/// The minimum number of new operations between two checks.
+/// The minimum number of new operations between two checks, unless a check is eager or the stream has ended.
 const MIN_BATCH_SIZE: usize = 256;
 
 /// The maximum number of configurations that a look-ahead may search if the specialized check is
@@ -69,7 +69,7 @@ pub(super) enum CheckResult {
     Inconclusive,
     /// The specialized check no longer applies, because of a peek, a drain or a value that was inserted twice.
     Unsupported,
-    /// The check ran out of time or memory.
+    /// The budget ran out.
     LimitReached(Limit),
 }
 

@@ -35,7 +35,7 @@ pub(super) struct Frontier {
     open: BTreeMap<u64, StreamOperation>,
     /// The ID of an operation that arrived too late to be tried at every position.
     late_id: Option<u64>,
-    /// The watermark of the last window.
+    /// The watermark of the last window or, before the first window, the time passed to `starting_at`.
     since: Option<i64>,
     is_abandoned: bool,
     /// The memory used by `entries`, in bytes.

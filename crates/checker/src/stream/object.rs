@@ -115,8 +115,8 @@ impl ObjectChecker {
         Some(Violation { key, at: id, window, why: kind })
     }
 
-    /// Checks up to the last return before the watermark. Does nothing for the zone test, which is driven by
-    /// events.
+    /// Checks up to the last return before the watermark, unless it has to wait for a full batch or an open
+    /// operation. Does nothing for the zone test, which is driven by events.
     pub(super) fn advance(
         &mut self,
         key: Key,

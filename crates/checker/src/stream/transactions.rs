@@ -1,7 +1,7 @@
 //! Checks a stream of transactions by rechecking all of them whenever their number doubles.
 //!
 //! Dependencies between transactions never expire, so nothing is discarded. Unless a check has to search, it
-//! takes linear time, so all checks together take about twice as long as the last one.
+//! takes linear time, so all checks together take two to three times as long as the last one.
 
 use anachron_history::{History, Names, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Outcome};
