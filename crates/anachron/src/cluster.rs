@@ -59,7 +59,7 @@ pub enum Error {
     /// The cluster file has these errors.
     #[error("{}", .0.iter().map(|error| format!("line {}: {}", error.line, error.message)).collect::<Vec<_>>().join("\n"))]
     File(Vec<ScenarioError>),
-    /// An option or the client's history is invalid.
+    /// An option or the client's history is invalid, Python is missing, or a run cannot be shrunk.
     #[error("{0}")]
     Invalid(String),
     /// A server does not start, or the client does not work.
@@ -82,7 +82,7 @@ pub enum Error {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct RunOptions {
-    /// Stops the run at this time, measured from the first operation.
+    /// Stops the run at this time, measured from the start of the workload, when the client prints its first line.
     pub until: Option<Duration>,
     /// A new or empty directory in which each host's disk remains after the run. By default, the disks are deleted.
     pub data: Option<PathBuf>,

@@ -20,7 +20,7 @@
 //! Open a file before the work starts, so that a bad path is reported early, and write it afterwards.
 //!
 //! - An interrupt, SIGKILL or full disk leaves the old file intact. Symbolic links are followed, and the new file keeps the old
-//!   file's owner and permissions. Other hard links keep the old content.
+//!   file's permissions and, where the system allows it, its owner. Other hard links keep the old content.
 //! - No two outputs may be the same file, and no output may be an input, however the paths are spelled. Files that are
 //!   redirected to or from the standard streams count too.
 //! - The results of a sweep can only be replaced by another sweep.
@@ -261,7 +261,7 @@ impl OutputFile {
             lock(temp.file())?;
             temp.file().write_all(header)?;
             temp.file().sync_all()?;
-            // If two processes start at the same time, one of them fails.
+            // If two processes create the file at the same time, one of them fails.
             if exists { temp.persist(path) } else { temp.persist_new(path) }
         };
         create().map_err(|error| Error::from_open_error(&self.path, error))

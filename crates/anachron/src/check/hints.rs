@@ -64,7 +64,7 @@ impl Hints<'_> {
     }
 
     /// Checks `history`, and returns the verdict only if it is linearizable.
-    fn check_if_linearizable(&self, history: &History, options: &CheckOptions) -> Option<HistoryVerdict> {
+    fn passing_verdict(&self, history: &History, options: &CheckOptions) -> Option<HistoryVerdict> {
         let result = self.checks.check(history, options)?;
         (result.kind() == VerdictKind::Linearizable).then_some(result)
     }
@@ -80,13 +80,13 @@ impl Hints<'_> {
         let explains = |value: &&Value| {
             let options = self.options.clone().initial((*value).clone());
             !matches!(value, Value::Null | Value::List(_))
-                && self.check_if_linearizable(self.history, &options).is_some()
+                && self.passing_verdict(self.history, &options).is_some()
         };
         let value = results.iter().find(explains).map(json_value);
         let value = if let Some(value) = value {
             value.to_string()
         } else {
-            self.check_if_linearizable(self.history, &self.options.clone().any_initial())?;
+            self.passing_verdict(self.history, &self.options.clone().any_initial())?;
             "any".to_owned()
         };
         Some(format!(
@@ -115,7 +115,7 @@ impl Hints<'_> {
         if !self.assumed.initial || !is_supported || self.is_initial_overwritten() {
             return None;
         }
-        let result = self.check_if_linearizable(self.history, &self.options.clone().any_initial())?;
+        let result = self.passing_verdict(self.history, &self.options.clone().any_initial())?;
         let (subhistory, _) = self.verdict.first_violation(self.history)?;
         let initial = result.parts.iter().find(|other| other.key == subhistory.key)?.initial.as_ref()?;
         let is_mentioned = self.history.records.iter().any(|record| {
@@ -127,7 +127,7 @@ impl Hints<'_> {
         let object = if name.is_empty() { "the object".to_owned() } else { format!("{name:?}") };
         let value = json_value(&initial.value);
         let suits_all_objects = is_mentioned
-            && self.check_if_linearizable(self.history, &self.options.clone().initial(initial.value.clone())).is_some();
+            && self.passing_verdict(self.history, &self.options.clone().initial(initial.value.clone())).is_some();
         Some(if suits_all_objects {
             format!(
                 "{object} may have started with the value {value}; with {}, the history is linearizable",
@@ -179,7 +179,7 @@ impl Hints<'_> {
             }
             let mut history = self.history.clone();
             normalize(&mut history, *model);
-            self.check_if_linearizable(&history, &CheckOptions::new(*model)).is_some()
+            self.passing_verdict(&history, &CheckOptions::new(*model)).is_some()
         };
         let other = alternatives(self.history, inferred).into_iter().find(accepts)?;
         Some(format!(

@@ -120,8 +120,8 @@ impl Report {
 
     /// Panics with the report's text unless the verdict is [`Verdict::Pass`].
     ///
-    /// With the `html` feature, a failure also saves the HTML report and prints its path. The file is named after the test, and
-    /// goes in `$ANACHRON_REPORT_DIR`, or else in `target/anachron`.
+    /// With the `html` feature, a failure also saves the HTML report, if there is a verdict to show, and prints its path. The
+    /// file is named after the test, and goes in `$ANACHRON_REPORT_DIR`, or else in `target/anachron`.
     #[track_caller]
     pub fn assert(&self) {
         assert!(self.verdict() == Verdict::Pass, "{}", self.failure_message());

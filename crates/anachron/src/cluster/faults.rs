@@ -24,7 +24,7 @@ const MAX_FAULTS_PER_MINUTE: u64 = 64;
 /// The limit on faults on the links between the clients and the servers, for the same reason.
 const MAX_CLIENT_FAULTS_PER_MINUTE: u64 = 16;
 
-/// The number of schedules that are sampled in search of one that has a fault.
+/// The maximum number of schedules that are sampled in search of one that has a fault.
 const MAX_ATTEMPTS: usize = 100;
 
 /// A type of fault that a cluster file can ask for.
@@ -40,7 +40,7 @@ pub(super) enum FaultType {
 }
 
 impl FaultType {
-    /// The names in a cluster file, and the types that they stand for.
+    /// The fault names that a cluster file accepts, and the types that each one enables.
     pub(super) const ALL: [(&'static str, &'static [Self]); 16] = {
         use FaultType::{DiskFull, Kill, Other, PowerLoss};
         [
@@ -155,6 +155,7 @@ fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault>
         }
     }
     // Most anomalies need clients that reach both sides of a partition, so only some seeds disturb the clients' links.
+    // With a single server, those are the only links, so every seed does.
     let link_kinds = [Kind::Cut, Kind::Flapping, Kind::SlowLink, Kind::Lossy]
         .into_iter()
         .filter(|kind| kinds.contains(kind));

@@ -107,7 +107,7 @@ pub(super) struct ClusterFile {
     pub(super) directory: PathBuf,
     pub(super) seed: Option<u64>,
     pub(super) duration: VirtualDuration,
-    /// The time after which the servers suspect a failure.
+    /// The servers' failure-detection timeout. It only scales the durations of random faults.
     pub(super) timeout: VirtualDuration,
     pub(super) latency: VirtualDuration,
     pub(super) clock_skew: VirtualDuration,
@@ -324,8 +324,7 @@ fn resolve_servers(
                 && name.starts_with(|first: char| first.is_ascii_lowercase())
                 && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
             if !is_valid {
-                let hint =
-                    "hint: start with a lowercase letter, and use only lowercase letters, digits and hyphens";
+                let hint = "hint: use at most 63 lowercase letters, digits and hyphens, and start with a letter";
                 errors.add(group.span(), format!("invalid host name `{name}`\n{hint}"));
                 break;
             } else if [CLIENT_HOST, "clients", "nodes", "leader", "localhost"].contains(&&*name)

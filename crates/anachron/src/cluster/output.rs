@@ -143,13 +143,13 @@ impl ClusterRun {
         let records = &self.report.history().records;
         let unknown =
             records.iter().filter(|record| record.outcome == anachron_vocabulary::Outcome::Unknown).count();
-        let facts = [
+        let details = [
             self.cluster.name(),
             format!("model {}", self.report.model()),
             count(records.len() as u64, "operation"),
             format!("{} with an unknown outcome", thousands(unknown as u64)),
         ];
-        format!("{}\n\n{}", text.lines().next().unwrap_or_default(), footer(&facts, style))
+        format!("{}\n\n{}", text.lines().next().unwrap_or_default(), footer(&details, style))
     }
 
     /// Renders the verdict, any failure outside the history, and a summary of the run. Unless the run passed, also lists the faults.
@@ -182,7 +182,7 @@ impl ClusterRun {
             }
             out += "\n";
         }
-        let facts = [
+        let details = [
             format!("seed {}", self.seed),
             count(self.cluster.file.servers.len() as u64, "server"),
             count(faults.len() as u64, "fault"),
@@ -190,7 +190,7 @@ impl ClusterRun {
             format!("{} of virtual time", seconds(self.end().0.cast_signed())),
             format!("fingerprint {:.8}", self.fingerprint().to_string()),
         ];
-        out + &footer(&facts, style)
+        out + &footer(&details, style)
     }
 
     /// Returns the checker's notes, followed by notes and warnings on what the simulation does not cover. Each starts with `note:`

@@ -32,7 +32,7 @@ const UNAVAILABLE: i32 = 75;
 pub(super) enum Finding {
     /// A server has exited, although no disk fault had affected it.
     Exit(Termination),
-    /// The clients could not complete their final operations.
+    /// The client reported that the cluster was unavailable, or did not exit within [`FINISH_LIMIT`].
     NoRecovery,
 }
 
@@ -259,7 +259,7 @@ fn classify(
         (_, Some(exit)) if exit.exceeded_limit => error(
             format!("{} {}", hosts[exit.node.index()], exit.description),
             &[exit.node],
-            "hint: this may be a limit of the simulation, in which computing takes no time, rather than a bug in the program",
+            "hint: this may be a limitation of the simulation, in which computation takes no virtual time, rather than a bug in the program",
         ),
         (Some(start), Some(exit)) if exit.node == client && exit.code == Some(UNAVAILABLE) => {
             Ok((start, Some(Finding::NoRecovery)))

@@ -59,7 +59,7 @@ fn validate(fault: &Fault, client: NodeId) -> Result<(), String> {
         Fault::Together(parts) => parts.iter().try_for_each(|part| validate(part, client)),
         Fault::AtRandom { fault, .. } => validate(fault, client),
         Fault::AtLeader(_) => {
-            Err("Anachron does not know which server is the leader\nhint: name a host".to_owned())
+            Err("a fault cannot target the leader of a real cluster\nhint: name a host instead".to_owned())
         }
         Fault::Acknowledged { .. }
         | Fault::SlowMessages { .. }
@@ -69,7 +69,7 @@ fn validate(fault: &Fault, client: NodeId) -> Result<(), String> {
         | Fault::ClientCrash { .. }
         | Fault::SessionExpiry { .. } => Err("this fault is not available for real servers".to_owned()),
         _ if fault.endpoints().iter().any(|endpoint| matches!(endpoint, Endpoint::Client(_))) => {
-            Err(format!("the clients share one host\nhint: call it `{CLIENT_HOST}`"))
+            Err(format!("a fault can only target hosts\nhint: all clients run on the host `{CLIENT_HOST}`"))
         }
         Fault::Partition { .. } | Fault::Isolate { .. } => Ok(()),
         _ if fault.links().is_none() && fault.nodes().contains(&client) => Err(format!(

@@ -74,7 +74,7 @@ impl ClusterRun {
         }
         let file = self
             .explicit_file(&smallest, path)
-            .map_err(|error| Error::Invalid(format!("cannot write the faults: {error}")))?;
+            .map_err(|error| Error::Invalid(format!("cannot write the cluster file: {error}")))?;
         Ok(Shrunk {
             file,
             faults_before: self.scenario.faults.len(),

@@ -18,7 +18,7 @@ pub(super) struct TempFile {
 }
 
 impl TempFile {
-    /// Creates a file in the directory of `path`, with the owner and permissions of `old`.
+    /// Creates a file in the directory of `path`, with the permissions and, if possible, the owner of `old`.
     pub(super) fn next_to(path: &Path, old: Option<&Metadata>) -> io::Result<Self> {
         let temp = match unnamed::create(parent(path)) {
             Some(file) => Self { file, name: None },

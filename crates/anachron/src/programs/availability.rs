@@ -66,7 +66,7 @@ impl TestRun<'_> {
         let names =
             if names.is_empty() { last.to_owned() } else { format!("{} or {last}", names.join(", ")) };
         let evidence = witness
-            .map_or_else(|| "No operation started in time.".to_owned(), |&(id, _)| self.describe_result(id));
+            .map_or_else(|| "No operation started in the required interval.".to_owned(), |&(id, _)| self.describe_result(id));
         let verb = if *completes == Completes::None { "may" } else { "must" };
         Some(Finding {
             rule: if *completes == Completes::None && !is_empty { FORBIDDEN_SUCCESS } else { "Availability" },

@@ -100,7 +100,8 @@ pub(super) fn simulate(
     Simulation { run, shared_state, violations: observer.monitor.into_violations(false), recording }
 }
 
-/// Checks invariants and records the trace. Node programs do not expose their logs, so only events are checked.
+/// Checks invariants and records the trace. Node programs do not expose their replicated logs, so only events are
+/// checked.
 struct Observers {
     monitor: InvariantMonitor,
     checks_reported_state: bool,

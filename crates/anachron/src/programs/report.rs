@@ -172,7 +172,7 @@ impl TestRun<'_> {
         record.operation == Operation::Read && self.final_reads_start.is_some_and(is_after)
     }
 
-    /// Returns the number of nodes that are known to have answered a final read, or 1 if none is known.
+    /// Returns the number of nodes that are known to have responded to a final read, or 1 if none is known.
     fn count_nodes_read(&self) -> usize {
         let records = self.history().records.iter();
         let final_reads =

@@ -62,8 +62,8 @@ pub struct TestRun<'a> {
     pub(super) source: Source,
     pub(super) run: Run,
     pub(super) shared_state: SharedState,
-    /// Protocol errors, which apply to every workload, such as a node that exits or writes an invalid
-    /// message.
+    /// Protocol errors, such as a node that exits or writes an invalid message. These are checked for every
+    /// workload.
     pub(super) violations: Vec<InvariantViolation>,
     /// Kinds of operations that never succeeded, nodes that never responded, and unmet `available` expectations.
     pub(super) liveness_failures: Vec<Finding>,
@@ -239,7 +239,7 @@ impl<'a> TestRun<'a> {
     }
 
     /// Returns the overall result. A protocol error, a liveness failure or low availability is a
-    /// [`Status::Failure`].
+    /// [`Status::Failure`], unless the history also has a violation.
     pub fn status(&self) -> Status {
         let has_failure = !self.violations.is_empty()
             || !self.liveness_failures.is_empty()

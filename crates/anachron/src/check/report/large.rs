@@ -38,18 +38,18 @@ impl Report {
     }
 
     pub(super) fn passing_large_file_text(&self, file: &LargeFile, style: Style) -> String {
-        let facts = [
+        let details = [
             self.name.clone(),
             self.model_label(),
             count(file.operations, "operation"),
             count(file.clients as u64, "client"),
             count(file.objects as u64, "object"),
-            if file.unknown > 0 { format!("{} timed out", thousands(file.unknown)) } else { String::new() },
-            "read as jsonl".to_owned(),
+            if file.unknown > 0 { count(file.unknown, "unknown outcome") } else { String::new() },
+            "format jsonl".to_owned(),
         ];
         let certify = self.task.checker.syntax.quote(Setting::Certify, "FILE");
         let verdict = format!("{} linearizable. Use {certify} to save a linearization.", style.verdict(true));
         let time = format!("checking took {}", format_elapsed(self.elapsed));
-        [footer(&facts, style), paragraph("", &verdict, style), footer(&[time], style)].join("\n")
+        [footer(&details, style), paragraph("", &verdict, style), footer(&[time], style)].join("\n")
     }
 }

@@ -38,16 +38,16 @@ impl Report {
             out += &(paragraph("", &assumption, style) + "\n");
         }
         let unknown = history.records.iter().filter(|record| record.outcome == Outcome::Unknown).count();
-        let facts = [
+        let details = [
             self.name.clone(),
             self.model_label(),
             count(history.records.len() as u64, "operation"),
             clients,
             count(verdict.parts.len() as u64, "object"),
-            if unknown > 0 { format!("{} timed out", thousands(unknown as u64)) } else { String::new() },
+            if unknown > 0 { count(unknown as u64, "unknown outcome") } else { String::new() },
             format,
         ];
-        out += &footer(&facts, style);
+        out += &footer(&details, style);
         out += &footer(&[algorithms(verdict), time], style);
         let levels = self.levels_table(style);
         match levels.or_else(|| Some(paragraph("", &self.missing_levels_note()?, style))) {
