@@ -22,7 +22,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! A sweep has one [`Row`] per variant and combination of parameter values. All rows run a seed before any row runs the next seed,
+//! A sweep has one [`Row`] per variant and combination of parameter values. A seed is recorded only once every row has run it,
 //! so rows can be compared seed by seed, even after an interrupt. Strategies come from the [`Source`](crate::scenarios::Source).
 //!
 //! A complete sweep file has the same bytes regardless of the number of threads, shards and interrupts. A crash loses about a

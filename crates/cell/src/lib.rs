@@ -25,8 +25,8 @@
 //!   same program, seed, input and clock values therefore produce the same output, even on a busy machine.
 //! - The seed determines the order of threads and the points at which they are preempted: system calls, clock reads and, in
 //!   compiled programs and CPython, function calls. Threads on a `Host` are not preempted.
-//! - No real packet is sent or received. A standalone program can only create and bind sockets. A program that runs on a
-//!   `Host` gets a simulated network, and a disk that can lose power.
+//! - No real packet is sent or received. A standalone program can create and bind Internet sockets, but they never reach a
+//!   peer. A program that runs on a `Host` gets a simulated network, and a disk that can lose power.
 //! - [`run`](Supervisor::run) returns in bounded time, and dropping the supervisor kills all of the program's
 //!   processes.
 //!
@@ -97,7 +97,8 @@ pub enum KillReason {
     /// It used too much CPU time: [10 seconds](CPU_LIMIT_SECS) without an intercepted system call, or 10 seconds without
     /// becoming idle. The latter limit is one minute for a program that runs on a host or has not written any output yet.
     Computes,
-    /// It made more than [200,000](MAX_SYSCALLS) intercepted system calls without becoming idle.
+    /// It made more than [200,000](MAX_SYSCALLS) intercepted system calls without becoming idle. The limit is ten times
+    /// as high on a host.
     Calls,
     /// It wrote more than [64 MiB](MAX_OUTPUT_BYTES) without becoming idle.
     Writes,

@@ -28,7 +28,8 @@ const TITLES: [&str; 6] = [
     "stale reads (%)",
 ];
 
-/// A sweep in which strategy modes replace the scenario's variants. The cluster, clients and faults stay the same.
+/// A sweep in which strategy modes replace the scenario's variants. The cluster, workload and faults stay the same.
+/// Operator actions are removed, and clients route and retry their requests to suit each mode.
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct Comparison {

@@ -143,7 +143,7 @@ pub enum Mismatch {
     Scenario { id: String, hash: String },
     #[error("it has different variants or parameter values")]
     Rows,
-    #[error("it has different injected bugs ([{}])", .0.join(", "))]
+    #[error("it has different injected bugs ({})", if .0.is_empty() { "none".to_owned() } else { .0.join(", ") })]
     InjectedBugs(Vec<String>),
     #[error("it has different custom metrics")]
     CustomMetrics,

@@ -1,6 +1,6 @@
 //! The hashes that identify a scenario in a sweep file.
 //!
-//! The *behavior hash* omits the scenario's descriptions, so rewording a scenario does not invalidate its sweep files.
+//! The *behaviour hash* omits the scenario's descriptions, so rewording a scenario does not invalidate its sweep files.
 //!
 //! Files from release 0.1.0 only have a *text hash*, which also covers the descriptions. To recognize those files after a
 //! description has been reworded, the text hash is computed with the descriptions that the built-in scenario had in that release.

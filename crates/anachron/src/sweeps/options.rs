@@ -10,6 +10,7 @@ use super::Limits;
 use crate::scenarios::Change;
 
 /// The options of a sweep. When a sweep is resumed, every unset option except for the limits is taken from its file.
+/// The file's shard is used only if `seeds` is unset too.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {

@@ -32,7 +32,8 @@ pub use image::ImageFile;
 pub struct PlotStyle {
     /// The title. The default is the scenario's ID. An empty title also removes the subtitle.
     pub title: Option<String>,
-    /// The text to show instead of the name of a metric, field, variant or group. Variants default to their titles.
+    /// The text to show instead of the name of a metric, field, variant or group. Variants default to their titles,
+    /// if those are all short and distinct.
     pub labels: Vec<(String, String)>,
     /// The axis range and scale for each named metric or field. A metric's axis also applies to its percentiles and groups.
     pub axes: Vec<(String, Axis)>,

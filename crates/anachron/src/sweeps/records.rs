@@ -1,9 +1,11 @@
 //! The JSON Lines and CSV records for a sweep's individual runs and its summaries.
 //!
 //! ```text
-//! {"v":1,"kind":"seed","variant":"raft","seed":0,"verdict":"linearizable",…}      variant,seed,verdict,…
-//! {"v":1,"kind":"sweep","scenario":"…","variant":"raft","judged":1000,…}          raft,0,linearizable,…
+//! {"v":1,"kind":"seed","variant":"raft","seed":0,"verdict":"linearizable",…}
+//! {"v":1,"kind":"sweep","scenario":"…","variant":"raft","judged":1000,…}
 //! ```
+//!
+//! A CSV file holds only one kind of record: individual runs if `every_run` is set, and otherwise summaries.
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;

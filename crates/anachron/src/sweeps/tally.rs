@@ -99,7 +99,7 @@ pub(super) struct StoredTally {
     violations: u64,
     undecided: u64,
     diverged: u64,
-    /// The number of runs in which no operation completed after healing.
+    /// The number of runs in which no probe operation succeeded after healing.
     stuck: u64,
     /// The number of runs that reached the step limit.
     #[serde(rename = "cut_off")]

@@ -9,7 +9,7 @@
 //!              jns 1f
 //!              call end_slice      ; makes the system call SYS_PREEMPT, which returns the next count
 //!          1:  (the replaced instructions)
-//!              jmp function + 5
+//!              jmp function + (the length of those instructions)
 //! ```
 //!
 //! This happens when a process creates its first thread. It covers `libpython` if that is loaded, and

@@ -50,7 +50,8 @@ impl Clock {
         Clocks { monotonic: words[MONOTONIC].load(Relaxed), wall: words[WALL].load(Relaxed) }
     }
 
-    /// Sets the clocks, except that a clock stays where it is if reads have already advanced it past the new time.
+    /// Sets the clocks. A clock that reads have advanced past the new time stays where it is, unless the new time is earlier
+    /// than the last one that was set.
     pub(crate) fn set(&mut self, now: Clocks) {
         let (old, words) = (self.now(), self.page.words());
         // A clock goes back only if the caller has set it back.

@@ -1,5 +1,5 @@
-//! Keeps the CPU's cycle counter from affecting a run. Reading it is not a system call, so it cannot be
-//! intercepted.
+//! Keeps the CPU's cycle counter from affecting a run. Reading it is not a system call, so seccomp cannot
+//! intercept it.
 //!
 //! Up to version 1.21, Go uses the counter to seed map iteration order, `select` and `math/rand`. The only
 //! function that reads it is patched to return zero, so the seeds depend only on the `AT_RANDOM` bytes.

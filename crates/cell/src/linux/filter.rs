@@ -20,7 +20,7 @@ pub(crate) use host_calls::{
 /// The call that a thread makes when its time slice ends. Linux reserves this number but does not implement it.
 pub(crate) const SYS_PREEMPT: i64 = libc::SYS_tuxcall;
 
-/// Calls that wait for one of several files.
+/// Calls that wait for one of several file descriptors to become ready.
 pub(crate) const POLL_CALLS: &[i64] = &[
     libc::SYS_epoll_wait,
     libc::SYS_epoll_pwait,
@@ -31,7 +31,7 @@ pub(crate) const POLL_CALLS: &[i64] = &[
     libc::SYS_pselect6,
 ];
 
-/// Calls that read from one file.
+/// Calls that read from one file or socket, or accept a connection.
 pub(crate) const READ_CALLS: &[i64] = &[
     libc::SYS_read,
     libc::SYS_readv,

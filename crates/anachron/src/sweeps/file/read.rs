@@ -149,7 +149,7 @@ impl Checkpoint {
         let tallies = self.sums.into_iter().map(Tally::try_from).collect::<Result<Vec<_>, _>>();
         let tallies = tallies.map_err(|reason| format!("invalid totals: {reason}"))?;
         if tallies.len() != header.cases.len() {
-            return Err("the totals do not match the variants and configurations in the header".to_owned());
+            return Err("the totals do not match the variants and parameter values in the header".to_owned());
         }
         if !(header.first_seed..=header.end_seed).contains(&self.next_seed) {
             return Err("the totals do not match the seeds in the header".to_owned());

@@ -20,7 +20,7 @@ pub(super) struct Channel {
 }
 
 impl Channel {
-    /// Creates a pair, and returns it with the program's end.
+    /// Creates a socket pair, and returns the supervisor's end and the program's end.
     pub(super) fn new() -> io::Result<(Self, OwnedFd)> {
         let (stream, program_end) = UnixStream::pair()?;
         stream.set_nonblocking(true)?;
@@ -35,7 +35,7 @@ impl Channel {
         self.stream.write(bytes).unwrap_or(0)
     }
 
-    /// Makes the program read the end of the stream.
+    /// Shuts down writing, so that the program reads EOF after any buffered data.
     pub(super) fn end_stream(&self) {
         // This fails only if the program has closed its end.
         let _ = self.stream.shutdown(Shutdown::Write);

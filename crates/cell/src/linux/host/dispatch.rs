@@ -54,7 +54,7 @@ impl Supervisor {
         host.disk.confirm();
         let is_reserved = |fd: u64| matches!(fd as i32, DATA_FD | LIFELINE_FD);
         Ok(match number {
-            // The kernel must not execute these calls if they fail here.
+            // Errors in these calls go to the program. Returning `Err` would make the kernel execute the call instead.
             libc::SYS_socket => self.create_socket(host, call).unwrap_or_else(fail),
             libc::SYS_bind
             | libc::SYS_listen

@@ -66,7 +66,7 @@ pub(super) struct Network {
     /// The sockets that are open, or that still have segments to retransmit.
     active: BTreeSet<SocketId>,
     /// Reports the channels whose other end has been shut down or closed.
-    closures: Epoll,
+    hangups: Epoll,
     pub(super) outbox: Vec<Packet>,
     loopback: VecDeque<(u64, Packet)>,
     /// Whether a socket has changed in a way that the program can observe.
@@ -86,7 +86,7 @@ impl Network {
             by_inode: BTreeMap::new(),
             by_key: BTreeMap::new(),
             active: BTreeSet::new(),
-            closures: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
+            hangups: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?,
             outbox: Vec::new(),
             loopback: VecDeque::new(),
             has_events: false,
@@ -99,7 +99,7 @@ impl Network {
     pub(super) fn open(&mut self, state: SocketState) -> Result<(SocketId, OwnedFd), Errno> {
         let (channel, program_end) = Channel::new().map_err(|_| Errno::EMFILE)?;
         let id = self.sockets.len();
-        self.closures
+        self.hangups
             .add(&channel, EpollEvent::new(EpollFlags::EPOLLRDHUP | EpollFlags::EPOLLET, id as u64))?;
         self.by_inode.insert(fstat(&program_end)?.st_ino, id);
         self.active.insert(id);
@@ -321,7 +321,7 @@ impl Network {
         let mut closed = BTreeMap::new();
         let mut events = [EpollEvent::empty(); 32];
         loop {
-            let count = self.closures.wait(&mut events, 0_u8).unwrap_or(0);
+            let count = self.hangups.wait(&mut events, 0_u8).unwrap_or(0);
             closed.extend(events[..count].iter().map(|event| (event.data() as SocketId, event.events())));
             if count < events.len() {
                 break;

@@ -35,7 +35,8 @@ pub(super) struct PendingVfork {
     child: u32,
 }
 
-/// The pipe that stands in for a `signalfd`. A real one is readable only for the process that polls it.
+/// The pipe that stands in for a `signalfd`. A real one reports only the signals of the process that polls it, so the
+/// supervisor could not poll it on the program's behalf.
 pub(super) struct SignalPipe {
     process: u32,
     mask: u64,
@@ -118,7 +119,8 @@ impl Supervisor {
             if options & libc::WNOWAIT == 0 || result < 0 {
                 self.guest.zombies.remove(index);
             }
-            // The kernel has reaped the child if the parent ignores `SIGCHLD`. The thread then repeats its call.
+            // The wait fails if the parent ignores `SIGCHLD`, because the kernel has already reaped the child. No result is set
+            // in that case, so the thread repeats its call.
             if result >= 0 {
                 let _ = memory::write(thread, usage, &[0; size_of::<libc::rusage>()]);
                 if number == libc::SYS_waitid {
