@@ -53,7 +53,7 @@ pub enum Evidence {
 pub struct Verified {
     /// The number of objects with a valid linearization.
     pub linearizations: usize,
-    /// The name of each object with a valid counterexample, and the number of operations in it.
+    /// The name of each object with a valid counterexample, and the number of operations in that counterexample.
     pub counterexamples: Vec<(String, usize)>,
     /// Whether the evidence assumes that each compare-and-set that failed with no stated reason observed a value
     /// other than the expected one, although the history was not parsed with that assumption.
@@ -137,7 +137,7 @@ impl Claim {
                 Ok(summary)
             }
             (VerdictKind::Linearizable, Some((name, _)), ..) => {
-                reject(format!("{} is not linearizable", describe(name)))
+                reject(format!("the certificate claims a pass, but {} is not linearizable", describe(name)))
             }
             (VerdictKind::Linearizable, None, Some((name, _)), _) => {
                 reject(format!("the certificate has no linearization for {}", describe(name)))

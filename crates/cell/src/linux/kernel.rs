@@ -5,9 +5,10 @@
 //! | `Command::pre_exec` | Few operations are allowed between `fork` and `exec` |
 //! | `seccomp` and the listener's `ioctl`s | `nix`, `rustix` and `seccompiler` lack user notification, and `libseccomp` needs a C library |
 //! | [`send_signal`] | `nix` and `rustix` cannot send real-time or timer signals, or signal a single thread |
-//! | [`socket_option`], [`drop_incoming_packets`] | `nix` and `rustix` cannot attach a socket filter |
+//! | [`socket_option`] | `nix` and `rustix` cannot read an option that is given by its number |
+//! | [`drop_incoming_packets`] | `nix` and `rustix` cannot attach a socket filter |
 //! | [`kill_group_on_hangup`] | `nix` and `rustix` lack `F_SETOWN` and `F_SETSIG` |
-//! | [`unshare_files`] | The thread can no longer use the files that the process has opened |
+//! | [`unshare_files`] | It invalidates the process's open file descriptors in the calling thread |
 //! | [`SharedPage`] | Memory that other processes modify |
 //! | [`vdso_code`] | Machine code that replaces the kernel's clock functions |
 #![allow(unsafe_code)]
@@ -142,7 +143,7 @@ pub(crate) enum Response {
 /// The result of waiting on a [`Listener`].
 pub(crate) enum ListenerEvent {
     Syscall(Syscall),
-    /// No call was received before the timeout.
+    /// No call was received, because the timeout expired or a signal interrupted the wait or the call.
     Timeout,
     /// All processes that use the filter have exited.
     Closed,
@@ -354,7 +355,7 @@ impl Drop for SharedPage {
     }
 }
 
-/// The address of the clock page in every program: just below the stack, where the kernel maps nothing.
+/// The address of the clock page in every program: in the unused gap between the `mmap` area and the stack.
 pub(crate) const CLOCK_PAGE: u64 = 0x7fff_f810_0000;
 
 /// The time by which each read advances a clock, in nanoseconds. It must exceed a microsecond, because .NET

@@ -34,7 +34,7 @@ impl Launcher {
         report: PipeWriter,
         is_on_host: bool,
     ) -> Result<Self, Errno> {
-        // Close any files that the command owns now, because the new thread will not share this descriptor table.
+        // Close the command's own files in this thread, because the new thread will not share this descriptor table.
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let [stdin, stdout, stderr] = &streams;
         let fds = [stdin.as_raw_fd(), stdout.as_raw_fd(), stderr.as_raw_fd(), report.as_raw_fd()];

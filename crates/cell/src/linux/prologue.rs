@@ -56,11 +56,11 @@ pub(crate) fn find_in_go(code: &[u8]) -> Vec<Prologue> {
 /// Returns the movable prologues among the functions at `offsets`, which must be ascending.
 pub(crate) fn find_at(code: &[u8], offsets: impl Iterator<Item = usize>) -> Vec<Prologue> {
     let offsets: Vec<usize> = offsets.filter(|offset| *offset < code.len()).chain([code.len()]).collect();
-    let far_targets = far_jump_targets(code);
+    let jump_targets = rel32_jump_targets(code);
     let parse = |bounds: &[usize]| {
         let (offset, function) = (bounds[0], code.get(bounds[0]..bounds[1])?);
         let length = movable_length(function)?;
-        let is_entered_midway = far_targets.get(offset + 1..offset + JUMP_LENGTH)?.contains(&true)
+        let is_entered_midway = jump_targets.get(offset + 1..offset + JUMP_LENGTH)?.contains(&true)
             || has_short_jump_into(code, offset);
         (!is_entered_midway).then_some(Prologue { offset, length, branch: None })
     };
@@ -79,8 +79,8 @@ fn movable_length(function: &[u8]) -> Option<usize> {
             [0x41, 0x50..=0x57, ..] => (2, true),                               // push
             [0x48, 0x83, 0xec, ..] | [0xf3, 0x0f, 0x1e, 0xfa, ..] => (4, true), // sub rsp, imm8; endbr64
             [0x48, 0x81, 0xec, ..] => (7, true),                                // sub rsp, imm32
-            [0x40..=0x4f, ref rest @ ..] => (1 + register_instruction_length(rest)?, false),
-            ref rest => (register_instruction_length(rest)?, false),
+            [0x40..=0x4f, ref rest @ ..] => (1 + simple_instruction_length(rest)?, false),
+            ref rest => (simple_instruction_length(rest)?, false),
         };
         length += size;
         has_frame_setup |= is_frame_setup;
@@ -89,23 +89,23 @@ fn movable_length(function: &[u8]) -> Option<usize> {
 }
 
 /// Returns the length of a `xor`, `test`, `mov` or `lea` without a prefix, unless it refers to `rip`.
-fn register_instruction_length(code: &[u8]) -> Option<usize> {
+fn simple_instruction_length(code: &[u8]) -> Option<usize> {
     let [0x31 | 0x85 | 0x89 | 0x8b | 0x8d, modrm, next, ..] = *code else { return None };
-    let has_index_byte = modrm & 7 == 4;
+    let has_sib_byte = modrm & 7 == 4;
     let displacement = match modrm >> 6 {
         3 => return Some(2),
         0 if modrm & 7 == 5 => return None,
-        0 if has_index_byte && next & 7 == 5 => 4,
+        0 if has_sib_byte && next & 7 == 5 => 4,
         0 => 0,
         1 => 1,
         _ => 4,
     };
-    Some(2 + usize::from(has_index_byte) + displacement)
+    Some(2 + usize::from(has_sib_byte) + displacement)
 }
 
-/// Marks every offset that a jump with a 32-bit distance may lead to. Instruction boundaries are unknown, so
-/// all bytes that look like such a jump count.
-fn far_jump_targets(code: &[u8]) -> Vec<bool> {
+/// Marks every offset that a jump with a 32-bit displacement may lead to. Instruction boundaries are unknown,
+/// so all bytes that look like such a jump count.
+fn rel32_jump_targets(code: &[u8]) -> Vec<bool> {
     let mut targets = vec![false; code.len()];
     for start in memchr::memchr2_iter(0xe9, 0x0f, code) {
         let (length, distance) = match code[start..] {
@@ -121,7 +121,8 @@ fn far_jump_targets(code: &[u8]) -> Vec<bool> {
     targets
 }
 
-/// Returns whether a jump with an 8-bit distance may lead into the bytes that a jump at `offset` would replace.
+/// Returns whether a jump with an 8-bit displacement may lead into the bytes that a jump at `offset` would
+/// replace.
 fn has_short_jump_into(code: &[u8], offset: usize) -> bool {
     (offset.saturating_sub(128)..(offset + 132).min(code.len() - 1)).any(|start| {
         matches!(code[start], 0x70..=0x7f | 0xe0..=0xe3 | 0xeb) && {

@@ -78,7 +78,7 @@ impl Supervisor {
                     };
                 }
             }
-            // A signalfd is readable only for the process whose signals it reports.
+            // The supervisor cannot poll a signalfd, which reports the signals of whichever process polls it.
             0 if link_target(&file) == "anon_inode:[signalfd]" => return Ok(CONTINUE),
             _ => {}
         }

@@ -175,8 +175,8 @@ impl Scheduler {
         is_due
     }
 
-    /// Chooses the number of function calls in the next time slice. Each order of magnitude is equally
-    /// likely, so that both short handlers and long computations are preempted.
+    /// Chooses the number of function calls in the next time slice. The distribution is roughly
+    /// log-uniform, so that both short handlers and long computations are preempted.
     pub(crate) fn next_time_slice(&mut self) -> u64 {
         let magnitude = 1 << (7 + self.random_below(12));
         let length = magnitude + self.random_below(magnitude);

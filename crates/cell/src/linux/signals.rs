@@ -64,7 +64,8 @@ impl Supervisor {
     }
 
     /// Sends a signal while no thread is running. Unless the signal is addressed to one thread, its receiver is
-    /// the oldest thread that does not block it. A blocked signal goes to the process's `signalfd`, if it has one.
+    /// the oldest thread that does not block it. On a host, a blocked signal goes to the process's `signalfd`, if
+    /// it has one for that signal.
     pub(crate) fn deliver_signal(&mut self, signal: Signal) {
         let Signal { process, thread, number, timer } = signal;
         let bit = 1 << (number - 1);

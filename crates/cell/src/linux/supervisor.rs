@@ -96,7 +96,8 @@ impl Supervisor {
         Self::launch(None, command, seed, now)
     }
 
-    /// Starts a program on a host, in the directory of its disk. At most one program may run on a host at a time.
+    /// Starts a program on a host, with the root of the host's disk as its working directory. At most one program may run
+    /// on a host at a time.
     ///
     /// # Errors
     /// The same as [`start`](Self::start).
@@ -539,8 +540,8 @@ impl Supervisor {
                 thread.state = State::InSyscall(call);
             }
         }
-        // The kernel marks a process as exited just before it wakes the waiters. `waitid` takes the same
-        // lock, so it returns only after both.
+        // The kernel marks a process as exited and then wakes its waiters, both under one lock. `waitid`
+        // takes that lock too, so it returns only after both steps.
         let root = Id::Pid(Pid::from_raw(self.child.id().cast_signed()));
         let _ = waitid(root, WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT);
         // The parent receives `SIGCHLD`.

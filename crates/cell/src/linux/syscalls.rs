@@ -110,7 +110,7 @@ impl Supervisor {
             libc::SYS_sched_yield => Yield,
             SYS_PREEMPT if self.scheduler.count_spin(Spin::TimeSlice) => Decision::Spin,
             SYS_PREEMPT => succeed(self.scheduler.next_time_slice().cast_signed()),
-            // Computation takes no virtual time, so both calls report no usage.
+            // Computation takes no virtual time, so `getrusage` and `times` report no usage.
             libc::SYS_getrusage => {
                 memory::write(thread, args[1], &[0; size_of::<libc::rusage>()])?;
                 succeed(0)
@@ -159,7 +159,7 @@ impl Supervisor {
         Ok(self.threads.process_of(thread)?.virtual_pid.into())
     }
 
-    /// Duplicates the file descriptor in argument `fd` of a thread's call.
+    /// Duplicates a file descriptor of the thread's process. `fd` is the raw system call argument.
     pub(crate) fn duplicate_fd(&mut self, thread: u32, fd: u64) -> Result<OwnedFd, Errno> {
         self.threads.process_of(thread)?.duplicate_fd(fd as i32)
     }

@@ -235,7 +235,7 @@ impl Supervisor {
     fn create_posix_timer(&mut self, process: u32, call: &Syscall) -> Result<(), Errno> {
         let Syscall { thread, args: [clock, event, id_address, ..], .. } = *call;
         let id = self.timers.next_id;
-        // A `sigevent` consists of the value, the signal, the method and a thread ID.
+        // A `sigevent` consists of the value, the signal, the notification method and a thread ID.
         let field = |offset: u64| memory::read_u32(thread, event + offset);
         let (value, number, method) = match event {
             0 => (id.into(), SIGALRM, libc::SIGEV_SIGNAL),

@@ -6,7 +6,7 @@ use crate::linux::proc::total_cpu_ticks;
 use crate::linux::threads::Process;
 use crate::{CPU_LIMIT_SECS, Clocks, STALL_LIMIT_SECS};
 
-/// The real time between samples of the CPU time. Most busy periods end before the first.
+/// The real time between samples of the CPU time. Most busy periods end before the first sample.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The length of a tick, the unit in which `/proc` reports CPU time.
@@ -23,7 +23,7 @@ pub(crate) struct Watchdog {
 }
 
 impl Watchdog {
-    /// Returns a watchdog with a generous limit, because a program may compile itself when it starts.
+    /// Returns a watchdog with a generous limit, because a runtime may compile the program at startup.
     pub(crate) fn new(now: Clocks) -> Self {
         let next_sample = Instant::now() + SAMPLE_INTERVAL;
         Self { next_sample, start: now.monotonic, initial_ticks: None, limit_secs: STALL_LIMIT_SECS }

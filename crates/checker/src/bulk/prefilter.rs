@@ -51,7 +51,7 @@ pub struct Prefilter {
 #[derive(Clone, Debug)]
 pub struct Progress {
     lag: usize,
-    /// The value of `latest_call` after each of the most recent lines.
+    /// The value of `latest_call` after each of the most recent operations, except those without an effect.
     pub calls: VecDeque<i64>,
     /// The latest call time among the successful operations.
     pub latest_call: i64,
@@ -234,7 +234,8 @@ impl Prefilter {
         self.check(self.progress.watermark)
     }
 
-    /// Returns whether the stream is linearizable if it ends here. If not, it needs a full check.
+    /// Returns whether the summary rules out a violation if the stream ends here. If not, the stream needs a
+    /// full check.
     pub fn passes_at_end(&mut self) -> bool {
         let text = &self.current.text;
         text.complete_len() == text.text.len() && self.check(END)

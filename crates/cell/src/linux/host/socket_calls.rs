@@ -145,7 +145,7 @@ impl Supervisor {
         };
         let token = take_token(&file);
         let Some(accepted) = backlog.pop_front() else {
-            // The stream ends if the program has shut the listener down.
+            // EOF on the channel means that the program has shut the listener down.
             return if token == Ok(0) {
                 Err(Errno::EINVAL)
             } else {
