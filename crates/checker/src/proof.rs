@@ -24,13 +24,13 @@
 //!
 //! | Rule | Argument | Models |
 //! |---|---|---|
-//! | `unobserved` | No included operation can observe an omitted one | Registers, keys, locks, sets, leadership, transactions |
+//! | `unobserved` | No included operation can observe an omitted one | Registers, keys, locks, sets, leader registers, transactions |
 //! | `elements` | Operations on other elements are irrelevant | Queues, stacks, lists and other collections |
 //! | `counting` | A quantity changed by more than the operations in an interval allow | Locks, counters, lists |
 //! | `tokens` | Two fencing tokens are out of order | Fencing locks |
 //! | `double_grant` | A lock was granted before its holder released it | Locks with owners |
 //! | `stale_value` | A value was read after it was replaced, and nothing could have restored it | Registers, keys |
-//! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leadership |
+//! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leader registers |
 //! | `transactions` | The included transactions' reads of each other's writes allow no serial order | Transactions |
 //!
 //! The `unobserved` and `elements` rules only justify the omissions. After them, `search` confirms that the
@@ -105,8 +105,9 @@ pub enum Flaw {
     #[error("operation {} is omitted from the counterexample but could affect an operation in it", .0.0)]
     Needed(OperationId),
     /// The counterexample uses [`Start::Any`], but the operations in its interval could explain its results.
+    /// Also returned if no rule applies to its model, its operations and its [`Start`].
     #[error(
-        "the counterexample claims to hold from any state, but the omitted operations in its interval could \
+        "no verification rule applies to the counterexample, or the omitted operations in its interval could \
          account for its results"
     )]
     NoWindow,
@@ -146,6 +147,8 @@ pub fn verify(history: &History, options: &CheckOptions, result: &SubhistoryVerd
 
 /// Verifies that a linearization contains every successful operation of the object, respects real-time order
 /// and satisfies the specification. Takes O(n log n) time in the size of the history, including its strings.
+/// In addition, an update of a set, multiset or priority queue, or an append in a transaction, can take time
+/// linear in the size of the value that it changes.
 ///
 /// # Errors
 /// Returns the first flaw found.
@@ -220,8 +223,8 @@ impl<'h> Verifier<'h> {
         verify_for_each_initial(&self.records(key), &options.for_key(key), counterexamples)
     }
 
-    /// Verifies a linearization, like [`verify_linearization`]. Takes O(n log n) time in the size of the
-    /// object's operations, including their strings.
+    /// Verifies a linearization, like [`verify_linearization`]. The cost depends only on the object's
+    /// operations, not on the rest of the history.
     ///
     /// # Errors
     /// Returns the first flaw found.
@@ -481,8 +484,8 @@ fn verify_omissions(
         | Model::LeaderRegister
         | Model::MultiRegister
         | Model::Transactions => unobserved::verify_omissions(object, options, operations).map(|_| None),
-        // These models have no rule of their own, so an update may be omitted only if it was called after
-        // every required operation had returned.
+        // These models have no omission rule of their own, so an update may be omitted only if it was called
+        // after every required operation had returned.
         _ => unobserved::verify_only_late_omitted(object, operations).map(|()| None),
     }
 }

@@ -1,10 +1,10 @@
-//! Finds the smallest counterexample for a lock: more acquires than the releases allow, or the reverse.
+//! Finds a counterexample for a lock by counting: more acquires than the releases allow, or the reverse.
 //!
 //! ```text
 //! acquire ├──┤     ├──┤ acquire      two acquires, and no release that can lie between them
 //! ```
 //!
-//! Every violation of a lock without tokens has a counterexample of one of two shapes:
+//! The result is the smallest counterexample of either of two shapes:
 //! - a time *window* that contains *k* successful acquires and in which at most *k* - 2 releases can take
 //!   effect, or the same with acquires and releases exchanged;
 //! - *k* releases since the start of the history, with at most *k* - 1 acquires called by then.
@@ -12,20 +12,18 @@
 //! `proof/counting.rs` explains why all other operations may be omitted. All windows are examined together in
 //! O(n log n) time.
 //!
-//! # Proof
+//! # Limitations
 //!
-//! **A counterexample exists.** Let A(t) and A'(t) be the numbers of acquires that have returned and been
-//! called by time t, and define R(t) and R'(t) likewise for releases. If neither shape exists, then A(t) ≤
-//! R'(t) + 1 and R(t) ≤ A'(t) for all t. Let N(t) = max(2 A(t) - 1, 2 R(t)) be the number of operations
-//! linearized by t, alternating between acquires and releases. N never decreases, and keeps the count of each
-//! kind between the number returned and the number called. Linearizing the operations of each kind in return
-//! order therefore puts each between its call and its return.
+//! Some violations have neither shape, so finding nothing does not prove that a history is linearizable.
+//! Take these sequential operations, with one more acquire and one more release that overlap them all:
 //!
-//! **No smaller one exists.** Let S be any subset of the operations, and let each other operation take effect
-//! within its interval or not at all. Such a history has no linearization only if, in some window, the
-//! operations of one kind in S are too many to alternate with all the operations of the opposite kind that
-//! can take effect there. That window is also a violation in the entire history. So S has at least as many
-//! operations as the smallest such excess group.
+//! ```text
+//! acquire, release, release, acquire, acquire, release, release
+//! ```
+//!
+//! Each pair of adjacent releases needs the one overlapping acquire between them. If another acquire follows
+//! before the overlapping release returns, the counts are within bounds in every window. `decide` builds the
+//! counterexample for such a history from the point at which its greedy pass got stuck.
 
 use anachron_vocabulary::Operation;
 
@@ -50,7 +48,7 @@ impl Window {
     }
 }
 
-/// Returns the smallest counterexample for a lock, if there is one. Fencing tokens are ignored.
+/// Returns a lock's smallest counterexample of either shape, if there is one. Fencing tokens are ignored.
 pub(crate) fn find_counterexample(subhistory: &Subhistory<'_>) -> Option<Counterexample> {
     let operations = subhistory.ids.iter().map(|&id| {
         let record = subhistory.history.record(id);

@@ -249,7 +249,8 @@ pub(crate) fn find_for_one_element(
     best.counterexample
 }
 
-/// Looks for a counterexample that involves two elements, one of which is accessed near the end of `known`.
+/// Looks for a counterexample that involves two elements, one of which an operation of `known` accesses. The
+/// operations that returned last are tried first.
 pub(super) fn find_for_two_elements(
     subhistory: &Subhistory<'_>,
     known: &Counterexample,

@@ -52,7 +52,8 @@ fn needs_full_prefix(model: Model) -> bool {
     matches!(model, Model::ReentrantLock | Model::Semaphore | Model::Transactions)
 }
 
-/// Returns whether the model is a collection whose operations access individual elements.
+/// Returns whether the model is a collection that can be projected onto its elements. Deques are not
+/// supported.
 pub(super) fn is_collection(model: Model) -> bool {
     matches!(
         model,
@@ -60,7 +61,7 @@ pub(super) fn is_collection(model: Model) -> bool {
     )
 }
 
-/// Returns whether the operation inserts an element.
+/// Returns whether the operation inserts an element into a collection other than a deque.
 pub(crate) fn is_insert(operation: &Operation) -> bool {
     matches!(
         operation,
@@ -142,7 +143,8 @@ fn reduce_projected(
     Proposer::new(subhistory, budget).reduce(candidate)
 }
 
-/// Looks for a counterexample that may be smaller than `known` and is verified against the original object.
+/// Looks for a smaller counterexample than `known`. The result is valid for the original object, but is not
+/// guaranteed to be smaller.
 pub(crate) fn find_smaller(
     subhistory: &Subhistory<'_>,
     known: &Counterexample,
@@ -211,7 +213,8 @@ fn strongest_form(id: OperationId, record: &Record) -> CounterexampleOperation {
     CounterexampleOperation { id, kept: form }
 }
 
-/// Returns the element that an operation inserts, removes or looks up.
+/// Returns the element that an operation inserts, removes or tests for membership. Returns `None` for peeks
+/// and deque operations.
 pub(crate) fn element_of(record: &Record) -> Option<&Value> {
     match (&record.operation, &record.outcome) {
         (

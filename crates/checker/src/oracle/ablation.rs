@@ -88,7 +88,7 @@ fn every_reduction_saves_configurations() {
         ("compare-and-set, 30 values, 20 % unknown", shape(Model::CasRegister, 100, 5, 30, 200)),
         ("key with appends", shape(Model::KeyValue, 60, 5, 0, 100)),
         ("counter", shape(Model::Counter, 100, 5, 5, 10)),
-        ("leadership", shape(Model::LeaderRegister, 200, 10, 3, 10)),
+        ("leader register", shape(Model::LeaderRegister, 200, 10, 3, 10)),
     ] {
         let sums = measure(&shape);
         print!("{name:42}");

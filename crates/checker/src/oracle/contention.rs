@@ -1,8 +1,8 @@
 //! Tests highly contended registers, whose histories have very few linearizations.
 //!
 //! A random history usually has several linearizations, so an unsound reduction that prunes one of them goes
-//! unnoticed. Here, few values, successful compare-and-sets and few operations of unknown outcome leave
-//! almost no choice.
+//! unnoticed. Here, the histories are short and their operations compete for a few values, which leaves few
+//! legal orders.
 
 use anachron_history::{History, Record, Timestamp};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};

@@ -17,7 +17,7 @@ use crate::CheckOptions;
 pub(crate) struct ObjectRecords<'h> {
     history: &'h History,
     pub(super) key: Key,
-    /// The object's operations. Failed operations may be omitted.
+    /// The object's operations, including failed ones.
     ids: Vec<OperationId>,
     mutations: OnceCell<Mutations<'h>>,
 }

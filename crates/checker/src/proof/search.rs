@@ -12,8 +12,9 @@
 //! front of any linearization of the remaining operations, and all other operations stay legal.
 //!
 //! **Append-only values.** A string only grows until the next write. Without writes, it must be a prefix of
-//! every remaining read. With writes, an append of unknown outcome can be skipped unless its result is a
-//! prefix of some read: only appends follow until the next write, and they remain legal without it.
+//! every remaining read. With writes but no compare-and-set, an append of unknown outcome can be skipped
+//! unless its result is a prefix of some read: only appends follow until the next write, and they remain
+//! legal without it.
 
 use std::collections::BTreeSet;
 

@@ -7,11 +7,11 @@
 //!
 //! # Proof
 //!
-//! Every grant has a greater token than all earlier grants, and a release with a token releases the latest
-//! grant. So in a linearization, the operations with known tokens appear in ascending token order, each grant
-//! before its release, and no two have the same rank. This remains true when all other operations are
-//! removed. Two operations are therefore a counterexample if they have the same rank, or if the higher-ranked
-//! one returned before the other was called.
+//! Rank the operations with known tokens by token, and each grant below its release. Every grant has a
+//! greater token than all earlier grants, and a release with a token releases the latest grant. So in a
+//! linearization, these operations appear in strictly ascending order of rank. This remains true when all
+//! other operations are removed. Two operations are therefore a counterexample if they have the same rank, or
+//! if the higher-ranked one returned before the other was called.
 
 use anachron_history::Record;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};

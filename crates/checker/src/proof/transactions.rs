@@ -42,7 +42,8 @@ static NULL: Value = Value::Null;
 /// An index of a counterexample's transactions, for verifying it or any subset of it.
 #[derive(Debug)]
 pub(crate) struct TransactionVerifier<'h> {
-    /// `None` if each register that is not in `inferred` may start with any value that no transaction wrote.
+    /// The initial value of every register. `None` if each register that is not in `inferred` may start with
+    /// any value that no transaction wrote.
     initial: Option<&'h Value>,
     /// Initial values that transactions also write; see [`infer_initial_values`].
     inferred: BTreeMap<&'h str, &'h Value>,
