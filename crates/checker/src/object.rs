@@ -7,7 +7,8 @@
 //! - *String appends*: appending to `null` yields the suffix, and appending to a string concatenates the two.
 //!   Appending to any other value is illegal. (Keys start as `""` in Porcupine's key-value store, and as
 //!   `null` here.)
-//! - *A dequeue, pop, extract-min or peek on an empty collection* returns `null`, which is not a valid element.
+//! - *A dequeue, pop, extract-min or peek on an empty collection* returns `null`, which is not a valid
+//!   element.
 //! - *A mutex* does not track its holder. A fencing lock identifies the holder by its token, if the release
 //!   specifies one.
 //! - *A grant with an unknown token* is given the smallest possible token. A larger one allows fewer
