@@ -69,7 +69,7 @@ pub use anachron_vocabulary::{
 pub use campaign::{Campaign, CampaignError, campaign};
 pub use findings::{Failure, FailureKind, Findings};
 
-/// Creates a table entry that runs `R` with its default configuration, as in `anachron_cli::main_with(&[entry::<Kv>("kv")])`.
+/// Creates a [`StrategyEntry`] that runs `R` with its default configuration, as in `anachron_cli::main_with(&[entry::<Kv>("kv")])`.
 ///
 /// The entry rejects scenarios that set initial values, because it cannot pass them to the replica. To read those or other
 /// options, use [`StrategyEntry::new`].

@@ -29,14 +29,15 @@
 //! - **One line per operation** may be up to [`Stream::lag`] lines out of call order. An operation of unknown outcome may
 //!   be logged at any time, so most violations are [provisional](Event::Provisional) until the input ends.
 //!
-//! The first 8 MiB are buffered, or 64 MiB for queues, stacks and priority queues. A stream that ends within the buffer is checked
-//! like a file, so it may be in any order and gets a full [`Report`](crate::check::Report). Beyond that, memory stays flat, a line
-//! that is out of order is an [`Error`], and a pass has no certificate.
+//! The first 8 MiB are buffered, or 64 MiB for queues, stacks and priority queues. Violations are reported in the meantime, and a
+//! final one ends the check. Otherwise, a stream that ends within the buffer is checked like a file, so it may be in any order and
+//! gets a full [`Report`](crate::check::Report). Beyond the buffer, memory stays flat, a line that is out of order is an
+//! [`Error`], and a pass has no certificate.
 //!
 //! Other formats, transactions, and settings that need the entire history, such as [`Checker::certify`], are buffered to the end.
 //!
-//! A stream is checked whenever its writer pauses, and about once per second otherwise. [`Checker::budget`] limits the total
-//! time spent checking, not the time spent waiting.
+//! A stream is checked whenever its writer pauses, and otherwise at least about once per second. [`Checker::budget`] limits the
+//! total time spent checking, not the time spent waiting.
 
 mod buffer;
 mod engine;
@@ -178,7 +179,7 @@ pub(crate) fn json_lines_options(checker: &Checker) -> ReadOptions {
 fn infer_options(checker: &Checker, prefix: &[u8]) -> Result<CheckOptions, String> {
     let end = prefix.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
     let parsed = parse_with(&prefix[..end], &json_lines_options(checker)).ok().filter(|_| end > 0);
-    let mut parsed = parsed.ok_or("the input is not a valid history for this model")?;
+    let mut parsed = parsed.ok_or("the start of the input is not a valid JSON Lines history")?;
     let recorded = parsed.history.records.clone();
     let options = checker.prepare(&mut parsed).map_err(|error| error.to_string())?;
     // Normalizing, or trying several initial values, needs the entire history.

@@ -13,9 +13,10 @@
 //! ```
 //!
 //! An [`Evaluator`] holds the settings that all studies share, including the table of built-in and custom
-//! strategies. Each study returns a result that has a [`Status`] and implements [`Render`], and reports
-//! progress and partial results as [`Event`]s. Results do not depend on the number of threads. After an
-//! interrupt, a study returns the work that it completed.
+//! strategies. Each study returns a result that implements [`Render`], and reports progress and partial results
+//! as [`Event`]s. Unless a time or memory limit is reached, results do not depend on the number of threads.
+//! Except for [`Evaluator::test_mutant`], a study's result has a [`Status`], and after an interrupt it contains
+//! the work that was completed.
 
 mod campaign;
 mod catalogue;
@@ -102,7 +103,8 @@ pub trait Render {
 pub enum Status {
     /// Every check passed.
     Pass,
-    /// The histories are as expected, but a run has an invariant, liveness or convergence failure.
+    /// The histories are as expected, but a run has an invariant, liveness or convergence failure. A campaign
+    /// reports such a failure as a [`Violation`](Self::Violation) instead.
     Failure,
     /// No operation succeeded, so nothing was checked.
     Empty,

@@ -2,8 +2,8 @@
 //!
 //! | In the text | On the site |
 //! |-|-|
-//! | A scenario's ID | Its title, as a link |
-//! | A variant's name, in a paragraph about variants | Its title, as on its tab |
+//! | A scenario's ID | A link, which shows its title on course and scenario pages |
+//! | A variant's name, in a paragraph about variants | On course and scenario pages, its title, as on its tab |
 //! | A setting such as `gc_grace_seconds`, in a scenario's plain text | Inline code |
 
 use pulldown_cmark::{Event, Tag, TagEnd};
@@ -28,7 +28,7 @@ pub(super) fn resolve<'a>(events: &[Event<'a>], path: &str, site: &Site) -> Vec<
         Event::InlineHtml(format!("<a href=\"{root}stories/{id}.html\">{text}</a>").into())
     };
     let mut resolved = Vec::new();
-    // The scenario that the page last ran or mentioned.
+    // The scenario that the page last ran or mentioned. A code block that runs no scenario clears it.
     let mut subject = None;
     // The number of enclosing elements (code blocks, links and images) whose content must not be rewritten.
     let mut verbatim_depth = 0;
@@ -71,7 +71,8 @@ fn scenario_run_by<'s>(code: &Event<'_>, site: &'s Site) -> Option<&'s Source> {
 }
 
 /// Returns the title of the variant that the code span at `index` names, if the word "variant" occurs earlier in its
-/// paragraph or directly after it. The variant is looked up in `subject`, unless "variant of" and a scenario ID follow.
+/// paragraph or directly after the span. The variant is looked up in `subject`, unless "variant of" and a scenario ID
+/// follow.
 fn variant_title<'s>(
     events: &[Event<'_>],
     index: usize,

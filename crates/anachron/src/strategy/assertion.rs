@@ -27,18 +27,19 @@ const MAX_SHRINK_TIME: Duration = Duration::from_secs(30);
 impl Campaign {
     /// Runs the seeds in order, using all cores, and fails the test at the first run that does not pass.
     ///
-    /// The failure is shrunk for up to 30 seconds. Its HTML report and scenario are saved in `$ANACHRON_REPORT_DIR`, or by default
-    /// in `target/anachron`. If the environment variable `ANACHRON_SEED` is set, only that seed is run, and a replica's panic is
-    /// also passed to the panic hook, so that `RUST_BACKTRACE=1` shows its backtrace. Unless the campaign has a
-    /// [`generator`](Self::generator), that seed is run with both the swarm and the classic generator, so that a replay
-    /// command from either works.
+    /// Unless the run is undecided or nondeterministic, it is shrunk for up to 30 seconds, and its HTML report and scenario are
+    /// saved in `$ANACHRON_REPORT_DIR`, or by default in `target/anachron`.
+    ///
+    /// If the environment variable `ANACHRON_SEED` is set, only that seed is run, and a replica's panic is also passed to the
+    /// panic hook, so that `RUST_BACKTRACE=1` shows its backtrace. Unless the campaign has a [`generator`](Self::generator), that
+    /// seed is run with both the swarm and the classic generator, so that a replay command from either works.
     ///
     /// If every run passes, the [coverage](Findings::coverage) is printed to standard error, where `cargo test -- --show-output`
     /// shows it.
     ///
     /// # Panics
-    /// Panics with the counterexample and a replay command if a run fails or is undecided. Also panics if the campaign tests nothing,
-    /// because the range of seeds is empty, the settings are invalid or no operation ever succeeds.
+    /// Panics with a replay command and any counterexample if a run fails or is undecided. Also panics if the campaign tests nothing,
+    /// because the range of seeds is empty, the settings or `ANACHRON_SEED` are invalid, or no operation ever succeeds.
     #[track_caller]
     pub fn assert(&self) {
         match self.try_assert() {

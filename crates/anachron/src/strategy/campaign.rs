@@ -232,8 +232,8 @@ impl Campaign {
             let experiment = &case.experiment;
             let (result, coverage) =
                 experiment.run_with_coverage(&experiment.environment(seed), limits, never_interrupted);
-            // A generated scenario that was saved and passed to `Campaign::scenario` also counts as generated, so that it
-            // fails in the same way.
+            // A generated scenario that was saved without shrinking and passed to `Campaign::scenario` also counts as
+            // generated, so that it fails in the same way.
             let is_generated = self.scenario.as_ref().is_none_or(|given| {
                 given.id.starts_with("campaign-") && given.fault_plan.is_some()
                     || given.id.starts_with("swarm-") && !given.id.ends_with("-smallest")

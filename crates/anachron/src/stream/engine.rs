@@ -20,7 +20,7 @@ use super::lines::syntax_error;
 use super::provisional::Provisional;
 use crate::check::{Checker, Limits, Setting, Syntax};
 
-/// The time that a speculative check may use regardless of the elapsed time.
+/// The time that a speculative check may use from the start, capped at a tenth of the time limit.
 const SPECULATIVE_BASE_TIME: Duration = Duration::from_millis(500);
 /// In addition to its base time, a speculative check may use the elapsed time divided by this.
 const SPECULATIVE_TIME_DIVISOR: u32 = 4;
@@ -238,7 +238,7 @@ impl Engine {
                         Some((end.unwrap_or(call), reply))
                     }
                 };
-                (Record::Completed(key, StreamOperation { answer: response, ..request }), call)
+                (Record::Combined(key, StreamOperation { answer: response, ..request }), call)
             }
             ParsedLine::Called { mark, client, key, operation, call } => {
                 let request = StreamOperation { mark, client: client.into(), operation, call, answer: None };

@@ -91,11 +91,11 @@ impl Engine {
         let violation = &found.violation;
         let reason = match &violation.why {
             ViolationKind::Alone if removes_unknown_element(violation) => {
-                "It removed an element that was already removed or never inserted.".to_owned()
+                "The operation removed an element that was already removed or never inserted.".to_owned()
             }
             ViolationKind::Alone => "These operations have no linearization.".to_owned(),
             ViolationKind::Forgotten { since } => format!(
-                "It read a stale or garbage value: no operation wrote it since time {since}, and every earlier value had been overwritten by then."
+                "The operation read a stale or garbage value: no operation wrote it since time {since}, and every earlier value had been overwritten by then."
             ),
             ViolationKind::NoOrder { from, since } => {
                 let states: Vec<String> = from.iter().take(5).map(ToString::to_string).collect();

@@ -1,6 +1,6 @@
 //! Remembers recent failed operations, so that the explanation of a violation can name them.
 //!
-//! The checker ignores a failed write. A read of its value is a violation either way, but the failed write is the cause.
+//! The checker ignores failed writes. It detects a read of such a write's value, but cannot say where the value came from.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -78,7 +78,7 @@ impl Input {
             }
             // Treating this as the end of the input could pass a truncated history.
             Err(RecvTimeoutError::Disconnected) => {
-                InputEvent::Failed(io::Error::other("the reader panicked"))
+                InputEvent::Failed(io::Error::other("the thread that reads the input panicked"))
             }
             Err(RecvTimeoutError::Timeout) => {
                 self.timeouts += 1;

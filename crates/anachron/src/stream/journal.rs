@@ -19,8 +19,8 @@ const MAX_BYTES: usize = 256 << 20;
 /// One input to the online checker, in a form that can be replayed.
 #[derive(Clone)]
 pub(super) enum Record {
-    /// An operation that was logged in a single line.
-    Completed(Key, StreamOperation),
+    /// An operation that was logged in a single line. Its outcome may be unknown.
+    Combined(Key, StreamOperation),
     Called(Key, StreamOperation),
     /// The return of the operation whose call was logged on `call_line`.
     Returned {
@@ -34,7 +34,7 @@ pub(super) enum Record {
 impl Record {
     pub(super) fn apply(self, online: &mut OnlineChecker) -> Result<(), InputError> {
         match self {
-            Self::Completed(key, operation) => online.record_operation(key, operation),
+            Self::Combined(key, operation) => online.record_operation(key, operation),
             Self::Called(key, operation) => online.record_call(key, operation),
             Self::Returned { key, call_line, end, outcome } => {
                 online.record_end(key, call_line, end, outcome)
@@ -45,7 +45,7 @@ impl Record {
     /// Returns the operation if it is late: its outcome is unknown, it may have had an effect, and it was called before `watermark`.
     pub(super) fn as_late(&self, watermark: i64) -> Option<(Key, &StreamOperation)> {
         match self {
-            Self::Completed(key, operation) if operation.answer.is_none() && operation.call < watermark => {
+            Self::Combined(key, operation) if operation.answer.is_none() && operation.call < watermark => {
                 (!operation.operation.is_read()).then_some((*key, operation))
             }
             _ => None,

@@ -33,7 +33,7 @@ pub enum Event {
         /// A sentence that names the object, the line and the reason.
         message: String,
     },
-    /// A line prevents an incremental check, so the entire input will be buffered and checked like a file.
+    /// A line prevents an incremental check, so the input will be checked like a file, provided that it fits in the buffer.
     Buffering(LineError),
     /// A note on how the input was interpreted.
     Note(String),
@@ -47,7 +47,7 @@ pub struct Progress {
     pub lines: u64,
     /// The number of operations in those lines.
     pub operations: u64,
-    /// The history's timestamp before which every operation is known, if there is one.
+    /// The timestamp before which every operation has been read, if there is one. Timed-out operations may still arrive late.
     pub checked_until: Option<i64>,
 }
 
@@ -59,7 +59,7 @@ pub struct Violation {
     pub key: String,
     /// The line of the operation at whose return no linearization remained.
     pub line: u64,
-    /// The lines of all operations that are involved.
+    /// The lines of the operations that are involved, other than failed ones.
     pub lines: Vec<u64>,
     /// The number of lines that had been read when the violation was found.
     pub found_after: u64,

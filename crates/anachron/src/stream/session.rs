@@ -30,8 +30,8 @@ use crate::check::{self, Checker, Model};
 
 /// The default buffer size. An input that ends before it outgrows the buffer is checked like a file.
 const BUFFER_BYTES: usize = 8 << 20;
-/// The buffer size for queues and stacks, where a duplicate delivery can only be explained while the first
-/// delivery is still buffered. Also used for other models while a violation is provisional.
+/// The buffer size for queues, stacks and priority queues, where a duplicate delivery can only be explained while the
+/// first delivery is still buffered. Also used for other models while a violation is provisional.
 const LARGE_BUFFER_BYTES: usize = 64 << 20;
 /// Free memory is queried whenever the buffer has grown by this many bytes.
 const MEMORY_CHECK_BYTES: usize = 8 << 20;

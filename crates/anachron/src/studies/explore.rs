@@ -35,7 +35,8 @@ impl Evaluator<'_> {
     /// The evaluator's time and memory limits apply to the entire search.
     ///
     /// # Errors
-    /// Fails if the variant is invalid, or has a random or transactional workload.
+    /// Fails if the variant is invalid or has a random or transactional workload, or if its strategy does not support model
+    /// checking.
     pub fn explore<'s>(
         &self,
         source: &'s Source,

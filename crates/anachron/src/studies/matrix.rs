@@ -174,7 +174,7 @@ impl Render for Matrix {
                     "the guarantee does not hold"
                 };
                 let message = format!(
-                    "{} guarantees \"{}\", but {result} ({})",
+                    "{} claims \"{}\", but {result} ({})",
                     row.mode.name,
                     guarantee.title(),
                     cell.said

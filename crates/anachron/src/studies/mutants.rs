@@ -110,7 +110,7 @@ impl Render for MutantResult {
                     (Some(exemption), None) => {
                         format!("{}: not found, and exempt. {}\n", self.id, exemption.reason())
                     }
-                    (_, Some(_)) => format!("{}: not found in the first seeds. {undetected}\n", self.id),
+                    (_, Some(_)) => format!("{}: not found with the initial seeds. {undetected}\n", self.id),
                     (None, None) => format!("{}: not found. {undetected}\n", self.id),
                 };
             }
@@ -119,7 +119,7 @@ impl Render for MutantResult {
             seeds_to_detect(detection.times, detection.seeds).expect("a seed exposed the bug");
         let smallest = match &self.smallest {
             Some(scenario) => format!("smallest case: {}", Size::of(scenario)),
-            None => "it could not be reduced to a scenario".to_owned(),
+            None => "no failing run could be shrunk".to_owned(),
         };
         format!(
             "{}: found in mode {} (seeds needed: median {median}, p90 {p90}); {smallest}\n",
@@ -173,7 +173,7 @@ designed and tuned with these bugs in view, so unknown bugs may take longer to f
 | convergence | Seeds needed until the replicas fail to converge as guaranteed after healing |
 | liveness | Seeds needed until operations fail to complete after healing |
 | any | Seeds needed until any of these four checks fails |
-| smallest case | The size of the first failing run after shrinking |
+| smallest case | The size of the smallest scenario found by shrinking failing runs |
 | required faults | The faults and operator actions in the smallest case |
 
 Seed counts are given as median / 90th percentile, estimated from the fraction of seeds that expose the bug. If `scenarios/weakenings` has

@@ -164,7 +164,7 @@ impl FailureGroup {
             symptoms.push("the replicas did not converge as guaranteed after healing".to_owned());
         }
         if !first.stuck.is_empty() {
-            symptoms.push(format!("incomplete after healing: {}", first.stuck.join(", ")));
+            symptoms.push(format!("operations did not complete after healing: {}", first.stuck.join(", ")));
         }
         symptoms.join("; ")
     }

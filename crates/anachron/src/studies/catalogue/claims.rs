@@ -69,8 +69,9 @@ impl Finding {
 impl Evaluator<'_> {
     /// Tests the claimed fixes and causes of the variants in `results`, and adds the findings to `results`.
     ///
-    /// A fix must pass seed sweeps and bounded model checking. Removing a cause must remove the first variant's anomaly; causes
-    /// are tested only if that variant was selected. `max_seeds` limits the number of seeds in each sweep.
+    /// A fix must pass seed sweeps and, if the variant supports it, bounded model checking. Removing a cause must remove the
+    /// first variant's anomaly; causes are tested only if that variant was selected. `max_seeds` limits the number of seeds in
+    /// each sweep.
     ///
     /// # Errors
     /// Fails if a variant is invalid.

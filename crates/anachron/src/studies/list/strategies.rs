@@ -114,7 +114,7 @@ fn describe_strategy(entry: &'static StrategyEntry, style: Style) -> String {
     let legend = if is_custom(entry) {
         format!(
             "These guarantees are claims, which a campaign tests. Costs count messages between nodes per operation, without faults, \
-             and are shown if the strategy runs with {small} and {large} nodes."
+             with {small} and {large} nodes. They are omitted unless the strategy runs with both sizes."
         )
     } else {
         format!(

@@ -36,8 +36,8 @@ impl Matrix {
                 "Each test uses five nodes with one client session per node; lock services add three workers. Consistency and convergence are \
                  checked for {} seeds, with the faults that every strategy's fault model allows. A cross shows the first seed with a \
                  violation. The minority columns partition each pair of nodes from the rest, and count how many of the 20 isolated nodes \
-                 (10 for lock services) still serve requests. After any f nodes crash permanently, all remaining nodes still serve requests. \
-                 Each cell links to the command that reproduces it.",
+                 (10 for lock services) still serve requests. The value f is the largest number of nodes that can crash permanently while all \
+                 others still serve requests. Each cell links to the command that reproduces it.",
                 self.seeds
             ),
             columns: columns.to_vec(),
