@@ -150,7 +150,7 @@ The columns of the first table give the remaining assumptions:
   every pair of nodes in that majority. With `check_quorum` disabled, Raft and similar protocols require all links.
   **Between the master and a member** is the link between the node that manages membership (the master or controller) and one
   up-to-date replica. An empty cell means that the required links have not been determined.
-- *clocks*: **any clocks** means that the protocol uses clocks only for timeouts.
+- *clocks*: **any clocks** means that the guarantee does not depend on clocks, apart from the timing assumptions described above.
 - *after a timeout*: **retry** means that a client may resend a request to any node, and the request executes at most once.
   **Do not retry** means that requests are not deduplicated: a resent request may execute twice, so the outcome of a timed-out request is unknown.
 - *after healing*: the state of the replicas once all faults are healed and the cluster is quiescent. ABD stops propagating a write

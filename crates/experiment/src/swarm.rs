@@ -15,8 +15,8 @@
 //! targets. The patterns are then scheduled in one of three ways:
 //!
 //! - **Independently**, except that a fault may be aligned with the start or end of another.
-//! - **In episodes**, whose faults target the same node and end together. Many bugs appear only when a node
-//!   rejoins with stale state while old messages are still in flight.
+//! - **In episodes**, whose longer faults target the same node and end together. Many bugs appear only when a
+//!   node rejoins with stale state while old messages are still in flight.
 //! - **In rounds**, each of which may have its own partition and its own leader, as in Twins (Bano et al. 2021).
 //!   This packs many interrupted leadership terms into a short run.
 //!
@@ -82,7 +82,8 @@ pub struct Swarm {
     pub has_leader: bool,
     /// The types of message that [`Kind::SlowMessages`] chooses from. The default is none.
     pub message_types: Vec<String>,
-    /// Whether the patterns are always scheduled in rounds.
+    /// Whether to schedule the patterns in rounds for every seed. Rounds require [`Kind::Partition`]; without
+    /// it, episodes are used.
     pub(crate) uses_rounds: bool,
     nodes: u16,
 }

@@ -263,7 +263,7 @@ pub struct BugDoc {
     pub source: &'static str,
 }
 
-/// The built-in strategies, in the order in which the course introduces them.
+/// The built-in strategies, in the order in which they are listed to users.
 pub static STRATEGIES: [StrategyEntry; 15] = [
     single_leader::ENTRY,
     in_sync::ENTRY,

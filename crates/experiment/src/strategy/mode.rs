@@ -140,7 +140,7 @@ pub enum RequiredLinks {
 /// A mode's assumptions about clocks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Clocks {
-    /// No assumptions. Clocks are used only for timeouts.
+    /// No assumptions, apart from any that the guarantee itself makes, as [`Level::OnTime`] does.
     Anything,
     /// Clocks drift by at most this many parts per million and never stop. Wall clocks may jump.
     DriftWithin(u32),
@@ -398,7 +398,8 @@ impl Object {
         }
     }
 
-    /// Returns the name of the updating operation, and that of the operation that reads or reverses it.
+    /// Returns the names of the operations that count as a write and as a read, in that order. For a lock, they
+    /// are `acquire` and `release`.
     pub fn operations(self) -> [&'static str; 2] {
         match self {
             Self::Register => ["write", "read"],

@@ -42,7 +42,8 @@ pub enum Kind {
     CrashSyncing,
     /// Crashes as many nodes as the limits allow, at the same time.
     CrashAll,
-    /// Fails a node's next write to disk.
+    /// Fails a write to disk. The node crashes when its next sync would complete, and restarts when the fault
+    /// ends.
     FailingWrite,
     /// Corrupts a record on disk (bit rot) in a way that the node detects.
     Rot,
@@ -60,7 +61,7 @@ pub enum Kind {
     ClockDrift,
     /// Freezes a node's clocks.
     ClockFreeze,
-    /// Crashes a client, expires its session, or disrupts its links.
+    /// Crashes a client, expires its session or disrupts its links, or drops responses to several clients.
     Client,
     /// Promotes a node to leader.
     Promote,

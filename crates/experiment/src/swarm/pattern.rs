@@ -18,13 +18,15 @@ pub(super) struct Pattern {
     /// Whether copies of old messages are delivered when the fault ends: to the target node, or to all nodes if
     /// the fault targets the leader.
     pub(super) has_late_duplicates: bool,
-    /// The node that all of the faults target, if they share one.
+    /// The node that the faults target, or `None` to choose one for each fault. In episodes and rounds, this
+    /// applies only to brief and instantaneous faults.
     pub(super) target: Option<NodeId>,
-    /// The percentage of the faults that target the leader.
+    /// The probability, in percent, that a target chosen for a single fault is the leader. It is halved for
+    /// brief and instantaneous faults in episodes and rounds.
     pub(super) leader_percent: u64,
     /// The links that the faults affect, or `None` to choose them for each fault.
     pub(super) links: Option<Links>,
-    /// The size of a delay or a clock step, or the period of a flapping link.
+    /// The duration from which delays and clock steps are derived, or the period of a flapping link.
     pub(super) magnitude: VirtualDuration,
     /// Selects between the two forms that some kinds have, such as a constant or a random delay.
     pub(super) uses_alternate_form: bool,

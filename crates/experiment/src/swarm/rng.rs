@@ -36,7 +36,7 @@ impl Rng {
 
     /// Returns a uniformly random index below `length`.
     pub(crate) fn index(&mut self, length: usize) -> usize {
-        usize::try_from(self.random.below(length as u64)).expect("the index is less than a `usize`")
+        usize::try_from(self.random.below(length as u64)).expect("an index below `length` fits in usize")
     }
 
     /// Returns one of the first `count` nodes.

@@ -68,7 +68,7 @@ impl<'a> Schedule<'a> {
     }
 
     /// Adds consecutive episodes, in each of which the faults of several patterns target one node and end at
-    /// about the same time.
+    /// about the same time. Brief and instantaneous faults have their own targets and times.
     pub(super) fn add_episodes(&mut self, patterns: &[Pattern]) {
         let length = self.rng.choose_millis(&[(60, 13), (150, 22), (300, 43), (500, 22)]);
         let mean_gap = self.rng.choose_millis(&[(15, 19), (50, 38), (120, 25), (300, 18)]);

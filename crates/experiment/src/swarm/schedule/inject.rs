@@ -253,7 +253,8 @@ impl Schedule<'_> {
         self.push(Fault::Partition { groups: groups.into() }, None, span);
     }
 
-    /// Disrupts a client with a generated workload. Scripted clients may be probes that must succeed.
+    /// Disrupts one or all of the clients whose workload is generated. Scripted clients are left alone, because
+    /// they may be probes that must succeed.
     fn disrupt_client(&mut self, pattern: &Pattern, span: Span) {
         let clients = &self.scenario.clients;
         let mut processes = ClientPlan::group_by_process(clients);
