@@ -1,8 +1,8 @@
 //! Computes the transitions of individual nodes by running their replicas.
 //!
 //! Replicas need not implement `Clone`. Each state therefore records its predecessor and the input that led
-//! to it, and is rebuilt by replaying those inputs. Replay is rare, because each state caches the node
-//! instance that reached it last.
+//! to it, and is rebuilt by replaying those inputs. To save replays, each state caches the node instance
+//! that reached it last, until a step from that state consumes the instance.
 //!
 //! A state's identity covers everything that later steps can depend on: the replica's `Debug` output, its
 //! timers, its disk, the outputs that await a sync, and its clock. A replica without a [`DebugFn`] is

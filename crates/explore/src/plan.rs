@@ -35,7 +35,8 @@ pub struct Call {
 /// Limits on the number of timeouts and crashes along one path.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Bounds {
-    /// The maximum number of timers that fire, across all nodes.
+    /// The maximum number of timeouts, across all nodes. Timers that are already due at the end of a step fire
+    /// within that step and do not count.
     pub timeouts: u8,
     /// The maximum number of crashes.
     pub crashes: u8,

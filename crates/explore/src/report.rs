@@ -85,6 +85,6 @@ pub struct PathStep {
     pub sends: Vec<MessageId>,
     /// The responses sent, each with the index of its call in the plan.
     pub answers: Vec<(u16, Answer)>,
-    /// The number of syncs started.
+    /// The number of syncs that the step started and left pending.
     pub syncs: usize,
 }

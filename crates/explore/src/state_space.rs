@@ -5,8 +5,8 @@
 //! ```text
 //! [ node states | checker state | event counters | each client's next call | in-flight messages … ]
 //! ```
-//! A client's word holds the index of its current call, shifted left by one. Bit 0 is set while that call is
-//! pending.
+//! A client's word holds the number of calls that it has completed, shifted left by one. Bit 0 is set while its
+//! next call is pending.
 //!
 //! Clients have no latency: a request reaches its node when the call is made, and a response reaches the
 //! client when it is sent. This misses no violations. Latency would only lengthen operations, and a

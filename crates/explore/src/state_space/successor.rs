@@ -45,7 +45,7 @@ impl StateSpace<'_> {
             hash = self.hash_state(&words[start..]);
         }
         // Advancing time affects all nodes, so it does not commute with any delivery. Sleep sets are also
-        // disabled for FIFO links, where a dropped message may have preceded another.
+        // disabled for FIFO links, where dropping a dead message can unblock one that was never tried.
         let use_sleep_set = self.use_sleep_sets && !event.advances_time;
         let sleep_set =
             if use_sleep_set { SleepSet::after(event.node, tried_before) } else { SleepSet::default() };
