@@ -17,7 +17,8 @@ use anachron_history::{CompactEffect, CompactOperation, CompactReader};
 
 /// The number of bytes to parse at a time.
 const CHUNK_BYTES: usize = 1 << 20;
-/// The longest line that may span two chunks. A file with a longer one is left to the general parser.
+/// The longest partial line that is carried over to the next chunk. If a chunk ends with a longer one, the
+/// file is left to the general parser.
 const MAX_LINE_BYTES: usize = 1 << 16;
 /// The size in bytes above which the excerpt of a violation is compacted.
 const EXCERPT_BYTES: usize = 1 << 20;

@@ -38,8 +38,7 @@ pub fn free_memory() -> usize {
 
 /// Returns how many more bytes the cgroup and process limits allow, or `usize::MAX` if there is no limit.
 ///
-/// This ignores the machine's free memory, because exceeding that slows the process down but does not
-/// terminate it.
+/// This ignores the machine's free memory, which is not a hard limit: the kernel may make room by swapping.
 pub fn memory_allowance() -> usize {
     remaining_under_limits(&read).unwrap_or(usize::MAX)
 }

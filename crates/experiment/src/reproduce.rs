@@ -5,8 +5,8 @@
 //!
 //! A measurement agrees if it is within the figure's [tolerance](Figure::tolerance), which is fixed in
 //! advance, or if it satisfies the published bound. The confidence interval never establishes agreement,
-//! because with few seeds it is wide enough to contain any value. It only indicates whether a difference may
-//! be noise, in which case more seeds are needed.
+//! because with few seeds it may be wide enough to contain a very different value. It only indicates whether
+//! a difference may be noise, in which case more seeds are needed.
 
 use std::fmt;
 use std::num::NonZeroUsize;
@@ -37,7 +37,8 @@ pub struct Figure {
     /// Changes to the scenario, as a map from field paths to values.
     #[serde(default)]
     pub set: Map<String, Json>,
-    /// A metric that `anachron list --metrics` lists, or `fresh-reads` for the reads that are not stale.
+    /// The full name of a statistic, such as `latency.read.ok.p99`, or `fresh-reads` for the proportion of
+    /// reads that are not stale.
     pub measure: String,
     /// The published value.
     pub published: f64,
@@ -128,8 +129,8 @@ impl Figure {
         self.story == other.story && self.set == other.set && are_global
     }
 
-    /// Measures the figure, given the JSON text of its scenario. Returns `None` if there are no samples, as
-    /// after an interrupt.
+    /// Measures the figure, given the JSON text of its scenario. Returns `None` if there are no samples. After
+    /// an interrupt, the result covers only the runs that had finished.
     ///
     /// # Errors
     /// Fails if the changes make the scenario invalid, or if it cannot be run.

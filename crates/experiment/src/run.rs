@@ -116,7 +116,7 @@ pub struct RunResult {
     pub beside: Vec<String>,
     /// The data collected from the trace for [`Metrics`](crate::metrics::Metrics).
     pub seen: TraceMetrics,
-    /// The events of the trace. Empty unless a custom metric is defined over events.
+    /// The events of the trace, up to [`MAX_EVENTS`]. Empty unless a custom metric is defined over events.
     pub events: Vec<Event>,
 }
 
@@ -271,7 +271,7 @@ impl Experiment {
         self.strategy.run_until(&self.environment(seed), &mut NoopObserver, interrupted)
     }
 
-    /// Like [`run`](Self::run), but also returns the events of the trace.
+    /// Like [`run`](Self::run), but also returns the events of the trace, up to [`MAX_EVENTS`].
     pub fn run_with_events(
         &self,
         seed: u64,

@@ -22,7 +22,8 @@ pub(super) fn simplify_scenario(
 ) -> Option<(Scenario, Failure)> {
     let (failure, records) = reproduce(strategies, &scheduled, violation, limits)?;
     let mut scenario = scheduled;
-    // Drop the faults that do not affect the run, such as freezing a clock that has no timer about to fire.
+    // Drop the faults that affect neither the failure nor the history, such as freezing a clock that has no
+    // timer about to fire.
     for index in (0..scenario.faults.len()).rev() {
         let mut candidate = scenario.clone();
         candidate.faults.remove(index);

@@ -8,8 +8,8 @@
 //! - `matrix-faults`: sessions read and write two registers under random faults, which are then healed.
 //! - `matrix-cut-n1-n2`: the named minority is permanently partitioned. A client at each of its nodes writes
 //!   and reads.
-//! - `matrix-crash-n1-n4`: the named nodes crash permanently. Five seconds later, a client at each other node
-//!   writes and reads.
+//! - `matrix-crash-n1-n4`: the named nodes crash permanently. Starting five seconds later, a client at each
+//!   remaining node writes and reads.
 //!
 //! Lock services have their own scenarios, such as `matrix-locks-cut-l1-l2`, whose faults affect the lock servers. Clients contact
 //! the workers, one of which is partitioned with the minority, and the resource is always reachable.
@@ -193,8 +193,8 @@ impl MatrixScenario {
         json!({
             "title": "Client sessions under faults that every strategy should tolerate",
             "story": "Five nodes act as replicas or lock servers, and each client session is attached to \
-                one node. Random faults of every kind are injected for 4.5 s, and then all faults are \
-                healed.",
+                one node. Random network, node, disk and clock faults are injected until 4.5 s, and then \
+                all faults are healed.",
             "notice": "Only the client operations are scripted. Each seed produces a different run, and all \
                 strategies face the same faults for a given seed.",
             "clients": sessions,
@@ -209,7 +209,8 @@ impl MatrixScenario {
     }
 
     /// Returns the client session whose home node is `home`. With registers, each round reads one register,
-    /// writes the other and reads both. With other data types, each round updates and reads a single object.
+    /// writes the other and reads both. With other data types, each round updates and reads one list, or
+    /// acquires and releases one lock.
     fn session(self, home: &str, index: usize, session_count: usize) -> Json {
         let object = self.object();
         let [write, read] = object.operations();
@@ -280,7 +281,7 @@ impl MatrixScenario {
         json!({
             "title": format!("Availability after the crash of {}", down.join(", ")),
             "story": format!("At 1 s, a permanent crash takes down {}. Clients send requests to each of {} \
-                at 3 s and again at 6 s.", down.join(", "), homes.join(", ")),
+                in turn, from 3 s and again from 6 s.", down.join(", "), homes.join(", ")),
             "notice": "The test is whether every remaining node responds to the requests sent at 6 s or later.",
             "clients": clients,
             "faults": [{"at": "1s", "crash": down}],
@@ -333,7 +334,7 @@ pub fn check_support(entry: &StrategyEntry, mode: &Mode) -> Result<(), Experimen
     let reason = if mode.object != scenario.object() {
         format!("the matrix requires the `{}` model", scenario.object().model())
     } else if !tolerates_drift || crashes == Crashes::Restart && mode.crashes != crashes {
-        format!("the matrix requires tolerance of {}, and of {clocks}", crashes.description())
+        format!("the matrix requires a mode that tolerates {}, and {clocks}", crashes.description())
     } else if let Err(error) = scenario.experiment(entry, mode) {
         format!("the matrix uses {NODES} nodes: {}", error.message())
     } else {

@@ -68,7 +68,7 @@ pub struct Metrics(pub BTreeMap<String, MetricValue>);
 enum Group<'e> {
     Client(ClientId),
     Node(NodeId),
-    /// The clients and nodes of a region.
+    /// The operations of a region's clients. The nodes among its members are ignored.
     Region(&'e [Endpoint]),
     /// The read-only operations.
     Reads,

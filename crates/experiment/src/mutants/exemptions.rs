@@ -6,7 +6,7 @@
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Exemption {
-    /// No mode of the strategy executes the code that the bug changes. The text says which option would.
+    /// No mode of the strategy executes the code that the bug changes. The text explains why.
     NotExecuted(&'static str),
     /// The bug changes runs, but cannot violate a guarantee within the strategy's fault model. The text
     /// explains why.

@@ -4,9 +4,9 @@
 //! 1,012 operations, 6 faults, 5 nodes: a broadcast is lost   →   2 operations, 1 fault, 2 nodes
 //! ```
 //!
-//! [`shrink_by`] only removes faults, operator actions, clients, operations and nodes. It does not change
-//! times or settings, because the checker may allow the nodes some time to converge. [`shrink_faults`]
-//! shrinks only the faults and the duration.
+//! [`shrink_by`] only removes faults, operator actions, clients, operations and nodes, adjusting quorum
+//! sizes to match. It does not change times or other settings, because the checker may allow the nodes some
+//! time to converge. [`shrink_faults`] shrinks only the faults and the duration.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -144,7 +144,7 @@ pub(super) enum Quorums {
 }
 
 /// Removes a node. Returns `None` if it is the only one, if a client would have no node left to contact, or
-/// if an option names it.
+/// if an option's value is its name. Options that list several nodes drop it from the list.
 pub(super) fn without_node(scenario: &Scenario, removed: NodeId, quorums: Quorums) -> Option<Scenario> {
     let count = scenario.cluster.nodes.len();
     if count < 2 {

@@ -25,7 +25,7 @@ pub struct Failure {
 impl Failure {
     const PANIC: Self = Self { anomaly: None, breaks: Some(PANIC_INVARIANT), trouble: None };
 
-    /// Returns how a run fails, or `None` if no failure was found, which includes an undecided run.
+    /// Returns how a run fails, or `None` if no failure was found. An undecided verdict is not a failure.
     pub fn of(experiment: &Experiment, result: &RunResult) -> Option<Self> {
         if result.panic().is_some() {
             return Some(Self::PANIC);

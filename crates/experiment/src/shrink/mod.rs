@@ -1,13 +1,14 @@
-//! Shrinks a failing run to the fewest operations, faults, nodes and clients that fail in the same way.
+//! Shrinks a failing run by removing operations, faults, nodes and clients while it fails in the same way.
 //!
 //! ```text
 //! 983 operations, 14 faults, 5 nodes   →   3 operations, 1 fault, 3 nodes
 //! ```
 //!
 //! The run's random operations and faults are first [made explicit](make_explicit), so that each can be
-//! removed separately. A candidate is accepted if it has the same anomaly and invariant violation, or panics
-//! at the same location. If an injected bug causes the failure, the candidate must also pass without the bug.
-//! Each candidate is tried with several seeds, because removing an event changes the timing of the others.
+//! removed separately. A candidate is accepted if it has the same [`Failure`] and, for a panic, the same
+//! location. If an injected bug causes the failure, the candidate must also be linearizable and violate no
+//! invariant without the bug. Most passes try each candidate with several seeds, because removing an event
+//! changes the timing of the others.
 //!
 //! The result does not depend on the number of threads.
 
@@ -45,7 +46,7 @@ pub struct Settings {
     pub threads: NonZeroUsize,
     /// The limits for checking one history.
     pub limits: Limits,
-    /// The maximum number of runs.
+    /// The number of runs after which the search stops. The last batch of candidates may exceed it.
     pub most_runs: u64,
 }
 
@@ -71,7 +72,7 @@ impl Default for ShrinkTarget {
     }
 }
 
-/// The maximum number of runs to spend on one failing seed before trying another that fails in the same way.
+/// The number of runs to spend on one failing seed before trying another that fails in the same way.
 const RUNS_PER_ATTEMPT: u64 = 8_000;
 
 /// The size of a scenario, ordered primarily by the total number of operations and faults.

@@ -363,7 +363,7 @@ fn restore_defaults(search: &mut Search<'_>) {
                 edit::relabel_faults(scenario);
             })
         };
-        // A fault that lasts until the end needs no end time.
+        // Also try letting the fault last until the end, so that it needs no end time.
         let endless =
             |best: &Scenario, _| changed(best, &|scenario| scenario.faults[fault_index].until = None);
         search.try_candidates(simpler.len(), FEW_SEEDS, &with_simpler);

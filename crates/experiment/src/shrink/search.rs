@@ -28,9 +28,11 @@ pub(super) struct Search<'a> {
     pub custom_checker: Option<CustomChecker<'a>>,
     /// Whether an injected bug causes the failure, so that the same run passes without it.
     pub caused_by_bug: bool,
-    /// The number of runs so far, excluding speculative runs by other threads.
+    /// The number of runs so far: one per candidate and seed tried, even if the candidate was invalid.
+    /// Speculative runs by other threads and reruns without the injected bug are not counted.
     pub runs: u64,
-    /// The maximum number of runs.
+    /// The number of runs after which no further batch of candidates starts. Unless runs are slow, the last
+    /// batch may exceed it.
     pub max_runs: u64,
     /// The step limit of a run. A run that reaches it does not count as failing.
     pub max_steps: u64,

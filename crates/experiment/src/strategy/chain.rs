@@ -9,7 +9,7 @@ pub(super) const CHAIN: StrategyEntry = StrategyEntry {
     name: "chain",
     family: "chain",
     summary: "chain replication: updates enter at the head, and the tail commits them and serves reads; one \
-        node outside the chain is the master, which replaces failed members",
+        node outside the chain is the master, which removes failed members",
     options: OPTIONS,
     modes: &[Mode {
         name: "chain",

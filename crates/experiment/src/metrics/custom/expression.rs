@@ -1,9 +1,10 @@
 //! Expressions over the fields of an operation or an event: `took > 50ms and region = tokyo`.
 //!
 //! Expressions are type-checked when they are parsed, so errors are reported before any run. A word that is
-//! not a field name, a number or a duration is a string literal. So is a field name on the right of `=` or
-//! `!=`, if the left side is a string. A comparison, sum or difference has no value if it refers to a field
-//! that the operation or event lacks. `not`, `and` and `or` treat a missing value as false.
+//! not a keyword, a field name, a boolean, a number or a duration is a string literal. So is a field name or
+//! boolean on the right of `=` or `!=`, if the left side is a string. A comparison, sum or difference has no
+//! value if it refers to a field that the operation or event lacks. `not`, `and` and `or` treat a missing
+//! value as false.
 
 use anachron_scenario::{nearest, parse_duration};
 
