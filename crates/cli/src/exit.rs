@@ -20,13 +20,14 @@ pub(crate) enum Exit {
     Usage = 2,
     /// The budget ran out before there was a verdict.
     Undecided = 3,
-    /// A replay or a reproduced artefact differs from the original, or a replay requires another engine version.
+    /// A replay or a reproduced artefact differs from the original, a replay requires another engine version, or
+    /// two runs of one seed differ.
     Diverged = 4,
     /// Nothing was selected, or no operation succeeded.
     Empty = 5,
-    /// The history is linearizable, but the run has an invariant, liveness or convergence failure.
+    /// The history is linearizable, but the run has an unexpected invariant, liveness or convergence failure.
     RunFailure = 6,
-    /// An internal error occurred, or the results could not be written.
+    /// An internal error occurred, there is not enough memory, or the results could not be written.
     Internal = 70,
     /// A signal interrupted the command.
     Interrupted = 130,
@@ -47,12 +48,13 @@ Exit codes:
   1    violation found, expectation not met, or the certificate is invalid
   2    invalid arguments or input
   3    undecided: the time or memory budget ran out
-  4    a replay or a reproduced artefact differs from the original
+  4    a replay or a reproduced artefact differs from the original, or two
+       runs of one seed differ
   5    no operation succeeded, or nothing was selected (such as an empty
        seed range)
   6    linearizable, but with an unexpected invariant, liveness or
        convergence failure
-  70   internal error, or the results could not be written
+  70   internal error, not enough memory, or the results could not be written
   130  interrupted
   141  standard output was closed early, for example by `head`";
 

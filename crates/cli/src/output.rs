@@ -16,7 +16,7 @@ pub(crate) struct Output {
     is_mid_line: bool,
     /// The output format.
     pub format: Format,
-    /// The width, character set and color of text.
+    /// The width, character set and colour of text.
     pub style: Style,
 }
 

@@ -61,9 +61,9 @@ impl From<Error> for CliError {
             Error::Invalid { name, .. }
                 if std::path::Path::new(&name).extension().is_some_and(|extension| extension == "toml") =>
             {
-                Self::usage(format!("`{name}` is not a scenario, which is a JSON file")).with_hint(
+                Self::usage(format!("`{name}` is not a scenario: scenario files are JSON")).with_hint(
                     format_args!(
-                        "to run a cluster file, use `anachron cluster {name}`; `--shrink` minimizes a failure"
+                        "to run a cluster file, use `anachron cluster {name}`; add `--shrink FILE` to minimize a failure"
                     ),
                 )
             }

@@ -50,9 +50,10 @@ pub struct HostSpec {
     pub run: String,
     /// Whether the `run` command is started again if it exits.
     pub restarts: bool,
-    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME` and `TMPDIR` are added.
+    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD` and `TMPDIR` are added.
     pub environment: Vec<(OsString, OsString)>,
-    /// The relative paths and contents of the files that the disk starts with.
+    /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
+    /// erased, which happens before `setup` runs and in a crash that wipes the disk.
     pub files: &'static [(&'static str, &'static str)],
 }
 
@@ -112,8 +113,8 @@ pub struct Outcome {
     pub outside_writes: BTreeSet<PathBuf>,
 }
 
-/// Runs a cluster until the client exits, a server exits, or the environment's duration has passed since the client's first
-/// line. Returns `None` if `interrupted` is set.
+/// Runs a cluster until the client exits, a server exits unexpectedly, or the environment's duration has passed since the
+/// client's first line. Returns `None` if `interrupted` is set.
 ///
 /// `environment` has one node per host and no clients, and its faults have fixed times and targets. Each host's disk is a
 /// subdirectory of `directory`, which must be empty. The disks are kept after the run.

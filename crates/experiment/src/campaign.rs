@@ -103,7 +103,8 @@ pub struct SeedResult {
     pub level: Option<State>,
     /// The kind of anomaly, if there is one.
     pub kind: Option<AnomalyKind>,
-    /// Descriptions of the invariant violations, including panics and the loss of a write that had to be kept.
+    /// Descriptions of the invariant violations, including panics and the loss of a write that the scenario
+    /// expects to survive.
     pub broken: Vec<String>,
     /// Whether the replicas converged as guaranteed after healing.
     pub at_rest: bool,

@@ -57,7 +57,7 @@ pub fn cores() -> NonZeroUsize {
 /// Histories with fewer operations are checked on the calling thread, which is faster than spawning threads.
 const PARALLEL_THRESHOLD: usize = 2_000;
 
-/// The number of configurations that each object may visit in the first pass. This keeps a hard object from
+/// The number of configurations that the first pass may visit per object. This keeps a hard object from
 /// delaying the discovery of an easy violation in another.
 const FIRST_PASS_BUDGET: u64 = 4_000;
 
@@ -72,8 +72,8 @@ const BYTES_PER_OPERATION: usize = 250;
 
 /// Checks a history for linearizability.
 ///
-/// The check stops early if it finds a violation or `interrupted` is set. Objects without a verdict at that
-/// point are reported as undecided.
+/// The check stops early if it finds a violation, reaches the time limit or `interrupted` is set. Objects
+/// without a verdict at that point are reported as undecided.
 ///
 /// # Errors
 /// Returns the first operation that the model does not support.

@@ -101,7 +101,7 @@ pub fn measure(entry: &StrategyEntry, mode: &Mode, nodes: u16) -> Result<Costs, 
     let costs = operation_costs(&events);
     if costs.len() != 2 * (SAMPLES + 1) {
         return Err(ExperimentError::World(format!(
-            "{}: an operation did not complete without faults",
+            "{}: an operation did not complete, although no faults were injected",
             mode.name
         )));
     }

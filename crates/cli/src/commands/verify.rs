@@ -60,7 +60,7 @@ pub(crate) fn verify(args: &VerifyArgs, output: &mut Output) -> Result<Exit, Cli
     let conclusion = if result.is_ok() || claim == VerdictKind::Undecided {
         claim.to_string()
     } else {
-        format!("its claim, `{claim}`, is not proved")
+        format!("the claimed verdict, `{claim}`, could not be verified")
     };
     output.line(&text::sanitize(&format!("{sign} certificate {status}: {conclusion}"), style))?;
     if !reason.is_empty() {

@@ -174,7 +174,7 @@ impl Machine {
                 (None, "was killed after a minute in a system call that is not simulated".to_owned())
             }
             RunStatus::Restless(KillReason::Writes) => {
-                (None, "was killed after printing 64 MiB at one instant".to_owned())
+                (None, "was killed after printing 64 MiB without blocking".to_owned())
             }
             RunStatus::Restless(KillReason::Computes | KillReason::Calls) => {
                 (None, "was killed because it ran without ever blocking".to_owned())

@@ -82,7 +82,7 @@ impl fmt::Display for Cause {
         match self {
             Self::Panic(location) if location.is_empty() => f.write_str("panic"),
             Self::Panic(location) => {
-                // The last three components usually are the crate, `src` and the file.
+                // The last three components are usually the crate, `src` and the file.
                 let start = location.rmatch_indices(['/', '\\']).nth(2).map_or(0, |(index, _)| index + 1);
                 write!(f, "panic at {}", &location[start..])
             }

@@ -39,7 +39,7 @@ pub struct ClusterConfig {
     suffix: &'static str,
     /// The number of nodes that are learners.
     learners: u16,
-    /// Whether an operator transfers leadership and changes the membership.
+    /// Whether an operator transfers leadership during the faults and, for Raft, changes the membership.
     has_operator: bool,
     /// Whether the scenario ends with a permanent partition.
     ends_partitioned: bool,
@@ -271,7 +271,7 @@ fn generate_json(strategy: Subject<'_>, mode: &Mode, cluster: ClusterConfig) -> 
         "story": format!(
             "Five clients send requests, one of them up to three at a time. Random faults of many kinds are \
              injected for 4.5 s, and then all faults are healed.{operator_note} Additional clients then send \
-             requests to every node, and repeat them after a leader change.{partition_note}"
+             requests to every node, and read again after a leader change.{partition_note}"
         ),
         "notice": "Each seed produces a different run.",
         "source": if mode.source.is_empty() { "The default campaign" } else { mode.source },
@@ -477,7 +477,7 @@ fn clients(
     }
     if ends_partitioned {
         let write_and_read = vec![write(times.final_probe, still), read(times.final_probe + 1)];
-        // A client that does not retry must contact the hub, which can still reach a majority.
+        // If the mode does not deduplicate retries, contact only the hub, which can still reach a majority.
         let (first, targets) = match mode.retries {
             Retries::GiveUp => (&entry_nodes[HUB], json!(entry_nodes[HUB])),
             Retries::SameRequest => (&entry_nodes[0], json!({"round-robin": entry_nodes})),

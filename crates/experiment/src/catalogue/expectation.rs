@@ -42,7 +42,7 @@ pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mis
     } else if let Some(expected) = expect.kind.as_ref().filter(|expected| *expected != kind_name) {
         collector.fail("kind", expected.as_str(), kind_name);
     }
-    // An injected bug is expected to violate invariants.
+    // A variant may violate invariants if it has an injected bug or is expected not to be linearizable.
     let invariants_must_hold =
         expect.verdict == ExpectedVerdict::Linearizable && case.variant.strategy.weakenings.is_empty();
     let is_expected =
@@ -100,7 +100,7 @@ pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mis
     let final_state = result.run.rest.as_ref();
     let describe = |holds: Option<bool>, texts: [&str; 2]| match holds {
         Some(holds) => texts[usize::from(!holds)].to_owned(),
-        None => "no result, because `afterwards.heal` is false".to_owned(),
+        None => "no result, because the run ended early or `afterwards.heal` is false".to_owned(),
     };
     let converges = ["replicas converge after healing", "replicas diverge after healing"];
     let progresses = ["requests succeed after healing", "some requests fail after healing"];

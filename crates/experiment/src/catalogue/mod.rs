@@ -93,7 +93,7 @@ impl Verification {
     }
 
     /// Runs the variant again and records the clients that receive no response, since a variant may avoid the
-    /// anomaly only by being unavailable to them. Adds a warning unless the scenario mentions this.
+    /// anomaly only by being unavailable to them. Adds a warning unless its expectations declare this.
     ///
     /// Does nothing unless the variant is expected to be linearizable and has met its expectations.
     pub fn check_responses(&mut self, scenario: &Scenario, case: &Case<'_>) {

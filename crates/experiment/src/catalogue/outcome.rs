@@ -22,7 +22,7 @@ pub struct Outcome {
     pub holds: Vec<Level>,
     /// The levels that could not be decided within the budget.
     pub undecided: Vec<Level>,
-    /// The smallest k for which the history is k-atomic, if there is one.
+    /// The smallest k for which the history is k-atomic, or `None` if there is no such k or it is unknown.
     pub k: Option<u64>,
     /// Whether the replicas converged after healing, or `None` if the scenario does not heal.
     pub converged: Option<bool>,

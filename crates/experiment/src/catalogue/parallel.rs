@@ -78,7 +78,7 @@ pub fn verify(
                 verification.missed.push(Mismatch {
                     field: "seeds",
                     expected: format!(
-                        "the expected result for at least one seed in {}..{}",
+                        "at least one seed in {}..{} that meets the expectations",
                         range.from, range.to
                     ),
                     found: "no such seed (the first seed is shown)".to_owned(),

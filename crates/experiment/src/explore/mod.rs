@@ -81,7 +81,7 @@ pub enum ExploreError {
     /// The usual cause is that [`Settings::timeouts`] is too low for the nodes to elect a leader.
     #[non_exhaustive]
     #[error(
-        "no operation succeeds in any interleaving with a timeout bound of {timeouts}, so nothing was checked"
+        "no operation succeeds in any interleaving with the number of timeouts limited to {timeouts}, so nothing was checked"
     )]
     Vacuous {
         /// The number of client operations in the scenario.

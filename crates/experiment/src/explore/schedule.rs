@@ -3,7 +3,7 @@
 //!
 //! Steps are a few milliseconds of virtual time apart. Faults prevent anything else from happening between
 //! them:
-//! - A message that arrives later, or never, is delayed by slowing its link at the instant it is sent.
+//! - A message that is not delivered in the next step is delayed by slowing its link at the instant it is sent.
 //! - Clocks are frozen, except while the path waits for a timer. Timeouts can be random, so the steps up to
 //!   that point are simulated to find out when the timer fires.
 

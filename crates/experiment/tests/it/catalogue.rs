@@ -246,7 +246,7 @@ fn seed_ranges_support_always_within_and_never() {
         (
             format!("4 {{{stale}, {}}}", seeds(0, 4, "within")),
             Some(
-                "seeds @0: the expected result for at least one seed in 0..4; no such seed (the first seed is shown)",
+                "seeds @0: at least one seed in 0..4 that meets the expectations; no such seed (the first seed is shown)",
             ),
         ),
         (format!("0 {{{stale}, {}}}", seeds(0, 4, "never")), None),
