@@ -32,7 +32,7 @@
 //! Calls and returns are timed with the standard library's monotonic clock, which must be consistent across
 //! cores. A recorded interval contains the entire operation, so operations that overlapped are never ordered.
 //! Each thread records into its own buffer, because waiting for another thread could hide a race.
-//! Threads may share a buffer once more than 64 threads in the process have recorded an operation.
+//! If more than 64 threads in the process have recorded an operation, some may share a buffer.
 
 mod custom;
 mod log;

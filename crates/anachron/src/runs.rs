@@ -196,7 +196,7 @@ impl<'a> Runner<'a> {
     }
 }
 
-/// Returns whether an invariant has an entry in the glossary. Those of custom strategies and node programs do not.
+/// Returns whether `name` is one of the invariant monitor's built-in invariants, which `anachron explain` describes.
 pub fn is_documented_invariant(name: &str) -> bool {
     INVARIANTS.iter().copied().flatten().any(|invariant| invariant.name == name)
 }

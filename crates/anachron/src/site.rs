@@ -19,7 +19,7 @@
 //! | `stories/ID.html` | A scenario's description |
 //! | `frames/ID.html` | The scenario's run alone, for embedding in other pages |
 //! | `scenarios/ID.json` | The scenario file |
-//! | `answers.html` | The page that grades the answers in a link |
+//! | `answers.html` | The page that grades the answers encoded in its URL |
 //! | `site.js`, `site.css`, `engine.js` | Assets shared by all pages |
 //!
 //! [`Topic`] and [`ScenarioPage`] provide the glossary and the scenario descriptions outside the site.
@@ -227,7 +227,7 @@ impl Site {
     }
 }
 
-/// Lists the scenario files in a directory, sorted by name.
+/// Lists the `.json` files in a directory, sorted by name, except those whose names end in `schema.json`.
 ///
 /// # Errors
 /// Fails if the directory cannot be read or has no scenario files.

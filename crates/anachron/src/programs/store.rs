@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! store/latest -> lin-kv/20260101T120000.000Z
+//! store/current -> lin-kv/20260101T120000.000Z
 //! store/lin-kv/latest -> 20260101T120000.000Z
 //! store/lin-kv/20260101T120000.000Z/{results.edn, history.edn, report.html, node-logs/n0.log, …}
 //! ```

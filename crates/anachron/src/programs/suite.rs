@@ -84,7 +84,7 @@ struct Case {
     /// The scenario file, if the case has one.
     file: Option<PathBuf>,
     hint: Option<String>,
-    /// Replaces `hint` if operations did not succeed when they had to, but no response was incorrect.
+    /// Replaces `hint` if the run lacks liveness or availability, but no response was incorrect.
     liveness_hint: Option<String>,
     /// One of Gradescope's visibility settings.
     visibility: Option<&'static str>,

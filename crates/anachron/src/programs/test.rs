@@ -232,7 +232,7 @@ impl Test {
         Self { limits, ..self }
     }
 
-    /// Runs the nodes in real time. This works on every platform, but runs cannot be replayed or shrunk.
+    /// Sets whether the nodes run in real time. Such runs work on every platform, but cannot be replayed or shrunk.
     pub fn live(self, is_live: bool) -> Self {
         Self { is_live, ..self }
     }

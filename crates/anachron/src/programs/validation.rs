@@ -40,7 +40,7 @@ impl Test {
             ((0.0..=1e6).contains(&self.rate), "the rate must be from 0 to 1000000"),
             (
                 [time, nemesis_interval].iter().all(|d| valid_durations.contains(d)),
-                "durations must be from 0.1 ms to 1000000 s",
+                "the time limit and the nemesis interval must be from 0.1 ms to 1000000 s",
             ),
         ];
         if let Some((_, message)) = requirements.iter().find(|(is_met, _)| !is_met) {

@@ -201,7 +201,8 @@ impl<S: Semantics> Pending<S> {
         // A write that is still in this core's store buffer has not taken effect for the other threads.
         fence(Ordering::SeqCst);
         let end = self.buffer.now();
-        // Equal timestamps are concurrent. Waiting for the next tick orders this operation before whatever follows it.
+        // Operations that share a timestamp count as concurrent. Waiting for the next tick orders this operation
+        // before whatever follows it.
         let _ = (0..MAX_CLOCK_READS).any(|_| self.buffer.now() > end);
         end
     }

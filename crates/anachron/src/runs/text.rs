@@ -215,7 +215,7 @@ impl Report<'_> {
 
     /// Counts the messages sent up to the last response, and how many of them were lost.
     ///
-    /// Later messages belong to the convergence check and say nothing about the cost of the operations.
+    /// Later messages, such as those of the convergence check, are not needed to complete the operations.
     fn messages_until_last_response(&self) -> (u64, u64) {
         let completed = self.run.history().records.iter().filter(|record| record.outcome != Outcome::Unknown);
         let end = completed

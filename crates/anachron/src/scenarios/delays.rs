@@ -5,7 +5,8 @@
 //! ```
 //!
 //! The path is relative to the scenario. The file has one delay per line, with a unit or in milliseconds. Blank lines and `#`
-//! comments are ignored. The list takes as many lines as the reference, so that line numbers in errors stay correct.
+//! comments are ignored. The inlined list spans as many lines as the reference that it replaces, so that line numbers
+//! in errors stay correct.
 
 use std::fs;
 use std::path::Path;

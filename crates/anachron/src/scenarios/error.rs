@@ -58,7 +58,7 @@ pub enum Error {
     OutOfMemory { runs: usize, operations: usize, bytes: usize },
 }
 
-/// What the user probably meant by an unknown scenario name.
+/// A suggestion for an unknown scenario name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Suggestion {

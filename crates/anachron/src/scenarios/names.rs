@@ -37,7 +37,7 @@ pub fn name_after_file(scenario: &mut Scenario, path: &Path) {
 /// Quotes a word for a POSIX shell. The result has no control characters, so it is safe to display.
 pub fn quote(word: &OsStr, style: Style) -> String {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
-    // `escape_debug` leaves exactly the printable characters unchanged.
+    // Outside ASCII, `escape_debug` escapes only unprintable characters and combining marks.
     let is_printable = |c: char| {
         c == ' ' || c.is_ascii_graphic() || !style.ascii && !c.is_ascii() && c.escape_debug().count() == 1
     };

@@ -33,8 +33,8 @@ type ProgramFactory = Arc<dyn Fn(&Scenario) -> Result<Box<dyn strategy::Strategy
 pub struct Source {
     /// The scenario, with all changes applied.
     pub scenario: Scenario,
-    /// The path of the file. For a built-in scenario, it is relative to the repository. For a scenario with no file, this
-    /// is its ID.
+    /// The path of the file. For a built-in scenario, this is `scenarios/ID.json`. For a scenario with no file, it
+    /// is the ID.
     pub file: String,
     /// The ID or path that loads the scenario, quoted for a shell.
     pub name: String,

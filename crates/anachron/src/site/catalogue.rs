@@ -25,7 +25,7 @@ const THEMES: [(&str, &str); 9] = [
     ),
     ("Causality violations", "A client observes an effect before its cause."),
     ("Retries and duplicates", "A retried request needs an ID, or it may be applied twice."),
-    ("Transactions", "Transactions that are each correct in isolation interfere when they run concurrently."),
+    ("Transactions", "Transactions that are each correct on their own interfere when they run concurrently."),
 ];
 
 /// The search field, which stays hidden unless the script runs.

@@ -67,7 +67,7 @@ fn visible_entries(directory: &Path) -> Vec<String> {
 /// Reads the overall `:valid?`, which is the last entry of a results file. Returns `valid`, `invalid` or
 /// `unknown`, or `None` if the file cannot be read.
 fn read_verdict(results: &Path) -> Option<&'static str> {
-    // Opening a named pipe would block, and a link might lead out of the store.
+    // Opening a named pipe would block, and a symbolic link could point outside the store.
     let length = fs::symlink_metadata(results).ok().filter(fs::Metadata::is_file)?.len();
     let (mut file, mut tail) = (File::open(results).ok()?, Vec::new());
     file.seek(SeekFrom::Start(length.saturating_sub(64))).ok()?;

@@ -10,7 +10,7 @@ use crate::programs::run::Verdict;
 use crate::programs::{TestRun, Workload};
 use crate::runs::Status;
 
-/// The maximum number of errors and of duplicate IDs to list.
+/// The maximum number of workload errors and of duplicate IDs to list.
 const MAX_EXAMPLES: usize = 48;
 
 pub(super) fn to_edn(run: &TestRun<'_>) -> Edn {

@@ -107,7 +107,7 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn text(&self, name: &str) -> Option<&'a str> {
-        self.get(name, "a string that is not empty", |value| value.as_str().filter(|text| !text.is_empty()))
+        self.get(name, "a non-empty string", |value| value.as_str().filter(|text| !text.is_empty()))
     }
 
     pub(super) fn texts(&self, name: &str) -> Option<Vec<&'a str>> {

@@ -18,7 +18,7 @@ pub(super) struct Failure {
     pub(super) replay: Option<String>,
     /// The path or URL of the HTML report.
     pub(super) report: Option<String>,
-    /// Why the report is missing.
+    /// The warning to print if the run could not be saved.
     pub(super) warning: Option<String>,
 }
 

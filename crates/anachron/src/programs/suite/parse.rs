@@ -186,7 +186,7 @@ fn load_scenario(
     };
     let model = source.scenario.model;
     let Some(workload) = workload.or_else(|| Workload::for_model(model)) else {
-        let hint = "if a workload supports its operations, set `workload`";
+        let hint = "set `workload` to one that supports the scenario's operations";
         case.reject("scenario", format!("the `{model}` model has no default workload\nhint: {hint}"));
         return None;
     };
@@ -198,7 +198,7 @@ fn load_scenario(
     Some((Settings { test, options: format!("{options} --scenario {name}") }, file))
 }
 
-/// Parses a generated test. The names, units and ranges of its fields are those of the options of `anachron test`.
+/// Parses a generated test. Its fields correspond to options of `anachron test`, and use the same units.
 fn parse_test(fields: &Fields<'_>, workload: Workload) -> Settings {
     let mut settings = Settings::new(workload);
     if let Some(count) = fields.integer("nodes", 1..=100) {
