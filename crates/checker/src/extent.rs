@@ -109,8 +109,8 @@ pub(crate) fn find_anomalies(
     (anomalies, complete)
 }
 
-/// Counts the anomalies that are stale reads of a register. Returns 0 for other models, and for histories
-/// that contain appends.
+/// Counts the anomalies that are stale reads of a register or key-value store. Returns 0 for other models,
+/// and for histories that contain appends.
 fn count_stale_reads(history: &History, options: &CheckOptions, anomalies: &[OperationId]) -> usize {
     let is_register = matches!(options.model, Model::Register | Model::CasRegister | Model::KeyValue);
     let is_append = |operation: &Operation| matches!(operation, Operation::Append(_));

@@ -76,8 +76,8 @@ pub(crate) trait Machine {
     }
 
     /// Returns whether the machine gives no reliable hints about which operations can observe each other's
-    /// effects. A counterexample must then include every mutator that was called before the last of its
-    /// required operations returned.
+    /// effects. A counterexample must then include every mutator that was called no later than the last
+    /// return of its required operations.
     fn is_opaque(&self) -> bool {
         false
     }

@@ -1,7 +1,8 @@
 //! Memory accounting for a search.
 //!
-//! A search calls [`Memory::reserve`] before it grows a collection, so the limit holds at all times. Reaching
-//! the limit, or a failed allocation, gives an undecided verdict instead of aborting the process.
+//! A search calls [`Memory::reserve`] before it grows a collection, so that growing it cannot exceed the
+//! limit. Reaching the limit, or a failed allocation, gives an undecided verdict instead of aborting the
+//! process.
 //!
 //! The old and new allocations coexist while a collection grows. For example, with 60 MB of 100 MB in use, a
 //! 30 MB table cannot double, because that needs another 60 MB.
@@ -67,7 +68,7 @@ impl<T: Ord> Growable for BinaryHeap<T> {
     }
 }
 
-/// An upper bound on the allocator's overhead per allocation, in bytes.
+/// An estimate of the allocator's overhead per allocation, in bytes.
 pub(crate) const ALLOCATION_OVERHEAD: usize = 16;
 
 /// Returns the allocated size of a collection in bytes, including unused capacity.

@@ -314,8 +314,8 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     /// Adds omitted operations until the candidate satisfies the omission rules.
     ///
     /// Operations are added as blind writes where possible, because those have no dependencies and hide
-    /// earlier mutations. If the check has been stopped, this includes every operation, because computing
-    /// dependencies gets slower as the candidate grows.
+    /// earlier mutations. If the check has been stopped, every operation is added unchanged instead, because
+    /// computing dependencies gets slower as the candidate grows.
     fn add_dependencies(&mut self) {
         let mut next = 0;
         loop {

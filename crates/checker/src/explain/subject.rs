@@ -216,7 +216,8 @@ impl<'a> Subject<'a> {
         self.non_failed().filter(|&id| self.may_write(id, value)).collect()
     }
 
-    /// Returns the operations that tried to write `value` but failed or returned false.
+    /// Returns the writes, compare-and-sets and claims that tried to change the state to `value`, but failed
+    /// or returned false.
     pub(crate) fn failed_writers(&self, value: &Value) -> Vec<OperationId> {
         let is_failed_write = |id: &OperationId| {
             let record = self.record(*id);

@@ -6,10 +6,10 @@
 //! ```
 //!
 //! Suppose that one operation leaves a register or leader register in some state, and another observes a
-//! different state. If the observer comes later, some operation in between must have overwritten the old
-//! state and written the new one. Only an operation that overlaps the interval between the two can have done
-//! so. If there is none, the second cannot follow the first. If the first cannot follow the second either, no
-//! linearization exists.
+//! different state. If the observer comes later, the old state must have been overwritten in between, and the
+//! new one written. Only an operation that overlaps the interval between the two can have done either. If no
+//! such operation can overwrite the old state, or none can write the new one, the second cannot follow the
+//! first. If the first cannot follow the second either, no linearization exists.
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 

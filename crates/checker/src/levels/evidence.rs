@@ -311,7 +311,7 @@ impl fmt::Display for EvidenceDisplay<'_> {
             }
             Evidence::Stale { read, write, by } => {
                 write!(f, "{} observed {}", show(read), EndpointDisplay { endpoint: *write, history })?;
-                write!(f, ", but {} started after that and returned before the read started", show(by))
+                write!(f, ", but {} overwrote that value before the read started", show(by))
             }
             Evidence::Behind { read, write, between } => {
                 write!(f, "{} observed {}", show(read), EndpointDisplay { endpoint: *write, history })?;

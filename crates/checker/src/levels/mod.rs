@@ -8,7 +8,8 @@
 //!
 //! For each level of [`Level::ALL`], [`classify`] reports one of four results: it holds, it is violated, it
 //! is undecided because the budget ran out, or it is not defined for the history (see [`Undefined`]). The
-//! first two come with [`Evidence`].
+//! first two come with [`Evidence`], except that k-atomicity and Δ-atomicity are violated without evidence if
+//! the budget runs out after a violation is found but before the minimum k or Δ is.
 //!
 //! - Linearizability, the regular and safe levels, k-atomicity and Δ-atomicity depend on real time, and are
 //!   checked per object.

@@ -95,7 +95,8 @@ impl Sessions {
 ///
 /// Some recorded operations are split into several parts. The parts overlap in real time, so each has a
 /// separate client: `c, take 2` for one of the dequeues that make up a drain, and `c, answer` for the
-/// response to a put that may have succeeded.
+/// response to a put that may have succeeded. The synthetic clients of Kafka-style polls (`c, poll 2`) are
+/// not mapped.
 fn callers(history: &History) -> BTreeMap<ClientId, ClientId> {
     let clients: BTreeMap<&str, ClientId> = history.clients.iter().zip((0..).map(ClientId)).collect();
     let caller = |name: &str| {

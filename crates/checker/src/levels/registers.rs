@@ -3,7 +3,7 @@
 //! The levels below sequential consistency are defined here only if it is known which write each read
 //! observed. That requires that every object is a register that is only read and written, that no value is
 //! written to it twice, and that its initial value is never written. For any other history the result is *not
-//! defined*. This applies to a history of a model other than a register even if it contains only reads.
+//! defined*. The model must be a register or a key-value store, even if the history contains only reads.
 //!
 //! Failed operations and reads of unknown outcome are excluded. A write of unknown outcome is included if its
 //! value was read. Otherwise every valid order remains valid without it, so it is excluded too. Only the
@@ -23,7 +23,7 @@ use crate::{CheckOptions, Model};
 /// The reason the levels that require the reads-from relation are not defined for a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Undefined {
-    /// The model is not a register.
+    /// The model is neither a register nor a key-value store.
     OtherObjects(Model),
     /// This operation is neither a read nor a write.
     NotARegister(OperationId),

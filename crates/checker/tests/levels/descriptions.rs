@@ -34,7 +34,7 @@ fn describes_causality_violation_at_each_level() {
     );
     assert_eq!(
         describe(text, Level::Regular),
-        "C read x 0 @17-18 observed the initial value, but A write x 1 @0-5 started after that and returned before the \
+        "C read x 0 @17-18 observed the initial value, but A write x 1 @0-5 overwrote that value before the \
          read started"
     );
 }

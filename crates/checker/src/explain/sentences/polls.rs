@@ -62,7 +62,8 @@ impl<'a> PollAnomaly<'a> {
             format!("The log has a message between these offsets, which {label} skipped.")
         } else {
             format!(
-                "A consumer's offsets must increase, but {label} returned an offset that it had already passed."
+                "A consumer's offsets must increase, but {label} returned an offset that its consumer had \
+                 already passed."
             )
         };
         vec![poll, Sentence { facts: steps.flatten().collect(), text }]

@@ -245,7 +245,7 @@ impl Renderer<'_> {
             }
             ReadAnomaly::Garbage => format!("{reader} read {observed}, which no transaction wrote"),
             ReadAnomaly::Aborted => {
-                format!("{reader} read {observed}, which {other_actor} wrote in a transaction that aborted")
+                format!("{reader} read {observed}, which {other_actor} wrote before it aborted")
             }
             ReadAnomaly::Intermediate if other.is_some_and(|other| self.appends_to(other, key)) => {
                 format!(
