@@ -31,7 +31,7 @@ pub struct CheckOptions {
     /// Initial values of individual objects, which override `initial`.
     pub own_initial: BTreeMap<Key, Value>,
     /// Whether each object may start with any value, regardless of `initial` and `own_initial`. Applies to
-    /// registers, keys, lists, counters, semaphores and transactions.
+    /// registers, key-value stores, lists, counters, semaphores and transactions.
     pub any_initial: bool,
 }
 

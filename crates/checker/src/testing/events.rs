@@ -18,8 +18,8 @@ pub fn events(transactions: &str) -> String {
         let fields: Vec<&str> = line.splitn(5, ' ').collect();
         let [client, call, end, kind, steps] = fields[..] else { panic!("expected five fields: {line}") };
         let event = |kind: &str| format!("{{:type {kind}, :f :txn, :process {client}, :value {steps}}}\n");
-        events.push((call.parse().expect("a time"), event(":invoke")));
-        events.push((end.parse().expect("a time"), event(kind)));
+        events.push((call.parse().expect("the call time is a u32"), event(":invoke")));
+        events.push((end.parse().expect("the end time is a u32"), event(kind)));
     }
     events.sort_by_key(|&(time, _)| time);
     events.into_iter().map(|(_, event)| event).collect()

@@ -11,8 +11,8 @@ use anachron_vocabulary::{End, Operation, Reply, Step, Value};
 use super::{Shape, TestRng};
 use crate::{Model, Object, ObjectState, Specification};
 
-/// Returns whether a counterexample for this model may omit most earlier operations. For each such model,
-/// `verify_omissions` has a rule that justifies the omissions.
+/// Returns whether a counterexample for this model may omit most earlier operations. For each such model, the
+/// verifier has a rule that justifies the omissions.
 pub fn has_small_counterexamples(model: Model) -> bool {
     matches!(
         model,
@@ -46,12 +46,12 @@ fn random_registers(rng: &mut TestRng) -> Vec<Arc<str>> {
 
 /// Generates a plausible next operation for an object in `state`.
 pub(super) fn next_operation(shape: &Shape, rng: &mut TestRng, state: &ObjectState) -> Operation {
-    let fresh = i64::try_from(rng.next_u64() >> 8).expect("56 bits");
+    let fresh = i64::try_from(rng.next_u64() >> 8).expect("56 bits fit in i64");
     let mut value = || {
         let number = if shape.values == 0 {
             fresh
         } else {
-            i64::try_from(rng.below(shape.values)).expect("a few values")
+            i64::try_from(rng.below(shape.values)).expect("the value fits in i64")
         };
         Value::Integer(number)
     };

@@ -1,5 +1,5 @@
-//! Converts an [`IsolationCounterexample`] into claims about the history. The claims are displayed in reports
-//! and checked by explanations.
+//! Converts an [`IsolationCounterexample`] into claims about the history. Explanations present the claims,
+//! and each claim can be checked against the history.
 
 use anachron_history::History;
 use anachron_vocabulary::{OperationId, Value};
@@ -32,7 +32,8 @@ pub struct Anomaly {
 }
 
 impl AnomalyKind {
-    /// Returns the name of the anomaly in the literature (Adya 1999; Kingsbury and Alvaro 2020), if it has one.
+    /// Returns the name of the anomaly in the literature (Berenson et al. 1995; Adya 1999; Kingsbury and
+    /// Alvaro 2020), if it has one.
     pub fn literature_name(self) -> Option<&'static str> {
         Some(match self {
             Self::DirtyWrite => "G0",
@@ -94,8 +95,9 @@ impl DependencyEdge {
         writes(history.record(writer), &self.key).last().cloned().unwrap_or_default()
     }
 
-    /// Converts the edge to a [`Dependency`]. Returns `None` if the dependency cannot be confirmed directly
-    /// from the history, as when the edge follows only from a lemma.
+    /// Converts the edge to a [`Dependency`]. Returns `None` if the history does not support the claim, as
+    /// when a write-write edge follows only from a lemma. For an anti-dependency on a register, the order of
+    /// the two writes is assumed, not checked.
     pub(crate) fn dependency(&self, history: &History) -> Option<Dependency> {
         let register = self.key.clone();
         let (first, second) = (self.written_by(history, self.from), self.written_by(history, self.to));

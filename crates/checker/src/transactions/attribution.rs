@@ -15,8 +15,8 @@ use super::sources::Sources;
 use super::{CheckResult, check_observed};
 use crate::Limit;
 
-/// The maximum number of choices that may differ from the most plausible attribution at the same time. Bounds
-/// the recursion.
+/// The maximum recursion depth. Each recursive call moves one choice to its next candidate, so this also
+/// bounds the sum of all ranks.
 const MAX_DEPTH: usize = 1_000;
 
 /// Evidence against a level.
@@ -43,9 +43,11 @@ impl Violation<'_> {
 pub(super) enum AttributionResult<'h> {
     /// The level holds. For the serializable levels, contains a serial order of the transactions.
     Holds(Vec<u32>),
+    /// The level is violated, and this one violation shows it.
     Violated(Violation<'h>),
-    /// Every attribution violates the level. Contains the violation found under the most plausible
-    /// attribution, and the transactions involved in refuting all attributions.
+    /// The level is violated, as shown by a search that refuted every attribution. Contains the violation
+    /// found under the most plausible attribution, and the transactions involved in refuting all
+    /// attributions.
     AlwaysViolated(Violation<'h>, Vec<u32>),
 }
 

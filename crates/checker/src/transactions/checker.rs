@@ -56,7 +56,7 @@ impl fmt::Debug for IsolationChecker<'_> {
 }
 
 impl<'h> IsolationChecker<'h> {
-    /// Indexes a history, in linear time.
+    /// Indexes a history, in near-linear time.
     ///
     /// If the history is empty or not well formed, contains an operation that is not a transaction, or has a
     /// reply without one result per step, every level is [`State::NotDefined`].

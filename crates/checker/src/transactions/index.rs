@@ -217,8 +217,9 @@ impl<'h> Index<'h> {
 
 /// Returns the sort key that orders the transactions of one client.
 ///
-/// If two transactions are called at the same time, the one with zero duration comes first. If both have zero
-/// duration, as in a history without timestamps, their positions in the history decide.
+/// If two transactions are called at the same time, one that has zero duration or no end time precedes one
+/// that ends later. Their positions in the history break any remaining tie, as in a history without
+/// timestamps.
 pub(super) fn session_key(history: &History, id: OperationId) -> (i64, bool, OperationId) {
     let record = history.record(id);
     (record.call.0, record.end.is_some_and(|end| end > record.call), id)

@@ -1,4 +1,4 @@
-//! Isolation levels, their names, and the lattice that they form.
+//! Isolation levels, their names, and the implications between them.
 //!
 //! ```
 //! use anachron_checker::transactions::IsolationLevel;
@@ -68,7 +68,7 @@ impl Definition {
 
 /// An isolation level.
 ///
-/// The levels form a lattice: see [`implies`](Self::implies).
+/// The levels are partially ordered by strength: see [`implies`](Self::implies).
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct IsolationLevel {
     name: &'static str,
@@ -249,7 +249,7 @@ impl IsolationLevel {
         self.title
     }
 
-    /// Returns whether every history that satisfies this level satisfies `other`.
+    /// Returns whether every history that satisfies this level is known to satisfy `other`.
     pub fn implies(self, other: Self) -> bool {
         self == other || self.necessary.implies(other.sufficient)
     }

@@ -22,9 +22,10 @@ pub enum MisreadKind {
     Intermediate,
     /// The reader itself wrote the value, but only after the read.
     Future,
-    /// An element that was appended only once appears more than once in the list.
+    /// The list contains an element more often than it was appended.
     Repeated,
-    /// The list contains two appends of one transaction in the wrong order, or only the later one.
+    /// The list contains two appends of one transaction in the wrong order, only the later one, or both with
+    /// another transaction's element between them.
     Disordered,
     /// This read and another read returned two lists, neither of which is a prefix of the other.
     Incompatible,

@@ -2,8 +2,8 @@
 //!
 //! A level is violated if and only if every version order closes a cycle that the level forbids (Adya 1999;
 //! Cerone, Gotsman and Yang 2017). A lemma fixes the order of two writers by refuting the opposite order,
-//! until a forbidden cycle remains. This search shares no code with the checks in `weak` and `strong`, so it
-//! also confirms their verdict.
+//! until a forbidden cycle remains. This search shares no code with the checks in `weak` and `strong`, so a
+//! proof also confirms their verdict.
 
 use std::collections::VecDeque;
 
@@ -329,7 +329,7 @@ impl<'a, 'h> Prover<'a, 'h> {
         let id = |transaction: u32| self.observed.transactions[transaction as usize].id;
         let name = |key: u32| self.observed.keys.get(key as usize).map_or("", |key| key.name).to_owned();
         let lemma = |(pair, proof): &(Pair, Proof)| {
-            let &(_, key) = self.pairs.iter().find(|(other, _)| other == pair).expect("a pair of writers");
+            let &(_, key) = self.pairs.iter().find(|(other, _)| other == pair).expect("the pair is listed");
             Lemma { first: id(pair.0), second: id(pair.1), key: name(key), opposite: self.refutation(proof) }
         };
         let dependency_edge = |&edge: &usize| {

@@ -1,7 +1,7 @@
 //! Finds the writes that each read could have returned.
 //!
-//! If every value is written once per key, each read has one source. Otherwise a read of a register, or an
-//! element of a list, is a [`Choice`] among the writes of its value.
+//! If every value is written once per key and differs from the initial value, each read has one source.
+//! Otherwise a read of a register, or an element of a list, is a [`Choice`] among the writes of its value.
 
 mod lists;
 mod registers;
@@ -41,7 +41,7 @@ enum ReadResult {
     List(u32),
 }
 
-/// A register read or list element whose value was written more than once.
+/// A register read or list element whose value has several possible sources.
 #[derive(Clone, Copy, Debug)]
 struct Choice {
     /// The transaction that read the register, or `NONE` for a list element.
@@ -179,6 +179,7 @@ impl<'h> Sources<'h> {
 /// A timestamp and a transaction number. The number breaks ties, as in a history without timestamps.
 type Time = (i64, u32);
 
+/// Estimates when a write committed, using the return time of its transaction.
 fn commit_time(index: &Index<'_>, write: u32) -> Time {
     match write {
         INITIAL => (i64::MIN, 0),

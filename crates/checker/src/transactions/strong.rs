@@ -5,9 +5,10 @@
 //! start, at which it reads, and its commit, at which it writes (Biswas and Enea, OOPSLA 2019).
 //!
 //! Cobra, Viper and PolySI encode all constraints on that order up front, which is quadratic in the writes of
-//! a key. This module starts from the order that the timestamps suggest and replays it. Only a read that
-//! fails the replay becomes a clause for the [`solver`], which reorders the nearby events. If timestamps are
-//! missing or misleading, [`prune`] first derives the edges that every order contains.
+//! a key. This module starts from the order that the timestamps suggest and replays it. Only a constraint
+//! that the replay violates becomes a clause for the [`solver`], which reorders the nearby events. If the
+//! replay stalls, as it may when timestamps are missing or misleading, [`prune`] derives edges that every
+//! valid order contains, and the replay starts over.
 
 mod order;
 mod prune;
@@ -166,7 +167,7 @@ impl<'a, 'h> Events<'a, 'h> {
     }
 
     /// Orders the start of every reader before the commit of every other transaction in `writers`. Both
-    /// slices must be sorted.
+    /// slices must be sorted. Does nothing under parallel snapshot isolation.
     fn add_antidependencies(&mut self, readers: &[u32], writers: &[u32]) {
         if self.axioms == Axioms::ParallelSnapshot || readers.is_empty() || writers.is_empty() {
             return;

@@ -38,8 +38,8 @@ impl<'a, 'h> Registers<'a, 'h> {
         let initial = (read.value == self.initial_by_key[read.key as usize]).then_some(INITIAL);
         let writes = index.writes_of(read.key, read.value);
         if initial.is_none() && writes.clone().next().is_none() {
-            // If the initial state is unknown, the key may have been empty before it received its initial
-            // value.
+            // If the initial state is unknown, a write before the start of the history may have set it, so
+            // null is a stale value rather than garbage.
             if *read.value == Value::Null && index.keys[read.key as usize].initial.is_none() {
                 sources.absent.get_or_insert(read.with_anomaly(ReadAnomaly::Absent, read.value, None));
                 return Ok(None);
@@ -98,7 +98,7 @@ impl<'a, 'h> Registers<'a, 'h> {
         let start = (reader.call, reader.number);
         let split = candidates.partition_point(|&write| commit_time(index, write) < start);
         let next = (split..candidates.len()).find(|&position| !is_own(candidates[position]));
-        let Some(previous) = split.checked_sub(1) else { return next.expect("an eligible write") };
+        let Some(previous) = split.checked_sub(1) else { return next.expect("a candidate is eligible") };
         let commits = &self.commits.get_or_insert_with(|| commit_times(index))[read.key as usize];
         let written_at = commit_time(index, candidates[previous]);
         let overwritten_at = commits.get(commits.partition_point(|&time| time <= written_at));

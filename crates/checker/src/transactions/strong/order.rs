@@ -133,7 +133,8 @@ impl<'g> Order<'g> {
         Ok(None)
     }
 
-    /// Marks and returns the nodes between `origin` and `goal` that `origin` reaches, stopping at `goal`.
+    /// Marks and returns the nodes between `origin` and `goal` that `origin` reaches in `direction`, stopping
+    /// at `goal`.
     ///
     /// Follows a removable edge only when no fixed edge is left, so that paths contain few removable edges.
     fn search(

@@ -1,7 +1,7 @@
 //! Derives the edges that every valid order contains, as Cobra and PolySI do before they call a solver.
 //!
-//! Let `R` read a register from `W`, and let `U` also write it. `U` commits either before `W` or after `R`
-//! starts, so a path that rules out one alternative proves the other.
+//! Let `R` read a register from `W`, and let `U` also write it. `U` commits either before `W` commits or
+//! after `R` starts, so a path that rules out one alternative proves the other.
 
 use super::Events;
 use crate::Limit;

@@ -86,7 +86,7 @@ impl<'a> Replay<'a> {
             }
             let stable = self.solver.order.take_stable_prefix();
             while self.executed.len() > stable {
-                let undone = self.executed.pop().expect("an executed event");
+                let undone = self.executed.pop().expect("the list is not empty");
                 for version in self.written_at(undone) {
                     self.current[observed.version(version).key as usize] = self.replaced[version as usize];
                 }
