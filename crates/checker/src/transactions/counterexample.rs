@@ -109,8 +109,8 @@ impl IsolationCounterexample {
         self.classify().0
     }
 
-    /// Returns the usual name of the anomaly, followed by its label in the literature if it has one: `write
-    /// skew (G2-item)`.
+    /// Returns the usual name of the anomaly, followed by its label in the literature if it has one:
+    /// `write skew (G2-item)`.
     pub fn name(&self) -> String {
         self.classify().1
     }
