@@ -20,7 +20,8 @@
 //! the observations at its start and end. It may also count operations that *must* have done the opposite
 //! within the interval.
 //!
-//! `detectors` finds such facts in O(m² n) time, for m operations in the counterexample and n on the object.
+//! `detectors` finds such facts in O(m² n) time per quantity, for m operations in the counterexample and n on
+//! the object.
 //!
 //! For a counter, a second kind of argument shows that no subset of the increments sums to the observed
 //! change.

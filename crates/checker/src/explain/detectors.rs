@@ -30,9 +30,9 @@ impl Detector {
     }
 }
 
-/// The detectors for registers, in priority order. Anomalies of reads are tried before those of
-/// compare-and-sets, with conflicting updates in between, because two compare-and-sets from the same value
-/// are better explained as conflicting updates.
+/// The detectors for registers, in priority order. Stale values and flip-flops are looked for first in reads,
+/// and later in compare-and-sets. Conflicting updates come in between, because they better explain two
+/// compare-and-sets from the same value.
 pub(super) const REGISTER_DETECTORS: [Detector; 12] = [
     Bounded(registers::find_garbage_read),
     Bounded(registers::find_future_read),
@@ -70,7 +70,7 @@ pub(super) const APPEND_DETECTORS: [Detector; 10] = [
     Bounded(cycle::find_cycle),
 ];
 
-/// The detectors for collections other than lists.
+/// The detectors for queues, stacks, priority queues, sets and multisets.
 pub(super) const COLLECTION_DETECTORS: [Detector; 5] = [
     Bounded(elements::detectors::find_rejected_add),
     Polling(elements::detectors::find_excess_copies),

@@ -8,8 +8,8 @@
 //! the facts (see `sentences`), never the reverse.
 //!
 //! Together, the facts of an explanation imply that no linearization exists. The tests confirm this with an
-//! independent inference procedure. The exception is `AnomalyKind::NoOrder`, whose explanation only states
-//! that a search found no linearization.
+//! independent inference procedure. The exception is `AnomalyKind::NoOrder`, whose explanation only reports
+//! the result of a search, the verifier or the checker.
 
 mod count;
 mod element;
@@ -134,8 +134,8 @@ pub enum Fact {
         value: Value,
         /// The intermediate value, if known.
         middle: Option<Value>,
-        /// True if the value was set only once. False if all of its writers returned before the intermediate
-        /// observation (see [`Fact::NoMakerBetween`]).
+        /// True if the value was set only once. False if the argument is instead that none of its writers can
+        /// lie between the intermediate and the last observation (see [`Fact::NoMakerBetween`]).
         once: bool,
     },
     /// Conclusion: two values were each set only once, and each would have to precede the other.
@@ -150,7 +150,7 @@ pub enum Fact {
     TooManyWinners {
         /// The value.
         value: Value,
-        /// The successful conditional updates, such as compare-and-sets or claims.
+        /// The successful conditional updates, which are compare-and-sets or resignations.
         winners: Vec<OperationId>,
     },
     /// Every operation that can overwrite the string returned before `append` started, or started after
@@ -203,7 +203,7 @@ pub enum Fact {
     },
     /// The read observed the value from `source`, because every other writer is excluded.
     Source {
-        /// The read or successful compare-and-set.
+        /// The read, or the successful compare-and-set or resignation.
         read: OperationId,
         /// The writer of the value, or the initial state.
         source: Point,

@@ -92,10 +92,12 @@ impl<'s> TimeBounds<'s> {
         Self { subject, by_token }
     }
 
+    /// Returns the earliest time at which the operation can take effect.
     fn call(&self, id: OperationId) -> Timestamp {
         self.by_token.get(&id).map_or_else(|| self.subject.record(id).call, |(call, _)| *call)
     }
 
+    /// Returns the latest time at which the operation can take effect, or `None` if there is no bound.
     fn returned(&self, id: OperationId) -> Option<Timestamp> {
         self.by_token.get(&id).map_or_else(|| self.subject.record(id).returned(), |(_, end)| *end)
     }

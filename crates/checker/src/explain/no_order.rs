@@ -64,8 +64,8 @@ fn precedes(subject: &Subject<'_>, a: CounterexampleOperation, b: OperationId) -
 /// Returns the elements to which reads of a set, multiset or list are restricted: those that the
 /// counterexample's other operations take as arguments.
 ///
-/// A counterexample keeps all operations on some elements, so any other elements in a read must be ignored.
-/// Returns an empty list, which means no restriction, for other models or if no read contains other elements.
+/// The counterexample omits the operations on all other elements, so those must be ignored in reads. Returns
+/// an empty list, which means no restriction, for other models or if no read contains other elements.
 fn element_filter(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) -> Vec<Value> {
     if !matches!(subject.model(), Model::Set | Model::Multiset | Model::List) {
         return Vec::new();

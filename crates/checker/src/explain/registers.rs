@@ -277,9 +277,9 @@ pub(crate) fn find_stale_read(
         });
         for witness in witnesses {
             // The direct argument requires every writer of the stale value to precede the witness. If the
-            // witness is a read, the `else` branch argues from the write that it observed instead. That write
-            // is not needed if the stale value has no writers, and it is not part of a counterexample of two
-            // operations.
+            // witness is a read, the `else` branch argues from the write that it observed instead. A read is
+            // used directly in two cases: the stale value has no writers, or the counterexample has only two
+            // operations and so omits that write.
             if subject.may_change(witness) || writers.is_empty() || counterexample.len() == 2 {
                 if all_precede(subject, &writers, witness, read)
                     && subject.state_after(witness).is_not(&value)

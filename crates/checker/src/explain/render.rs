@@ -7,9 +7,9 @@
 //! The same text is used in the terminal, the HTML report and a JUnit message. A [`Renderer`] has the
 //! names from one object's history and, optionally, labels for its operations.
 //!
-//! A name that consists of digits could be mistaken for a value, so it becomes `client 3` or `key 7`. An
-//! unusual name is quoted and escaped. An unnamed object is described by its type, such as `the register` or
-//! `the lock`.
+//! A name that consists of digits could be mistaken for a value, so it becomes `client 3` or `key 7`. A name
+//! with spaces or special characters is quoted and escaped. An unnamed object is described by its type, such
+//! as `the register` or `the lock`.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -85,7 +85,7 @@ pub(crate) const MAX_ITEMS: usize = 12;
 /// The number of items shown from a longer sequence.
 pub(crate) const SHOWN_ITEMS: usize = 10;
 
-/// The maximum length, in characters, of a value that [`format_value`] shows in full.
+/// The maximum length, in characters, of a value other than a list that [`format_value`] shows in full.
 const MAX_CHARS: usize = 120;
 
 /// Formats `a, b and c`. A long list ends in `and 1,490 more`.
@@ -139,8 +139,8 @@ pub(crate) fn format_value(value: &Value) -> String {
     text.chars().take(end_length).chain(['…']).chain(text.chars().skip(length - end_length)).collect()
 }
 
-/// Formats a name for use in a sentence. Numeric and unusual names are prefixed with `noun`, and unusual ones
-/// are also quoted and escaped.
+/// Formats a name for use in a sentence. A numeric name is prefixed with `noun`. A name that is empty or
+/// contains anything but letters, digits and `_-./:@#` is prefixed, quoted and escaped.
 pub(crate) fn format_name(name: &str, noun: &str) -> String {
     let is_safe = |c: char| c.is_alphanumeric() || "_-./:@#".contains(c);
     if !name.is_empty() && name.chars().all(|c| c.is_ascii_digit()) {
@@ -465,7 +465,7 @@ impl<'a> Renderer<'a> {
         }
     }
 
-    /// Formats a timestamp: `145.2 ms`, `event 12`, `t=145`.
+    /// Formats a timestamp relative to the subject's origin: `145.2 ms`, `event 12`, `t=145`.
     pub(crate) fn time(&self, timestamp: Timestamp) -> String {
         let offset = timestamp.0.saturating_sub(self.subject.origin().0);
         match self.subject.history().time_unit {

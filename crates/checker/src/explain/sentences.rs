@@ -4,10 +4,10 @@
 //! FinishedBefore { op1, op2 }     op1 returned (10 ms) before op2 started (20 ms).
 //! ```
 //!
-//! The numbered sentences are defined here and in the submodules. Headlines are built by the detectors
-//! (`registers`, `elements` and others), the titles of anomalies are in `kind`, and names are formatted in
-//! `render`. CONTRIBUTING.md describes how to change the wording. This module formats facts without checking
-//! them.
+//! The numbered sentences are defined here and in the submodules, apart from one in `omitted`. Headlines are
+//! built by the detectors (`registers`, `elements` and others), the titles of anomalies are in `kind`, and
+//! names are formatted in `render`. CONTRIBUTING.md describes how to change the wording. This module formats
+//! facts without checking them.
 
 mod counting;
 mod elements;
@@ -380,7 +380,7 @@ impl Renderer<'_> {
                 format!("{client} made {value} leader{again}")
             }
             (Operation::Resign(_), Observation::Is(value)) if *value == Value::Null => {
-                format!("{client} left no leader{again}")
+                format!("{client} vacated the leadership{again}")
             }
             (Operation::Resign(_), Observation::Is(value)) => {
                 format!("{client} ended {value}'s leadership{again}")

@@ -235,7 +235,7 @@ fn explanations_respect_initial_values_and_real_time() {
 {"client":5,"f":"append","arg":2,"call":4,"return":9}"#;
     for (text, options, expected) in [
         (&*permits, "--model semaphore --initial 0", "were acquired before enough had been released"),
-        (tokens, "--model fencing-lock", "between the start of op1 and op4"),
+        (tokens, "--model fencing-lock", "between op1's start and op4"),
         (list, "--model list --initial [9]", "read [9, 2, 1, 1]."),
     ] {
         let dir = TestDir::new();

@@ -1,6 +1,6 @@
 //! Searches a counterexample for an interval in which a count is impossible.
 //!
-//! The argument with the fewest operations is chosen. [`CountFact::holds`] checks it before it is reported.
+//! [`CountFact::holds`] checks every proposed fact before it is reported.
 
 use std::cmp::Reverse;
 
@@ -134,7 +134,7 @@ fn candidate_intervals(subject: &Subject<'_>, endpoints: &[OperationId], max: us
     intervals
 }
 
-/// Finds the shortest counting argument.
+/// Finds the counting argument with the fewest operations among the candidate intervals.
 pub(crate) fn find_count_violation(
     subject: &Subject<'_>,
     counterexample: &[CounterexampleOperation],
@@ -317,6 +317,9 @@ fn headline(subject: &Subject<'_>, violation: &CountViolation) -> (AnomalyKind, 
                     let acquired = total_delta(subject, quantity, &group, true);
                     let capacity = permit_count(subject);
                     let headline = match capacity {
+                        0 if acquired == 1 => {
+                            format!("1 permit of {object} was acquired before enough had been released")
+                        }
                         0 => {
                             format!(
                                 "{acquired} permits of {object} were acquired before enough had been released"
@@ -363,7 +366,7 @@ fn headline(subject: &Subject<'_>, violation: &CountViolation) -> (AnomalyKind, 
         ),
         Quantity::Holds(value) => (
             AnomalyKind::DoubleWinner,
-            format!("more operations changed {object} from {value} than could have found that value"),
+            format!("{object} was changed from {value} more often than it could have had that value"),
         ),
     }
 }

@@ -24,7 +24,7 @@ impl Interval {
                 format!("between {} and the return of {}", label(first), label(last))
             }
             (IntervalStart::Call(first), IntervalEnd::Before(last)) => {
-                format!("between the start of {} and {}", label(first), label(last))
+                format!("between {}'s start and {}", label(first), label(last))
             }
             (IntervalStart::Call(first), IntervalEnd::End(last)) if first == last => {
                 format!("during {}", label(first))
@@ -243,7 +243,7 @@ fn describe_out_of_range(
         (ids, true) => format!("{} must have removed {item} by then. ", renderer.labels(ids)),
         (ids, false) => format!("{} must have inserted {item} by then. ", renderer.labels(ids)),
     };
-    let start = describe_initial_copies(renderer, element.as_ref(), interval, raises);
+    let start = describe_copies_at_start(renderer, element.as_ref(), interval, raises);
     let Ok(count) = usize::try_from(bound) else {
         return format!("{start}{changes}So more elements were removed than could have been present.");
     };
@@ -270,7 +270,7 @@ fn describe_out_of_range(
 
 /// States the bound on the number of copies at the start of the interval. Returns an empty string if the
 /// bound is trivial.
-fn describe_initial_copies(
+fn describe_copies_at_start(
     renderer: &Renderer<'_>,
     element: Option<&Value>,
     interval: Interval,

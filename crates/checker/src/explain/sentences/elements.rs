@@ -85,7 +85,7 @@ impl ElementFact {
             #[allow(deprecated)]
             Self::LeftBehind { .. } => unreachable!("no argument produces a deprecated fact"),
             Self::Refused(add) => format!(
-                "{object} is a multiset and accepts duplicates, so {} cannot fail because its element is \
+                "{object} is a multiset and accepts duplicates, so {} must succeed even if its element is \
                  already present.",
                 label(add)
             ),
