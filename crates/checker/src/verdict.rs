@@ -30,7 +30,7 @@ pub enum Verdict {
     Linearizable(Linearization),
     /// The operations are not linearizable, as this counterexample shows.
     NotLinearizable(Counterexample),
-    /// The budget ran out before the check finished.
+    /// The check reached no conclusion, usually because the budget ran out.
     Undecided(Progress),
 }
 
@@ -52,7 +52,7 @@ pub enum VerdictKind {
     Linearizable,
     /// At least one object is not linearizable.
     NotLinearizable,
-    /// No violation was found, but the budget ran out for at least one object.
+    /// No violation was found, but at least one object is undecided.
     Undecided,
 }
 
@@ -140,7 +140,8 @@ pub struct SubhistoryVerdict {
 /// The initial value that the checker chose for an object whose initial value is unknown.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FoundInitial {
-    /// The initial value of the linearization or counterexample.
+    /// The initial value of the linearization or counterexample. For transactions, whose keys may each start
+    /// with a different value, this is a [`Value::Null`] placeholder.
     pub value: Value,
     /// For a violation, the other candidate values, each with its counterexample.
     pub others: Vec<(Value, Counterexample)>,

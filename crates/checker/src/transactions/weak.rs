@@ -14,8 +14,8 @@ use super::observed::{Observed, Read};
 use crate::Limit;
 use crate::table::to_u32;
 
-/// The maximum number of vector clock entries in memory. If there are too many chains, they are processed in
-/// batches.
+/// The target limit on the number of vector clock entries in memory. If there are too many chains, they are
+/// processed in batches of at least 8.
 const MAX_CLOCK_ENTRIES: usize = 1 << 24;
 
 pub(super) fn check(
@@ -214,16 +214,16 @@ impl<'a, 'h> Constraints<'a, 'h> {
                 let (reader_chain, reader_clock) =
                     (chains.locate(read.transaction).0, clocks.get(read.transaction));
                 let source_clock = observed.writer(read.version).map(|writer| clocks.get(writer));
-                let runs = writers.by_chain(read.key, columns.clone());
-                effort.poll(1 + runs.len())?;
-                for (chain, run) in runs {
+                let groups = writers.by_chain(read.key, columns.clone());
+                effort.poll(1 + groups.len())?;
+                for (chain, group) in groups {
                     let column = (chain - first) as usize;
                     let last = reader_clock[column] - u32::from(chain == reader_chain);
                     // Writers that precede the source already commit before it.
                     let known = source_clock.map_or(0, |source| source[column]);
                     if last > known
                         && let Some(writer) =
-                            run[..run.partition_point(|writer| writer.position <= last)].last()
+                            group[..group.partition_point(|writer| writer.position <= last)].last()
                         && writer.position > known
                     {
                         self.must_observe(read, writer.transaction);

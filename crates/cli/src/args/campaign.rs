@@ -18,7 +18,7 @@ Examples:
   anachron campaign --seeds 0..10_000 --report campaign.md
 
 Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
-3 undecided, 5 empty seed range";
+3 undecided, 5 no seeds, or a mode with no successful operations";
 
 /// Arguments of `campaign`.
 #[derive(Args, Debug)]

@@ -106,16 +106,17 @@ const STREAM_HELP: &str = "\
 Streams:
 `anachron check -` checks JSON Lines as they arrive. How soon it reports a violation depends on how operations are logged:
   - If calls and returns are separate lines ({\"event\":\"call\",…}, {\"event\":\"return\",…}), they must be in time order. A violation \
-is reported as soon as the offending operation returns.
+is reported once the offending operation has returned, an event with a later timestamp has arrived, and no pending operation \
+could explain the result.
   - If each line is an entire operation, the lines must be sorted by call time, except that an operation may be up to `--lag` \
 lines late. A violation is therefore reported `--lag` lines after it appears. If you log each operation when it returns, set \
 `--lag` to the number of lines that can be logged while the slowest operation is running. An operation with an unknown outcome may \
 appear anywhere in the input, so a violation is provisional until the input ends. With `--lag 0`, all lines must be sorted by \
 call time, so a reported violation is final.
 
-A stream shorter than 8 MiB (64 MiB for queues and stacks) may have its lines in any order: if a line breaks these rules, the \
-command reads the entire stream and checks it like a file. In a longer stream, such a line is an error, and the command \
-exits with code 2.
+The command buffers the first 8 MiB (64 MiB for queues, stacks and priority queues). If a line breaks these rules before a \
+violation is final, and the stream fits in the buffer, the command reads the entire stream and checks it like a file. In a longer \
+stream, such a line is an error, and the command exits with code 2.
 
 If written values are unique, the checker needs little memory. For a register or key, it keeps only the values that can still be \
 read. For a queue, stack or priority queue, it keeps only the current contents. A value may be reused, and still counts as unique, \
@@ -124,8 +125,8 @@ their verdict is undecided if they have too many possible states.
 
 Without `--model`, the model is inferred from the first 1,000 lines or from the lines received before the input first pauses.
 
-The command reads the entire stream before checking it if you use `--levels`, `--verify`, `--certificate` or `--report`, or if \
-`--expect` specifies an isolation level.";
+The command reads the entire stream before checking it if it contains transactions or is not JSON Lines, if you use `--levels`, \
+`--verify`, `--certificate` or `--report`, or if `--expect` specifies an isolation level.";
 
 pub(super) fn check_long_help() -> String {
     format!("{STREAM_HELP}\n\n{CHECK_HELP}")
@@ -158,7 +159,7 @@ Examples:
 Exit codes:
   0  the certificate proves its verdict for this history
   1  the certificate is invalid, is for another history or fails `--expect`
-  2  a file cannot be read
+  2  a file cannot be read or parsed, or an option is invalid
   3  an object is undecided, or a counterexample is too large to verify";
 
 pub(super) fn verify_long_help() -> String {

@@ -18,8 +18,8 @@ Examples:
   anachron cluster etcd.toml --seed 17 --until 8s --data disks
 
 Exit codes: 0 passed, 1 violation, 2 invalid input or setup error, 3 undecided,
-4 the binaries differ, 5 no successful operations, 6 a server exited or the
-cluster did not recover";
+4 the binaries differ or a failing seed passes when rerun, 5 no successful
+operations, 6 a server exited or the cluster did not recover";
 
 /// Arguments of `cluster`.
 #[derive(Args, Debug)]

@@ -62,7 +62,7 @@ pub(crate) struct ExploreArgs {
     /// `independent` otherwise.
     #[arg(long, value_enum, value_name = "MODEL", hide_possible_values = true, help_heading = "Bounds")]
     pub clocks: Option<Clocks>,
-    /// Deliver the messages on each link in FIFO order
+    /// Deliver the messages on each link in FIFO order, without loss
     #[arg(long, help_heading = "Bounds")]
     pub in_order: bool,
 

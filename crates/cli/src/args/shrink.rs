@@ -66,7 +66,7 @@ pub(crate) struct MutantsArgs {
     /// Algorithm for generating random faults (see `anachron help campaign`)
     #[arg(long, value_name = "NAME", default_value = "swarm", value_parser = parse_generator())]
     pub generator: Generator,
-    /// Write a reduced scenario for each bug to this directory
+    /// Write a reduced scenario for each detected bug to this directory
     #[arg(long, value_name = "DIR")]
     pub cases: Option<PathBuf>,
     /// Write the results as a Markdown report

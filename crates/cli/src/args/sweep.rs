@@ -237,7 +237,7 @@ Exit codes: 0 merged (even with violations), 2 invalid input";
 /// Arguments of `merge`.
 #[derive(Args, Debug)]
 pub(crate) struct MergeArgs {
-    /// Files written by `anachron sweep --out`, in any order
+    /// Files written by `anachron sweep --out` or `anachron cluster --out`, in any order
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Write the combined results to this file

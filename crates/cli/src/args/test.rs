@@ -226,23 +226,23 @@ pub(crate) struct IgnoredArgs {
 
 /// Replaces the error for an unknown command with a hint, if Maelstrom has that command.
 pub(super) fn explain_maelstrom_command(error: clap::Error) -> clap::Error {
-    let hints = match error.get(ContextKind::InvalidSubcommand) {
+    let message = match error.get(ContextKind::InvalidSubcommand) {
         Some(ContextValue::String(name)) if name == "analyze" => {
-            "`analyze` is not available: it checks a test that Maelstrom has saved\n\
+            "Maelstrom's `analyze` command is not supported\n\
              hint: for `lin-kv` and transactions, run the test with `--history FILE`, then run `anachron check FILE`\n"
         }
         Some(ContextValue::String(name)) if name == "demo" => {
-            "`demo` is not available: it tests the programs that come with Maelstrom\n\
+            "Maelstrom's `demo` command is not supported\n\
              hint: to create and test a working node, run `anachron new my-node --node python`\n\
              hint: in a copy of Maelstrom, run `anachron test -w echo --bin demo/ruby/echo.rb`\n"
         }
         Some(ContextValue::String(name)) if name == "doc" => {
-            "`doc` is not available: it generates Maelstrom's own documentation\n\
+            "Maelstrom's `doc` command is not supported\n\
              hint: run `anachron help test`, or see docs/reference/maelstrom.md\n"
         }
         _ => return error,
     };
-    clap::Error::raw(ErrorKind::InvalidSubcommand, crate::with_program_name(hints))
+    clap::Error::raw(ErrorKind::InvalidSubcommand, crate::with_program_name(message))
 }
 
 impl TestArgs {

@@ -45,7 +45,7 @@ pub(crate) const FLAGS: Syntax = Syntax::new(|setting, value| {
     }
 });
 
-/// The size of the largest history, in transactions, whose anomalous transactions are counted for the HTML report. In a
+/// The HTML report counts anomalous transactions only if the history has at most this many transactions. In a
 /// larger history, counting takes much longer than the check. The limit does not apply to other data types.
 const MAX_COUNTED_TRANSACTIONS: usize = 500;
 
@@ -125,7 +125,7 @@ fn validate(args: &CheckArgs) -> Result<(), CliError> {
     }
     if let times @ 2.. = args.files.iter().filter(|path| is_stdin(path)).count() {
         let message = format!("standard input can be read only once, but `-` was given {times} times");
-        return Err(CliError::usage(message).with_hint("pass `-` once, and name the other histories' files"));
+        return Err(CliError::usage(message).with_hint("pass `-` once, and the other histories as files"));
     }
     Ok(())
 }

@@ -39,8 +39,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let (history, log, html, shrunk) =
         (open(&args.history)?, open(&args.log)?, open(&args.report)?, open(&args.shrink)?);
 
-    let swept = args.seeds.map(|seeds| sweep(&cluster, seeds, args, output)).transpose()?;
-    let (seed, first_fingerprint) = match &swept {
+    let sweep_result = args.seeds.map(|seeds| sweep(&cluster, seeds, args, output)).transpose()?;
+    let (seed, sweep_fingerprint) = match &sweep_result {
         None => (args.seed.unwrap_or(cluster.default_seed()), None),
         Some((_, Some((seed, fingerprint)))) => (*seed, Some(fingerprint.clone())),
         Some((exit, None)) => {
@@ -68,16 +68,16 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         }
     };
     let elapsed = start.elapsed();
-    let has_failed = run.status() != Status::Pass || first_fingerprint.is_some();
+    let has_failed = run.status() != Status::Pass || sweep_fingerprint.is_some();
 
     // Run a failing seed again to check that it is deterministic, unless this run already matches the sweep's run.
-    let is_confirmed = first_fingerprint == Some(run.fingerprint().to_string());
+    let is_confirmed = sweep_fingerprint == Some(run.fingerprint().to_string());
     let data = options.data.take();
     let second = (has_failed && !is_confirmed).then(|| run_seed(" again", &options)).transpose()?;
     let is_deterministic = has_failed.then(|| {
         second
             .as_ref()
-            .is_none_or(|second| second.fingerprint() == run.fingerprint() && first_fingerprint.is_none())
+            .is_none_or(|second| second.fingerprint() == run.fingerprint() && sweep_fingerprint.is_none())
     });
     let binaries = (has_failed || html.is_some() || args.binaries.is_some()).then(|| run.binaries_hash());
     let replay = |style| binaries.as_ref().map(|hash| replay_command(args, seed, hash, style));
@@ -115,7 +115,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         return Err(CliError::Message(Exit::Diverged, message)
             .with_hint("install the original versions, or omit `--binaries`"));
     }
-    Ok(match swept {
+    Ok(match sweep_result {
         // The seed failed in the sweep but passed when rerun, which must not be reported as a success.
         _ if has_failed && run.status() == Status::Pass => Exit::Diverged,
         Some((exit, _)) => exit,
@@ -183,7 +183,7 @@ fn warn_about_nondeterminism(first: &ClusterRun, second: Option<&ClusterRun>) {
 
 fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Output) -> Result<(), CliError> {
     if !matches!(run.status(), Status::Violation | Status::Failure) {
-        note("warning: the run has not failed, so there is nothing to shrink");
+        note("warning: the run did not fail, so there is nothing to shrink");
         return Ok(());
     }
     let progress = Progress::start("shrinking", output.style);

@@ -76,7 +76,7 @@ enum ExpectationResult {
     Met,
     /// The verdict or the anomaly differs from the expected one.
     Unmet,
-    /// The check is undecided, so the expectation is neither confirmed nor refuted.
+    /// The check is undecided or the anomaly is unknown, so the expectation is neither confirmed nor refuted.
     Undecided,
 }
 

@@ -21,7 +21,7 @@ const ARTEFACT_HINT: &str = "to reproduce an artefact, pass the directory that c
 
 pub(crate) fn reproduce(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, CliError> {
     let Some((first, filters)) = args.filter.split_first() else { return rerun_published(args, output) };
-    // A bare word that does not name an artefact is a filter, even if some other directory has that name.
+    // A bare word that does not name an artefact is a filter, even if a directory with that name exists.
     let is_path = first.starts_with('.') || first.contains(std::path::is_separator);
     match Artefact::open(first) {
         Err(error @ Error::NotAnArtefact(_)) if is_path && Path::new(first).exists() => {
@@ -59,7 +59,7 @@ fn rerun_artefact(artefact: &Artefact, filters: &[String], output: &mut Output) 
     output.line(&format!("{reproduced} of {} reproduced", count(total, "figure")))?;
     if reproduced < total && !artefact.is_from_this_release() {
         output.line(
-            "hint: another release of Anachron created this artefact; use it for an exact comparison",
+            "hint: another release of Anachron created this artefact; use that release for an exact comparison",
         )?;
     }
     Ok(if reproduced < total { Exit::Diverged } else { Exit::Success })

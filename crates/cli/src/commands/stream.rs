@@ -17,13 +17,13 @@ pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Resu
             Event::Provisional(violation) => {
                 note(&format!("-: provisional violation: {violation}"));
                 note(
-                    "-: a timed-out operation that is logged later could still explain it; checking continues",
+                    "-: an operation with an unknown outcome on a later line could still explain it; checking continues",
                 );
                 output.json_line(|| jsonl::line("provisional-violation", violation_fields(&violation)))?;
             }
             Event::Retracted { key, line, .. } => {
                 note(&format!(
-                    "-: retracted the provisional violation in line {}: a timed-out operation that was logged later may explain it",
+                    "-: retracted the provisional violation in line {}: an operation with an unknown outcome on a later line may explain it",
                     thousands(line)
                 ));
                 output.json_line(|| {

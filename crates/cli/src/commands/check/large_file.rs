@@ -12,7 +12,8 @@ use crate::exit::CliError;
 use crate::output::Output;
 use crate::source::quote_path;
 
-/// Checks a large file and prints the result. Returns `false` if it must be loaded into memory instead.
+/// Checks a large file and prints the result. Returns `false` if the file is small, or must be loaded into memory
+/// for another reason.
 pub(super) fn check_if_large(
     path: &Path,
     args: &CheckArgs,

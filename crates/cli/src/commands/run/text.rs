@@ -53,8 +53,8 @@ pub(super) fn limit_notes(
 ) -> Vec<(&'static str, u64, String)> {
     let steps = steps.map(|steps| {
         let note = format!(
-            "The run stopped at the limit of {}, so the verdict covers only the history up to that point. To simulate the \
-             rest, use a shorter `duration`, fewer operations or longer timeouts.",
+            "The run stopped at the limit of {}, so the verdict covers only the history up to that point. To stay within \
+             the limit, use a shorter `duration`, fewer operations or longer timeouts.",
             count(steps, "step")
         );
         ("steps", steps, note)
