@@ -13,7 +13,7 @@ pub struct Timestamp(pub i64);
 pub enum TimeUnit {
     /// Nanoseconds, as in simulated histories.
     Nanoseconds,
-    /// An event's position in the order of events, for formats that record the order of events but no times.
+    /// The index of an event, for formats that record the order of events but no times.
     EventIndex,
     /// The file does not specify a unit.
     #[default]

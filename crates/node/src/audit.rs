@@ -184,7 +184,7 @@ pub trait AuditedLog {
     fn voters_in_force(&self) -> Voters;
 
     /// Returns the index up to which `node`'s log is known to match and be durable, or `None` if this node is
-    /// not the leader.
+    /// not the leader or `node` is not a valid node ID.
     fn matched(&self, node: NodeId) -> Option<u64>;
 
     /// Replaces the contents of `indices` with each node's match index, in ID order. Leaves it empty if this

@@ -113,7 +113,7 @@ impl<'a, R: Replica> Context<'a, R> {
         Self { node, nodes, now, wall_clock, observed, appended, random, effects, coverage: None }
     }
 
-    /// Collects the calls of [`sometimes`](Self::sometimes) in `buffer`. Only drivers need to call this.
+    /// Collects the calls to [`sometimes`](Self::sometimes) in `buffer`. Only drivers need to call this.
     #[must_use]
     pub fn with_coverage(self, buffer: &'a mut Vec<(&'static str, bool)>) -> Self {
         Self { coverage: Some(buffer), ..self }

@@ -65,7 +65,7 @@ impl Property {
 
     /// Returns the text to display for this property, such as `match index of n2`.
     ///
-    /// Unlike [`format`](Self::format), which is a key in JSON traces, this text may change between releases.
+    /// Unlike the JSON key that [`format`](Self::format) returns, this text may change between releases.
     pub fn label(&self, names: &dyn Naming) -> String {
         match self {
             Self::Matched(node) => format!("match index of {}", names.node(*node)),

@@ -2,8 +2,8 @@
 //!
 //! A strategy is a state machine that implements [`Replica`]. It receives one input at a time (boot, client
 //! request, message, timer, completed sync or operator command) and writes [`Effect`]s to a buffer that its
-//! driver owns. It has no clock, randomness or I/O, so the same type can run in the simulator, in a scripted
-//! test, in the model checker, or behind an adapter for real sockets.
+//! driver owns. It performs no I/O and takes all time and randomness from its [`Context`], so the same type
+//! can run in the simulator, in a scripted test, in the model checker, or behind an adapter for real sockets.
 //!
 //! # Contract
 //!
@@ -18,8 +18,9 @@
 //!   including persisted ones, cannot be compared with current ones. A value that must be unique across
 //!   restarts has to come from the disk or from [`Context::random`], never from a clock.
 //!
-//! This crate does not define the semantics of operations, the network or membership changes. The journal
-//! cannot be truncated in place; append a truncation record instead.
+//! This crate does not define the semantics of the network, of membership changes, or of operations other
+//! than [transactions](transaction). The journal cannot be truncated in place; append a truncation record
+//! instead.
 //!
 //! A strategy outside this workspace depends on this crate and `anachron-vocabulary`, implements [`Replica`],
 //! and runs in the same way as the built-in ones.

@@ -21,7 +21,7 @@ impl Random {
 
     /// Seeks to the start of block number `block`. A block is eight 64-bit words.
     ///
-    /// This lets the k-th message on a link use the k-th block, however many words earlier messages consumed.
+    /// This lets the k-th event use the k-th block, regardless of how many words earlier events consumed.
     pub fn seek_block(&mut self, block: u64) {
         self.0.set_word_pos(u128::from(block) * 16);
     }

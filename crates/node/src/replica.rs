@@ -70,16 +70,17 @@ pub trait Replica: Sized {
     /// This is called after every step of a monitored run, so it should not format text.
     fn view(&self) -> View;
 
-    /// Describes the rest of the node's state to an observer. Called only when the state is being traced.
+    /// Describes the rest of the node's state to an observer. Called only when the state is being traced or
+    /// printed.
     ///
-    /// The values from [`contents`](Self::contents) are already included. A strategy can add details to them,
-    /// such as timestamps.
+    /// In a trace, the values from [`contents`](Self::contents) are already included. A strategy can add
+    /// details to them, such as timestamps.
     fn state(&self, state: &mut State) {
         let _ = state;
     }
 
     /// Describes a message, for timelines and for following an operation through the cluster. Called only
-    /// when messages are being traced.
+    /// when messages are being traced, or when the model checker names a message.
     fn summary(message: &Self::Message) -> Summary {
         Summary::from_debug(message)
     }

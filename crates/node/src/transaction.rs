@@ -23,7 +23,8 @@ pub fn apply_step(current: &Value, step: &Step) -> Option<Value> {
 }
 
 /// Evaluates a transaction's clauses against a snapshot, stopping at the first false condition or invalid
-/// addition. Returns the steps executed and the value that each one read ([`Value::Null`] for a write).
+/// addition. Returns the steps executed and the value that each one read ([`Value::Null`] for a write or an
+/// append).
 ///
 /// ```
 /// # use anachron_node::transaction::evaluate_plan;

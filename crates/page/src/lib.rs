@@ -9,9 +9,9 @@
 //! hash, and untrusted text is always escaped. Without JavaScript, it shows the explanation and a text timeline.
 //!
 //! A report with a [`Source`] embeds the simulator and the checker, so that the user can edit the run. The
-//! workspace `wasm/` compiles `handle_request` to WebAssembly for this, and `cargo xtask engine` stores the
-//! module in `engine/`. The TypeScript in `web/` is bundled into `web/dist/` by `npm run build`. Both outputs
-//! are committed, so building this crate needs only Cargo.
+//! separate Cargo workspace in `wasm/` exports `handle_request` from a WebAssembly module, which
+//! `cargo xtask engine` builds and stores in `engine/`. The TypeScript in `web/` is bundled into `web/dist/`
+//! by `npm run build`. Both outputs are committed, so building this crate needs only Cargo.
 //!
 //! The size of a report is bounded. A large history is reduced to a summary and a window around each
 //! violation (see [`Sampler`]), and a long trace to the events that lead up to the counterexample.

@@ -47,7 +47,7 @@ pub fn engine_manifest() -> String {
             let mut experiment =
                 Experiment::new(&scenario, &scenario.variants[0]).expect("a mode's options are valid");
             experiment.strategy.run(&experiment.environment(seed)).fingerprint.to_string().hash(&mut runs);
-            // A prefix of one run covers the same wording as all of them, and is much faster to report.
+            // Building a report is slow, so hash the report for only a prefix of each mode's first run.
             if seed > 0 {
                 continue;
             }

@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 
 use crate::data::{Timebase, escape_name, object};
 
-/// The maximum number of messages in a report with a counterexample.
+/// The maximum number of messages in a report if any of them leads to the counterexample.
 const MAX_MESSAGES_WITH_VIOLATION: usize = 20_000;
 /// The maximum number of messages in any other report.
 const MAX_MESSAGES: usize = 5_000;

@@ -25,7 +25,7 @@ const MAX_OPERATIONS: usize = 10_000;
 const LEADING_OPERATIONS: usize = 1_000;
 /// The number of operations that are shown from the end of the history.
 const TRAILING_OPERATIONS: usize = 200;
-/// The number of operations in the windows around all violations together.
+/// The maximum total number of operations in the windows around violations.
 const WINDOW_OPERATIONS: usize = 3_000;
 /// The maximum number of counterexample operations that get a window, counting back from the last.
 const MAX_NUMBERED_WINDOWS: usize = 16;
@@ -279,7 +279,8 @@ impl Nearest {
         }
     }
 
-    /// Returns the interval in which no offered operation was discarded. It always contains the anchor.
+    /// Returns the interval in which no offered operation was discarded. The anchor is always included, even
+    /// if operations called at exactly that time were discarded.
     fn interval(&self) -> [i64; 2] {
         match self.cutoff {
             None => [i64::MIN, i64::MAX],

@@ -100,7 +100,7 @@ const MAX_DELIVERIES: usize = 10_000;
 /// An error in a line of a script.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DriverError {
-    /// The line number, starting at 1.
+    /// The line number, starting at 1 and counted across all calls to [`Driver::run`].
     pub line: usize,
     /// The text of the line.
     pub command: String,
