@@ -181,7 +181,7 @@ line 2 ]]&gt; &amp;</failure>
         assert_eq!(schema_errors(&xml), [""; 0]);
         assert_eq!(
             schema_errors("<testcase file='a'/>"),
-            ["testcase: file", "testcase: no name", "testcase at the top"]
+            ["testcase: file", "testcase: no name", "testcase: invalid parent"]
         );
     }
 
@@ -230,7 +230,7 @@ line 2 ]]&gt; &amp;</failure>
                         None => name.starts_with("testsuite"),
                     };
                     if !has_valid_parent {
-                        errors.push(format!("{name} at the top"));
+                        errors.push(format!("{name}: invalid parent"));
                     }
                     stack.push(rule);
                 }

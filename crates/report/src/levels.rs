@@ -12,7 +12,7 @@ pub use crate::renamed::levels::*;
 use crate::style::{Ink, Style};
 use crate::text::{pad, sanitize, truncate, width, wrap};
 
-/// A line of evidence is truncated to this many columns.
+/// A reason or a line of evidence is truncated to this many columns.
 const MAX_LINE_WIDTH: usize = 480;
 /// The maximum number of lines of evidence per level.
 const MAX_EVIDENCE_LINES: usize = 12;

@@ -10,12 +10,12 @@
 //! Keys, values and client names come from untrusted files. An escape sequence in a key must not reach the
 //! terminal, a line break must not forge a line of output, and a huge value must not bury the verdict.
 //!
-//! [`escape`] returns only visible characters and keeps distinct strings distinct. [`truncate`] marks the
-//! truncation. Only the first 64 KiB of a string are shown, which bounds the cost. All scripts are displayed
-//! with their combining marks, but a combining accent on an ASCII letter is escaped, because it would look
-//! like a precomposed character such as `é`.
+//! [`escape`] makes control and invisible characters visible and keeps distinct strings distinct, except that
+//! it shows only the first 64 KiB of a string, which bounds the cost. Truncated text ends with an ellipsis.
+//! Non-ASCII letters keep their combining marks and joiners, but a combining accent on an ASCII letter is
+//! escaped, because it would look like a precomposed character such as `é`.
 //!
-//! Widths are measured per character, using East Asian Width (Unicode UAX 11). A combining mark has width
+//! Widths are measured per character, using East Asian Width (Unicode UAX 11). A non-spacing mark has width
 //! zero.
 
 mod layout;
@@ -177,8 +177,8 @@ pub fn format_value(value: &Value, style: Style) -> String {
     }
 }
 
-/// Returns the width of a character in columns: 1 or 2, or 0 for a combining mark. Valid only for characters
-/// that [`escape`] leaves unchanged.
+/// Returns the width of a character in columns: 1 or 2, or 0 for a non-spacing mark. Valid only for
+/// characters that [`escape`] leaves unchanged.
 pub(crate) fn char_width(c: char) -> usize {
     match c {
         _ if c.is_ascii() => 1,
@@ -229,8 +229,8 @@ pub fn wrap(text: &str, columns: usize) -> Vec<String> {
 
 /// Wraps each line that is wider than `columns`, unless it contains colour escape sequences.
 ///
-/// A command that the user may copy (`Replay: anachron run …`) is never split. If it follows a long label, it
-/// moves to its own line.
+/// A command that the user may copy is not split if it follows a one-word label (`Replay: anachron run …`).
+/// If it follows a longer label and at least two spaces, it moves unsplit to its own line.
 pub fn fold(text: &str, columns: usize) -> Cow<'_, str> {
     if text.lines().all(|line| width(line) <= columns) {
         return text.into();

@@ -3,8 +3,8 @@
 //! The cause of a violation, the walkthrough, captions and the summary in the HTML report all query
 //! [`TraceIndex`], so they cannot contradict each other.
 //!
-//! Only typed data is used: each message's sender, receiver and operations, and the state that each node
-//! published.
+//! Free text, such as a label or a note, is never parsed. The index uses each message's sender, receiver,
+//! type, operations and structured contents, and the role and state that each node published.
 
 mod causality;
 mod clocks;

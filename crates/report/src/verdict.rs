@@ -332,7 +332,9 @@ fn linearization_row(
     let since = |time: Timestamp| time.0.saturating_sub(origin.0);
     let interval = match record.returned() {
         Some(end) => interval(history.time_unit, since(record.call), since(end), style),
-        None => format!("called at {}, timed out", format_relative_time(history, origin, record.call, style)),
+        None => {
+            format!("called at {}, outcome unknown", format_relative_time(history, origin, record.call, style))
+        }
     };
     [
         style.mark(number),
@@ -345,7 +347,7 @@ fn linearization_row(
 /// The progress of a search that ended without a verdict.
 #[derive(Clone, Copy, Debug)]
 pub struct Undecided<'a> {
-    /// What stopped the search, such as `the limit on memory`.
+    /// What stopped the search, such as `the time limit`.
     pub limit: &'a str,
     /// The number of configurations explored.
     pub configurations: u64,

@@ -10,16 +10,16 @@
 //! | `delivered` | `message` |
 //! | `lost` | `message`, `why` |
 //! | `timer`, `appended`, `operator` | `node`, `label` |
-//! | `synced` | `node`, `records` |
+//! | `synced` | `node`, `records` (the position up to which the journal is durable) |
 //! | `crashed` | `node`, `lost_records` |
-//! | `booted` | `node`, `boot` |
+//! | `booted` | `node`, `boot` (1 for the first boot) |
 //! | `paused`, `resumed` | `node` |
 //! | `role` | `node`, `role`, `term`, `commit`, `leads` (true for a role, such as leader, that at most one node may have in a term) |
 //! | `applied` | `node`, `changes` (the number of replicated updates applied), `digest` |
 //! | `facts` | `node`, `changed` (other state as text, by name; `log` is the last new entry, and `null` marks a removed property), `state` (the same changes as structured data) |
 //! | `note` | `node`, `text` |
 //! | `broken` | `node`, `invariant` (the violated invariant), `text` (what the node observed) |
-//! | `fault-begins` | `fault` (its index in the schedule), `label`, `nodes`, `separates`, `cuts` |
+//! | `fault-begins` | `fault` (its index in the schedule), `label`, `nodes`, `separates` (the nodes that it isolates from the rest), `cuts` (the directed links that it takes down) |
 //! | `fault-ends` | `fault` |
 //!
 //! Structured data is a list of objects. Each has a `property` (`value`, `entry`, `voted for`, …), a `key`,

@@ -53,7 +53,7 @@ const MAX_PROTOCOL_ROWS: usize = 4;
 /// The height above which protocol state gets fewer rows, so that the timeline and the verdict fit a 24-row
 /// terminal.
 const TALL_ROWS: usize = 14;
-/// Row names are truncated to this many columns.
+/// The name of a client or node, together with its note, is truncated to this many columns.
 const MAX_NAME_WIDTH: usize = 14;
 /// The maximum number of operations that get a numbered label, counting back from the last.
 const MAX_MARKED: usize = 24;
@@ -115,7 +115,9 @@ pub fn timeline(input: &TimelineInput<'_>) -> String {
     draw(input, false)
 }
 
-/// Draws a run like [`timeline`], and adds terms, the replication log, logical clocks and every operation in the window.
+/// Draws a run like [`timeline`], and adds terms, logical clocks and the operations in the window that are not
+/// part of the counterexample. If there are no lock holders or versions to show, it also adds the replication
+/// log.
 pub fn detailed_timeline(input: &TimelineInput<'_>) -> String {
     draw(input, true)
 }

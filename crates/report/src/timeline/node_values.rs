@@ -1,7 +1,7 @@
 //! Writes each node's values on its bar where they change: `follower─x=1─────x=5────`.
 //!
-//! A node of a lock service shows the client to which it has granted the lock. A value that is stored for another node, as in
-//! hinted handoff, is shown as `hint x=1`.
+//! A node of a lock service shows the client to which it has granted the lock. A value that is stored for
+//! another node, as in hinted handoff, is shown as `hint x=1`.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use super::{Marked, TimelineInput, time_of};
 use crate::style::{Ink, Style};
 use crate::text::{escape, format_value, truncate, width};
 
-/// A value is truncated to this many columns.
+/// A value, key or client name is truncated to this many columns.
 const MAX_VALUE_WIDTH: usize = 12;
 /// The maximum number of columns by which a label may be shifted right to avoid a collision.
 const MAX_SHIFT: usize = 10;

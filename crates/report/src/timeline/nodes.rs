@@ -128,7 +128,7 @@ pub(crate) fn node_row(intervals: &[StateInterval], scale: Scale, style: Style, 
     let (mut labelled, mut label_end) = (None, None);
     for run in column_states.chunk_by(PartialEq::eq) {
         if let Some(state) = run[0] {
-            // A role is not repeated after an interruption that was too short to label.
+            // Only a leader's label is repeated after an interruption that was too short to label.
             let is_repeated = labelled == Some(state) && matches!(state, State::Role(_, _, false));
             let (body, labels, ink) = appearance(state, style);
             row.fill(first..=first + run.len() - 1, body, ink);
@@ -149,7 +149,7 @@ pub(crate) fn node_row(intervals: &[StateInterval], scale: Scale, style: Style, 
 fn appearance(state: State, style: Style) -> (char, Vec<String>, Ink) {
     let glyphs = style.glyphs();
     match state {
-        // The role is uninformative if every node is a replica.
+        // Every node of a leaderless strategy has the role `replica`, so the label would add nothing.
         State::Up | State::Role("replica", 0, false) => (glyphs.role, Vec::new(), Ink::Plain),
         State::Role(role, term, is_leader) => {
             let with_term = (term > 0).then(|| format!("{role} (term {term})"));

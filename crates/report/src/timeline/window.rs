@@ -33,8 +33,8 @@ pub(crate) fn full_range(input: &TimelineInput<'_>) -> Option<(i64, i64)> {
     let records = &input.history.records;
     let first = records.iter().map(|record| record.call.0).min()?;
     let last = records.iter().map(|record| record.end.unwrap_or(record.call).0).max()?;
-    // Add a small margin on both sides, and include any faults or operator commands before the first
-    // operation.
+    // Add a small margin at the end. With a trace, add one at the start too, and include any faults or
+    // operator commands before the first operation.
     let margin = last.saturating_sub(first) / 20;
     let end = last.saturating_add(margin);
     let faults = input.events.iter().filter(|event| {

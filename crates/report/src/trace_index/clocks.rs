@@ -25,7 +25,8 @@ pub(crate) fn clock_of<'a>(events: &'a [Event], key: Key, value: &Value) -> Opti
     })
 }
 
-/// Returns whether two clocks are totally ordered and the first is greater.
+/// Returns whether the first timestamp is greater than the second. Returns `false` unless both are Lamport
+/// timestamps or both are wall-clock timestamps.
 pub(crate) fn is_greater(first: &Clock, second: &Clock) -> bool {
     let is_total = matches!(
         (first, second),

@@ -10,7 +10,8 @@ pub(crate) struct Log {
     entries: BTreeMap<u64, Option<OperationId>>,
     /// For each operation, the indices that hold it after each change, in the order in which they were written.
     indices: BTreeMap<OperationId, Vec<(VirtualTime, Vec<u64>)>>,
-    /// The entries that were overwritten or truncated, as opposed to compacted into a snapshot.
+    /// The entries that were overwritten or truncated, as opposed to compacted into a snapshot. A removal
+    /// that leaves no earlier entry counts as compaction.
     pub(crate) discarded: Vec<(VirtualTime, OperationId, u64)>,
 }
 

@@ -21,7 +21,7 @@ pub enum MissingReason {
     Never,
     /// The node has received the write but has not applied it.
     NotApplied,
-    /// The node lost the write in a crash.
+    /// The node had the write but lost it, for example in a crash or when its log was truncated.
     Lost,
     /// The node stored the write, and the given operation overwrote it.
     Replaced(OperationId),

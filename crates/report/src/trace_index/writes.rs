@@ -165,8 +165,8 @@ impl<'a> TraceIndex<'a> {
         self.acknowledged(at).into_iter().find(is_lost)
     }
 
-    /// Returns an acknowledged write that only `nodes` have, and that is not on its way to another node.
-    /// Returns `None` if `nodes` is the entire cluster.
+    /// Returns an acknowledged write that only `nodes` have, and that no message sent by time `at` ever
+    /// delivers to another node. Returns `None` if `nodes` is the entire cluster.
     pub(crate) fn write_stored_only_on(&self, nodes: &[NodeId], at: VirtualTime) -> Option<OperationId> {
         let is_only_copy = |&id: &OperationId| {
             let reaches_other_node = |message: &Message<'_>| {

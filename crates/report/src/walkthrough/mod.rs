@@ -50,9 +50,9 @@ use messages::{VisibleMessage, select_messages};
 use phrases::Phrases;
 use selection::{DraftStep, StepKind};
 
-/// The maximum number of steps in a walkthrough.
+/// The maximum number of steps in a walkthrough, unless a scenario specifies the steps.
 pub const MAX_STEPS: usize = 12;
-/// The maximum number of words in a step's sentence.
+/// The maximum number of words in a step's sentence, unless it is a scenario's caption.
 pub const MAX_SENTENCE_WORDS: usize = 14;
 /// The maximum number of operations in a walkthrough. For a larger history, only the counterexample is
 /// covered.
