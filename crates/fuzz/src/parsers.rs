@@ -111,7 +111,8 @@ fn check_and_verify(history: &History, model: Model) {
     }
 }
 
-/// Parses the input line by line. If it also parses as a file, both parsers must return the same operations.
+/// Parses the input line by line and as a file. If both parsers accept it, they must return the same
+/// operations.
 pub(crate) fn stream(bytes: &[u8]) {
     let mut reader = LineReader::default();
     let mut lines = Some(Vec::new());

@@ -2,7 +2,7 @@
 //!
 //! Brute force can handle only six or seven operations. Operations and arbitrary replies come from the
 //! checker's test generators (`testing/operations.rs`). Timestamps are close together so that operations
-//! overlap. Half of the replies come from executing the operations sequentially, so that linearizable
+//! overlap. About half of the replies come from executing the operations sequentially, so that linearizable
 //! histories are common.
 //!
 //! The history is always valid, and the model supports all of its operations and replies.

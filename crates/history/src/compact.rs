@@ -11,10 +11,10 @@
 //! assert!(matches!(batch[0].effect, CompactEffect::Write(_)));
 //! ```
 //!
-//! A line is supported if it is a read, write, enqueue or dequeue with the native field names of
-//! [`format`](mod@crate::format) and scalar values. This reader interprets such a line exactly as
-//! [`parse`](crate::parse()) does, and shares its JSON tokenizer. All other lines, and all error messages,
-//! are left to `parse`.
+//! A line is supported only if it is a read, write, enqueue or dequeue with the native field names of
+//! [`format`](mod@crate::format), and its values are integers, strings or `null`. This reader interprets such
+//! a line exactly as [`parse`](crate::parse()) does, and shares its JSON tokenizer. All other lines, and all
+//! error messages, are left to `parse`.
 
 use anachron_vocabulary::Value;
 

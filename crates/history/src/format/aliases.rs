@@ -14,9 +14,12 @@ use super::json_fields::{Field, ReportedOutcome};
 /// The aliases of a field, in order of precedence.
 struct FieldAliases {
     field: Field,
-    /// Unambiguous aliases. If the standard field is also present, the alias counts as a duplicate field.
+    /// Aliases that rarely mean anything unrelated to the field, although some, such as `value`, are listed
+    /// under several fields. If a line has one that cannot be used, for example a second key, the line may be
+    /// rejected.
     strong: &'static str,
-    /// Aliases with other common meanings, which are used only if the standard field is missing.
+    /// Aliases with other common meanings. They rank below the strong ones, and one that cannot be used is
+    /// ignored.
     weak: &'static str,
 }
 

@@ -208,7 +208,9 @@ pub(super) fn parse_operation(
             Operation::Append(required(value)?)
         }
         Verb::WriteIfVersion => {
-            let (new, expected) = parse_pair(&required(value)?, value_at)?;
+            let (new, expected) = parse_pair(&required(value)?, value_at).map_err(|error| {
+                error.map_expected(|_| format!("`[value version]` as the argument of `{verb}`"))
+            })?;
             Operation::CompareAndSet { expected, new }
         }
         // Some workloads, such as long fork, call a transaction `:read` or `:write`, depending on its steps.
@@ -248,7 +250,7 @@ pub(super) fn parse_operation(
         Verb::AcquirePermits => Operation::AcquirePermits(parse_amount(value.as_ref(), value_at)?),
         Verb::ReleasePermits => Operation::ReleasePermits(parse_amount(value.as_ref(), value_at)?),
         Verb::MultiRead | Verb::MultiWrite => {
-            return Err(RawError::expected(at, "an operation that the event format supports")
+            return Err(RawError::expected(at, "an operation that is supported in Jepsen-style histories")
                 .found(format!("`{verb}`"))
                 .note("use the JSON Lines format for multi-register operations"));
         }

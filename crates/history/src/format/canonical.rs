@@ -47,7 +47,8 @@ pub(super) fn sort_entries(out: &mut String, entries: &mut [Entry], separator: &
     Ok(())
 }
 
-/// Returns the shortest text that parses back to `number`. It is valid in both JSON and EDN.
+/// Formats `number` with the fewest significant digits that parse back to it. The text is valid in both JSON
+/// and EDN.
 pub(super) fn format_float(number: f64) -> String {
     // Normalize -0.0 to 0.0.
     format!("{:?}", if number == 0.0 { 0.0 } else { number })

@@ -170,7 +170,7 @@ fn first_unsupported(records: &[Record]) -> Option<(usize, &'static str)> {
         };
         reads(record)
             .any(is_unsupported)
-            .then_some((index, "a key must be a register or a list, not a set or a string"))
+            .then_some((index, "a key must be used only as a register or a list, not a set or a string"))
     })
 }
 

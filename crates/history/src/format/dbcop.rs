@@ -114,7 +114,7 @@ impl Reader {
         })?;
         let is_committed = is_committed.filter(|_| has_events).ok_or_else(|| {
             RawError::expected(start, "a transaction with `events` and either `committed` or `success`")
-                .found("an object without them")
+                .found("an object with a missing field")
         })?;
         for (builder, is_committed) in [(&mut self.failed_writes, false), (&mut self.builder, is_committed)] {
             if !builder.is_empty() {

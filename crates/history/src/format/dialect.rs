@@ -5,10 +5,10 @@
 //! ```
 //!
 //! A non-standard field is used in place of a missing standard field if its name is a known alias and its
-//! value has a suitable type. The line is rejected, with an error that names the field, if the field
-//! contradicts a standard one, or if it looks like a field that affects the verdict (the key, argument,
-//! result or outcome) but cannot be parsed as one. All other fields are ignored and listed by
-//! [`Dialect::notes`].
+//! value has a suitable type. The line is rejected, with an error that names the field, if the field looks
+//! like one that affects the verdict (the key, argument, result or outcome) but contradicts it or cannot be
+//! parsed as one. It is also rejected if the field is an unsupported [`Condition`] on a write. Other unused
+//! fields are ignored and listed by [`Dialect::notes`].
 //!
 //! Arguments and results may be nested in `Input` and `Output` objects, as in Porcupine's operations
 //! serialized by Go:

@@ -158,8 +158,8 @@ impl LockConvention {
     }
 }
 
-/// Normalizes the results of lock operations: rejected ones become failures, and granted ones become plain
-/// successes unless they return a token. Returns the number of rejected operations.
+/// Normalizes the results of lock operations: rejected ones become failures, and granted ones become
+/// [`Reply::Done`] unless they return a token. Returns the number of rejected operations.
 fn resolve_lock_results(
     records: &mut [Record],
     is_selected: fn(&Operation) -> bool,
@@ -252,7 +252,8 @@ fn resolve_empty_markers(records: &mut [Record]) -> Option<Note> {
 /// Interprets the results of a stream one at a time, based only on earlier results.
 #[derive(Default, Debug)]
 pub(super) struct StreamDisambiguator {
-    /// Whether an acquire without a result was interpreted as a grant.
+    /// Whether an acquire that returned nothing, or repeated its argument, was interpreted as a grant before
+    /// any explicit grant.
     has_implicit_grants: bool,
     /// Whether an acquire explicitly indicated success. An acquire without a result is then a rejection.
     has_explicit_grants: bool,

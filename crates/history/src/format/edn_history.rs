@@ -78,7 +78,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
     edn.skip_blank()?;
     if edn.peek().is_some() {
         return Err(RawError::expected(edn.at, "the end of the file")
-            .note_line("the history, which is already closed, starts", open));
+            .note_line("this text is outside the list of events that starts", open));
     }
     reader.events.finish(options)
 }
@@ -301,7 +301,8 @@ fn read_bare_fields(edn: &mut Edn<'_>) -> ParseResult<Fields> {
                 return Err(unclosed(edn.at, opening, char::from(closing), open));
             }
             Some(_) => {
-                let offset = offsets.get_mut(count).ok_or_else(|| RawError::expected(edn.at, "`]`"))?;
+                let too_long = || RawError::expected(edn.at, format!("`{}`", char::from(closing)));
+                let offset = offsets.get_mut(count).ok_or_else(too_long)?;
                 *offset = Some(edn.at);
                 count += 1;
                 edn.skip()?;

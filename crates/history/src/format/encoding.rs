@@ -91,7 +91,7 @@ impl Decoder {
         Ok(&self.out)
     }
 
-    /// Ends the stream and returns any buffered text.
+    /// Ends the stream and returns any buffered text. A truncated gzip stream is not an error.
     ///
     /// # Errors
     /// If the remaining input is corrupt, or if UTF-16 or UTF-32 text ends in the middle of a character.

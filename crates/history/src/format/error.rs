@@ -1,7 +1,7 @@
 //! Parse errors for history files.
 //!
 //! Parsers work with byte offsets and return a [`RawError`]. The line and column are computed only when it is
-//! converted to the public [`ParseError`], so a successful parse never counts lines.
+//! converted to the public [`ParseError`], so parsers need not track line numbers.
 
 /// The maximum number of characters in an error's excerpt of the offending line.
 const EXCERPT_WIDTH: usize = 100;

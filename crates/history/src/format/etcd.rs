@@ -14,6 +14,7 @@
 //! After an error response, a write has an unknown outcome and a read is treated as failed. If the entire
 //! history is linearizable, so is each key's subhistory. Multi-key operations are therefore checked on each
 //! key separately, with a note. Reads at old revisions and keys with a lease are omitted, also with a note.
+//! If the history has more than [`MAX_RANGE_KEYS`] keys, a range read is not checked on absent keys.
 //!
 //! A transaction with an unknown outcome may have run either branch. The writes of its failure branch become
 //! separate, unconditional writes with an unknown outcome. This allows both branches to take effect, so it
@@ -264,7 +265,8 @@ impl Reader {
     ) -> ParseResult<()> {
         let (call, end) = (object.number("Call")?, object.number("Return")?);
         if call > end {
-            return Err(RawError::expected(object.json.at, "an operation that returns after its call"));
+            return Err(RawError::expected(object.json.at, "an operation that returns after its call")
+                .found("a `Return` time before its `Call` time"));
         }
         let is_unknown = object.is_unknown()?;
         if !is_unknown {

@@ -7,8 +7,8 @@
 //! A newline ends a record, so it is never whitespace. Nesting is limited to [`NESTING_LIMIT`] levels.
 //!
 //! JSON values are converted as follows:
-//! - `null`, strings and arrays become the corresponding [`Value`]. Numbers are compared by value, so `1`,
-//!   `1.0` and `1e0` are all the integer 1.
+//! - `null`, 64-bit integers, strings and arrays become the corresponding [`Value`]. Numbers are compared by
+//!   value, so `1`, `1.0` and `1e0` are all the integer 1.
 //! - Booleans, other numbers and objects become a [`Value::Literal`] with canonical text: no whitespace,
 //!   sorted fields, integers beyond 64 bits with all their digits, and fractions as the shortest text for
 //!   their `f64` value (`1.50` equals `1.5`).
@@ -112,11 +112,11 @@ impl<'a> Json<'a> {
                 Ok(Cow::Borrowed(text))
             }
             Some(b'\\') => self.string_with_escapes(start).map(Cow::Owned),
-            _ => Err(self.unterminated_string_error()),
+            _ => Err(self.invalid_string_error()),
         }
     }
 
-    fn unterminated_string_error(&self) -> RawError {
+    fn invalid_string_error(&self) -> RawError {
         match self.peek() {
             Some(b'\n' | b'\r') | None => RawError::expected(self.at, "a closing `\"`"),
             Some(_) => RawError::expected(self.at, "a `\\u` escape instead of a raw control character"),
@@ -139,7 +139,7 @@ impl<'a> Json<'a> {
                     out.push(self.escape()?);
                     run_start = self.at;
                 }
-                Some(0..=0x1f) | None => return Err(self.unterminated_string_error()),
+                Some(0..=0x1f) | None => return Err(self.invalid_string_error()),
                 Some(_) => self.at += 1,
             }
         }

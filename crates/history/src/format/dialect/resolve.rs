@@ -200,7 +200,7 @@ impl<'a> Line<'a, '_> {
         let is_number = matches!(first, Some(b'-' | b'0'..=b'9'));
         match field {
             Field::Client => is_number || first == Some(b'"'),
-            // An ambiguous name must have a string value: `"queue":3` may be the queue's length.
+            // A weak alias must have a string value: `"queue":3` may be the queue's length.
             Field::Key if self.rank(extra, field).is_some_and(|rank| rank.is_weak) => first == Some(b'"'),
             Field::Key => is_number || matches!(first, Some(b'"' | b'n')),
             Field::Call | Field::Return if first == Some(b'"') => {
@@ -337,8 +337,9 @@ impl<'a> Line<'a, '_> {
         Ok(())
     }
 
-    /// Rejects an unused field that looks like a standard one but has a conflicting or invalid value. Marks
-    /// other unused fields as ignored.
+    /// Rejects an unused field with a conflicting or invalid value if its name is a strong alias of a field
+    /// that affects the verdict, or a standard name in another spelling. Marks other unused fields as
+    /// ignored, unless they are redundant.
     fn reject_contradictions(&mut self, verb: Option<Verb>) -> ParseResult<()> {
         for index in 0..self.extras.len() {
             let extra = &self.extras[index];
@@ -361,8 +362,8 @@ impl<'a> Line<'a, '_> {
                     Field::F => self.fields.at(Field::F).is_none() && self.fields.at(Field::Call).is_some(),
                     _ => false,
                 };
-                let is_unambiguous = self.rank(extra, field).is_some_and(|rank| !rank.is_weak);
-                (affects_verdict && is_unambiguous || normalized_name == field.name())
+                let is_strong = self.rank(extra, field).is_some_and(|rank| !rank.is_weak);
+                (affects_verdict && is_strong || normalized_name == field.name())
                     && !self.is_explicit(field)
             });
             let Some(field) = field else {

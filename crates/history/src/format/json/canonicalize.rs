@@ -125,7 +125,7 @@ fn push_char(out: &mut Option<&mut String>, c: char) {
 /// Returns the canonical text of a number.
 pub(super) fn number_text<'a>(number: &Number<'a>, at: usize) -> ParseResult<Cow<'a, str>> {
     if number.is_integer {
-        // Every integer except zero has a unique JSON spelling.
+        // Without a fraction or exponent, only zero has two spellings: `0` and `-0`.
         return Ok(Cow::Borrowed(if number.text == "-0" { "0" } else { number.text }));
     }
     match number.text.parse::<f64>() {
