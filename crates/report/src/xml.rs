@@ -26,7 +26,8 @@ fn escape_forbidden(content: &str) -> Cow<'_, str> {
     content.chars().map(escape).collect::<String>().into()
 }
 
-/// Returns whether XML 1.0 forbids or discourages a control character or non-character (section 2.2).
+/// Returns whether `c` is U+FFFE, U+FFFF or a control character other than a tab, line feed or carriage return.
+/// XML 1.0 forbids or discourages all of these except U+0085 (section 2.2).
 fn is_forbidden(c: char) -> bool {
     c.is_control() && !matches!(c, '\t' | '\n' | '\r') || matches!(c, '\u{fffe}' | '\u{ffff}')
 }

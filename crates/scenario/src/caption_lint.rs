@@ -1,4 +1,4 @@
-//! Finds hard-coded values in captions that depend on the run, such as `acknowledged at 82 ms` or
+//! Finds run-dependent values that are hard-coded in captions, such as `acknowledged at 82 ms` or
 //! `C reads 5`.
 //!
 //! Another seed would make such a caption wrong. Times that the file itself sets are allowed:

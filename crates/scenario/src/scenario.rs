@@ -20,8 +20,8 @@ const STEP_LIMIT: u64 = 200_000_000;
 pub struct Scenario {
     /// The kebab-case ID. By convention, it is also the file name without `.json`.
     pub id: String,
-    /// The engine version that the scenario was written for. Omitted fields take that version's defaults.
-    /// `None` means the current version.
+    /// The engine version that the scenario was written for. With another version, the same seed may produce
+    /// a different run. `None` means the current version.
     pub engine: Option<u32>,
     /// The position in the catalogue, starting at 1, or `None` if the scenario is not in the catalogue.
     pub number: Option<u32>,
@@ -70,7 +70,7 @@ pub struct Scenario {
     pub fault_plan: Option<FaultPlan>,
     /// The operator actions, sorted by time. A variant can override them.
     pub operator: Vec<OperatorAction>,
-    /// The length of the run. After it, no new operations are called and faults end.
+    /// The length of the workload. After it, clients call no new operations and no new faults start.
     pub duration: VirtualDuration,
     /// The recovery phase that follows the run.
     pub afterwards: Recovery,

@@ -151,7 +151,7 @@ pub enum Quantity {
     Millionths(u64),
 }
 
-/// How many operations complete. Operations that are rejected or receive no response do not count.
+/// How many operations complete. An operation that is rejected or receives no response has not completed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Completes {

@@ -229,7 +229,7 @@ impl<'w> Client<'w> {
                     }
                 },
             },
-            // A late response to an earlier attempt does not resolve the current one.
+            // Ignore a late rejection or unknown outcome from an earlier attempt.
             _ if self.phase == Phase::BackingOff || !is_current => Action::Nothing,
             Answer::Refused(reason) => self.on_rejection(now, reason),
             Answer::Unknown => {

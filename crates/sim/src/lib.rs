@@ -10,8 +10,9 @@
 //!   is an integer number of nanoseconds, simultaneous events run in insertion order, and every entity has
 //!   its own random stream.
 //! - *Message loss is decided on arrival*, so a partition also drops messages that are already in flight.
-//! - *Durability is explicit.* Synced records survive a crash. The fault specifies which unsynced records
-//!   survive, possibly with gaps.
+//! - *Durability is explicit.* Synced records survive a crash, unless a fault wipes or corrupts the disk or makes
+//!   syncs succeed without persisting anything. The crash fault specifies which unsynced records survive,
+//!   possibly with gaps.
 //! - *Only the observer sees true time.* Replicas see their local clocks.
 //! - *Idle time is free.* Nothing polls, so the cost of a run depends on the number of events.
 //! - *Failed and unknown outcomes are distinct.* A timeout has an unknown outcome, and only a definite

@@ -22,7 +22,8 @@ pub(crate) struct Network {
     links: Vec<LinkState>,
     /// Whether no link can currently lose a message.
     is_lossless: bool,
-    /// The duplicate of the most recently sent message, if the network made one.
+    /// The duplicate of the most recently sent message, if the network made one. The caller must take it
+    /// before sending another message.
     pub(crate) duplicate: Option<Transit>,
 }
 

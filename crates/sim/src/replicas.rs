@@ -162,7 +162,8 @@ pub(crate) struct Status {
 }
 
 impl Status {
-    /// Returns whether two statuses are equal. Roles are constants, so comparing their addresses is enough.
+    /// Returns whether two statuses are equal. Roles are compared by address for speed, so equal roles may
+    /// occasionally be reported as different.
     #[inline]
     fn same_as(&self, other: &Self) -> bool {
         let Self { role, term, commit, applied, log, is_durable } = *self;

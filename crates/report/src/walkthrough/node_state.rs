@@ -17,7 +17,7 @@ use crate::{ReportInput, Style};
 const MAX_LOG_ENTRIES: usize = 8;
 /// The maximum number of objects that are shown for a node.
 const MAX_OBJECTS: usize = 3;
-/// The label of a log entry that no client requested.
+/// The label of a log entry that holds no known request, such as a leader's no-op.
 pub(super) const NO_REQUEST: &str = "·";
 
 /// The text that is added to a node's facts during a slow sync.
@@ -303,7 +303,7 @@ impl Phrases<'_> {
         }
     }
 
-    /// Returns a short label for a log entry: `10`, `1→2`, or `·` if no client requested it.
+    /// Returns a short label for a log entry: `10`, `1→2`, or `·` if it holds no known request.
     pub(super) fn entry_label(&self, entry: &Datum, requests: &Requests) -> String {
         let command = if let Datum::Entry(entry) = entry { Some(&entry.command) } else { None };
         let lookup =

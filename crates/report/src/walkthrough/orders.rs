@@ -86,7 +86,7 @@ pub(super) fn candidate_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -
     }
 }
 
-/// Returns the linearization of each object, skipping those that are empty or too long.
+/// Returns a linearization of each linearizable object, skipping orders that are empty or too long.
 fn valid_orders(input: &ReportInput<'_>, phrases: &Phrases<'_>) -> CandidateOrders {
     let linearized = input.judgement.parts.iter().filter_map(|subhistory| {
         let Verdict::Linearizable(order) = &subhistory.verdict else { return None };
@@ -150,7 +150,7 @@ fn collect_entries(input: &ReportInput<'_>, key: Key, counterexample: &Counterex
 }
 
 /// Returns the orders of a counterexample, each up to its first invalid operation, or `None` if there are too
-/// many operations or orders to show.
+/// many operations or orders to show, the search budget runs out, or an order turns out to be valid.
 fn invalid_orders(
     input: &ReportInput<'_>,
     phrases: &Phrases<'_>,

@@ -49,6 +49,7 @@ fn comment_length(text: &[u8]) -> Option<usize> {
 }
 
 /// Returns the length of the string literal at the start of `text`. An unterminated literal ends with its line.
+/// If `text` ends first, the result is greater than `text.len()`.
 pub(super) fn string_length(text: &[u8]) -> usize {
     let mut end = 1;
     loop {

@@ -19,7 +19,8 @@ use crate::{Cluster, LinkChange, Network};
 pub(super) const NO_LINK: &str =
     "no link connects `from` to `to`\nhint: a link connects two different nodes, or a client and a node";
 
-/// The maximum number of links that one entry in the file may override.
+/// The maximum number of sender and receiver pairs in one link override. It also limits the number of region
+/// members times the number of nodes, if `round_trips` is set.
 const MAX_LINKS: usize = 100_000;
 
 pub(crate) fn resolve(

@@ -39,7 +39,7 @@ impl<'a> Context<'a> {
         self.diagnostics.truncate(count);
     }
 
-    /// Records a semantic error at `path`: one that the schema cannot detect, such as an unknown name.
+    /// Records a semantic error at `path`: one that the schema need not detect, such as an unknown name.
     pub(crate) fn error(&mut self, path: &Path, message: impl Display) {
         self.report(path, &message, false);
     }

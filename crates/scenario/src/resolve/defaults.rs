@@ -1,4 +1,4 @@
-//! Defaults that depend on the rest of the file: the ID, the model and the duration.
+//! Defaults that depend on the file's name or contents: the ID, the model and the duration.
 
 use anachron_vocabulary::VirtualDuration;
 
@@ -44,7 +44,7 @@ pub(super) fn id_from_file_stem(stem: &str) -> String {
 
 /// Infers the model from the clients' operations: the first model that supports as many of them as possible.
 ///
-/// Records an error if that model is `list`, because `key-value` supports the same operations.
+/// Records an error if that model is `list`, because `key-value` also supports all of its operations.
 pub(super) fn infer_model(cx: &mut Context<'_>, clients: &[Client]) -> Model {
     let scripted = clients.iter().flat_map(|client| client.operations.iter().flatten()).map(|step| step.f.0);
     let mixes = clients.iter().filter_map(|client| client.workload.as_ref()?.mix.as_ref());
@@ -59,8 +59,8 @@ pub(super) fn infer_model(cx: &mut Context<'_>, clients: &[Client]) -> Model {
     model
 }
 
-/// Infers a duration that lets every client finish: the latest time in the file, plus one timeout and one think time for each
-/// operation of the slowest client, plus [`MARGIN`].
+/// Estimates how long the clients need to finish: the latest time in the file, plus one timeout and any
+/// specified think time for each operation of the slowest client, plus [`MARGIN`].
 pub(super) fn infer_duration(cx: &Context<'_>) -> VirtualDuration {
     let timed = ["clients", "faults", "fault_plan", "operator", "variants"];
     let latest =

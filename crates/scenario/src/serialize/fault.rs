@@ -85,7 +85,7 @@ fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
         kind_and_fields(part)
             .map_or(true, |(other_kind, other_fields)| other_kind != kind || other_fields.0 != fields.0)
     }) {
-        return Err(WriteError::new("cannot write a fault that combines different types of fault"));
+        return Err(WriteError::new("cannot write a fault whose parts differ in type or parameters"));
     }
     let targets = match first {
         Fault::Partition { groups } => {

@@ -10,7 +10,7 @@
 
 use serde_json::Value as Json;
 
-/// The maximum line width.
+/// The line width above which an array or object is split across lines.
 const WIDTH: usize = 110;
 
 /// Formats an entire file. The top-level fields are always on separate lines.

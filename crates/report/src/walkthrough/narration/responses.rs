@@ -87,8 +87,8 @@ impl Narrator<'_> {
         format!("{} from {}", through.unwrap_or_default(), self.phrases.node(node))
     }
 
-    /// Describes one operation and its result, adding which nodes store a write, or which write the serving
-    /// node was missing.
+    /// Describes one operation and its result. Where relevant, adds a retry, the nodes that store the written
+    /// value, a concurrent write that was lost, or a write that the serving node was missing.
     fn response(&self, id: OperationId, at: VirtualTime, to: VirtualTime) -> String {
         let (trace, history) = (self.trace, self.trace.history);
         let record = history.record(id);
