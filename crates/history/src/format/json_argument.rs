@@ -44,10 +44,11 @@ pub(super) fn parse_operation(
             let (new, expected) = if let Some(version) = fields.versions[0] {
                 (argument()?.value()?, Json::new(text, version).value()?)
             } else {
-                // The array form is `[new,version]`, the reverse of a compare-and-set's `[expected,new]`. For
-                // the object form, `parse_pair` always returns the expected version first.
+                // The array form is `[value,version]`, the reverse of a compare-and-set's `[expected,new]`.
+                // For the object form, `parse_pair` always returns the expected version first.
                 let is_object = argument()?.peek() == Some(b'{');
-                let (first, second) = parse_pair(argument()?)?;
+                let (first, second) =
+                    parse_pair(argument()?, "`[value,version]` as the argument of a versioned put")?;
                 if is_object { (second, first) } else { (first, second) }
             };
             if !matches!(expected, Value::Integer(_)) {
@@ -64,7 +65,7 @@ pub(super) fn parse_operation(
                 (Some(expected), Some(new)) => {
                     (Json::new(text, expected).value()?, Json::new(text, new).value()?)
                 }
-                _ => parse_pair(argument()?)?,
+                _ => parse_pair(argument()?, "`[expected,new]` as the argument of `cas`")?,
             };
             Operation::CompareAndSet { expected, new }
         }
@@ -106,7 +107,7 @@ fn parse_names(json: Json<'_>) -> ParseResult<Arc<[Arc<str>]>> {
         expected_after_item: "`,` or `]`",
         start_note: "the array starts",
     };
-    parse_registers(json, array, "an array of register names", |_, name| Ok(name))
+    parse_registers(json, array, "a non-empty array of register names", |_, name| Ok(name))
 }
 
 /// Parses the registers and new values of a multi-write.
@@ -139,7 +140,7 @@ struct Brackets {
     start_note: &'static str,
 }
 
-/// Parses a sequence of items that each start with a distinct register name. `parse_item` receives the name
+/// Parses one or more items that each start with a distinct register name. `parse_item` receives the name
 /// and reads the rest of the item.
 fn parse_registers<'t, T>(
     mut json: Json<'t>,
@@ -171,14 +172,15 @@ fn parse_registers<'t, T>(
     }
 }
 
-/// Parses the two values of a compare-and-set or a versioned put, from an array or an object.
-fn parse_pair(mut json: Json<'_>) -> ParseResult<(Value, Value)> {
+/// Parses the two values of a compare-and-set or a versioned put, from an array or an object. `expected`
+/// describes the argument in error messages.
+fn parse_pair(mut json: Json<'_>, expected: &'static str) -> ParseResult<(Value, Value)> {
     let at = json.at;
-    let error = || RawError::expected(at, "`[expected,new]` as the argument of `cas`");
+    let error = || RawError::expected(at, expected);
     if json.peek() == Some(b'{') {
         return parse_named_pair(json).and_then(|pair| pair.ok_or_else(error));
     }
-    json.expect_byte(b'[', "`[expected,new]` as the argument of `cas`")?;
+    json.expect_byte(b'[', expected)?;
     json.skip_space();
     if json.peek() == Some(b']') {
         return Err(error().found("an empty array"));

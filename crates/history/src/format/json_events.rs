@@ -88,8 +88,8 @@ pub(super) fn is_event(text: &str, mut json: Json<'_>, naming: &Naming) -> Optio
 }
 
 /// Returns whether this object is a complete operation rather than an event: it has an operation name and an
-/// argument or result field such as `arg` or `ret` (an event uses `value`), and is not marked as an `invoke`
-/// or `info` event.
+/// argument or result field such as `arg` or `ret` (an event uses `value`), and is neither marked as an
+/// invocation nor has `info` in a field named `type`.
 fn is_completed_operation(text: &str, mut json: Json<'_>, naming: &Naming) -> bool {
     let (mut has_operation, mut has_operand, mut is_event) = (false, false, false);
     let result = for_each_member(&mut json, |_, name, at| {

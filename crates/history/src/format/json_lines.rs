@@ -8,8 +8,8 @@
 //! |---|---|
 //! | `client` | An integer or string; `7` and `"7"` are the same client. If no line has one, each operation gets a separate client. |
 //! | `key` | An integer or string. If missing or `null`, the key is the empty string. |
-//! | `f` | registers: `read` (`get`), `write` (`put`), `cas`, `append`, `delete`, `multi-read`, `multi-write`; transactions: `txn`; locks: `acquire`, `release`, with an owner `acquire-as`, `release-as`; semaphores: `acquire-permits`, `release-permits`; leadership: `claim`, `resign`; collections: `enqueue`, `dequeue`, `drain`, `push`, `pop`, `add`, `remove`, `contains`, `insert`, `extract-min`; counters: `increment`, `decrement` |
-//! | `arg` | The value to write or add; `[expected,new]` for `cas`; `["x","y"]` for `multi-read`; `{"x":1}` for `multi-write`; the candidate for `claim` and `resign`; steps such as `[["r","x",null],["w","y",1],["append","z",2]]` for `txn`; the owner for `acquire-as` and `release-as`; the amount or number of permits (1 if missing or `null`); an optional fencing token for `release`. Otherwise ignored. |
+//! | `f` | registers: `read` (`get`), `write` (`put`), `cas`, `append`, `delete`, `multi-read`, `multi-write`; transactions: `txn`; locks: `acquire`, `release`, with an owner `acquire-as`, `release-as`; semaphores: `acquire-permits`, `release-permits`; leadership: `claim`, `resign`; collections: `enqueue`, `dequeue`, `drain`, `push`, `pop`, `add`, `remove`, `contains`, `insert`, `extract-min`; counters: `increment`, `decrement`. See [`verb`](super::verb) for the other operations and for aliases. |
+//! | `arg` | The value to write or add; `[expected,new]` for `cas`; `["x","y"]` for `multi-read`; `{"x":1}` for `multi-write`; the candidate for `claim` and `resign`; steps such as `[["r","x",null],["w","y",1],["append","z",2]]` for `txn`; the owner for `acquire-as` and `release-as`; the amount or number of permits (1 if missing or `null`); an optional owner for `acquire`; an optional fencing token (an integer) or owner for `release`. Otherwise ignored. |
 //! | `ret` | The value read or removed (`null` if empty); the values of `multi-read`, in the order of `arg`; one value per step of `txn` (`null` for writes); the list of elements for `drain`; a boolean for `cas`, `contains`, `claim` and `resign`, and optionally for `add` and `remove`; optionally the count for `increment` and the fencing token for `acquire`. See [`results`](super::results) and [`disambiguate`](super::disambiguate) for other lock results. Results that are not checked produce a note. |
 //! | `call`, `return` | 64-bit integers or decimals in the same unit, or RFC 3339 dates. `"return":null` means that the outcome is unknown. |
 //! | `outcome` | `ok`, `fail` (certainly did not take effect) or `unknown`. If missing, it is inferred from `return`. |
@@ -24,8 +24,8 @@
 //! ```
 //!
 //! A return completes its client's pending operation. Operations that are still pending at the end have an
-//! unknown outcome. A line with both `call` and `return` is a complete operation, regardless of its `event`
-//! field.
+//! unknown outcome. A line with both `call` and `return` is a complete operation, even if its `event` is
+//! `call` or `return`.
 //!
 //! If no operation has `call` or `return`, the history has no clock: see [`clockless`].
 //!
@@ -33,8 +33,8 @@
 //! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
 //! `return` would make the outcome unknown and could turn a violation into a pass.
 //!
-//! The reader makes one pass and allocates only for the text of values. It records the offsets of a line's
-//! fields before parsing them, because `f` determines the meaning of `arg` and may come last.
+//! The reader makes one pass and builds no JSON tree. It records the offsets of a line's fields before
+//! parsing them, because `f` determines the meaning of `arg` and may come last.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};

@@ -120,7 +120,10 @@ pub(super) fn parse_line<'a>(
     dialect.has_versions |= verb == Verb::WriteIfVersion;
     let operation = parse_operation(text, verb, &mut fields, end, &mut dialect.step_reader)?;
     let (call, call_offset) = match call_time_offset(&fields, event.is_some(), end, dialect)? {
-        Some(offset) => (dialect.time_format.read(&mut parser_at(offset), "an integer call time")?, offset),
+        Some(offset) => {
+            let expected = "a number or an RFC 3339 date as the call time";
+            (dialect.time_format.read(&mut parser_at(offset), expected)?, offset)
+        }
         None => (0, start),
     };
     let invocation = Invocation { key, verb, operation, call, call_offset };
@@ -176,7 +179,7 @@ fn parse_fault(text: &str, start: usize, dialect: &mut Dialect) -> ParseResult<F
         match &*field {
             "name" => name = Some(json.string("a fault name")?.into_owned()),
             "value" => value = json.value()?,
-            "at" => time = Some(dialect.time_format.read(&mut json, "an integer fault time")?),
+            "at" => time = Some(dialect.time_format.read(&mut json, "a fault time")?),
             _ => {}
         }
         Ok(())
@@ -209,8 +212,8 @@ impl Completion {
         let returned = match fields.at(Field::Return) {
             Some(offset) if parser_at(offset).token("null") => None,
             Some(offset) => {
-                let time =
-                    dialect.time_format.read(&mut parser_at(offset), "an integer return time or `null`")?;
+                let expected = "a number, an RFC 3339 date or `null` as the return time";
+                let time = dialect.time_format.read(&mut parser_at(offset), expected)?;
                 if time < call {
                     let error = RawError::expected(
                         offset,
@@ -221,7 +224,7 @@ impl Completion {
                 Some(time)
             }
             None if dialect.timing == Timing::Clockless => Some(0),
-            None if stated.is_some_and(|word| word != ReportedOutcome::Ok) => None,
+            None if stated.is_some_and(|outcome| outcome != ReportedOutcome::Ok) => None,
             None => {
                 if let Some(offset) = fields.invalid_times[1] {
                     return Err(invalid_time_error(offset, "return"));
@@ -296,8 +299,9 @@ impl Completion {
         if dialect.timing == Timing::Clockless
             && let Some(arg) = self.fields.at(Field::Arg)
         {
-            // A file must have its read results either always in `ret` or always in the steps, so that an
-            // accidentally missing `ret` does not turn the placeholders in `arg` into reads of null.
+            // A file without timestamps must have its read results either always in `ret` or always in the
+            // steps, so that an accidentally missing `ret` does not turn the placeholders in `arg` into reads
+            // of null.
             let is_inline = self.fields.at(Field::Ret).is_none();
             let has_reads = steps.iter().any(|step| matches!(step, Step::Read(_)));
             if has_reads && *dialect.has_inline_results.get_or_insert(is_inline) != is_inline {

@@ -220,7 +220,7 @@ pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseEr
 }
 
 /// Parses decoded text with the appropriate reader. Plume files, dbcop files and tables have no [`Format`] of
-/// their own, so they are always detected from the content.
+/// their own, so they can only be detected from the content.
 fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
     let locate = |error: RawError| error.locate(text);
     let start = text.trim_start();

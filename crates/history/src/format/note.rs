@@ -144,6 +144,7 @@ impl fmt::Display for Note {
                 "{} `cas` {noun} failed without a reason; such failures are assumed to have no effect \
                  (`--failed-cas observed` treats them as having observed a different value)",
                 ids.len(), noun = if ids.len() == 1 { "operation" } else { "operations" }),
+            Self::KeyByKey(1) => f.write_str("1 multi-key operation is checked per key; its atomicity is not checked"),
             Self::KeyByKey(count) => {
                 write!(f, "{count} multi-key operations are checked per key; their atomicity is not checked")
             }

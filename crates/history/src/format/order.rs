@@ -7,9 +7,9 @@
 //!
 //! Events are ordered by `:index` if they have one. Otherwise file order is used, or `:time` order if the two
 //! contradict each other. Workers read the clock before they log an event, so nearby events may appear out of
-//! time order, which alone is not a contradiction. Two orders contradict each other if an operation completes
-//! before another begins in one order but begins after that operation completes in the other, or if they
-//! order the events of a process differently.
+//! time order, which alone is not a contradiction. Two orders contradict each other if operation A completes
+//! before operation B begins in one, and B completes before A begins in the other. It is an error if `:time`
+//! contradicts `:index`, or if it decreases between two events of one process.
 
 use anachron_vocabulary::ClientId;
 

@@ -275,8 +275,8 @@ impl EventCollector {
         let parsed_verb = Verb::from_alias(&event.f);
         self.has_invocations |= event.kind == EventType::Invoke && event.process != Process::Nemesis;
         let process = match event.process {
-            // An event with no process and no recognizable operation is an annotation, such as a fault or a
-            // marker for a test phase.
+            // An event without a process is an annotation, such as a fault or a marker for a test phase, if
+            // it names no operation or is an `:info` that names an unknown one.
             Process::Unspecified
                 if event.f.is_empty() || parsed_verb.is_none() && event.kind == EventType::Info =>
             {

@@ -67,7 +67,7 @@ impl Rewriter {
         self.id_operations.iter().chain(&self.puts).chain(logs).min().map_or(Ok(()), |&index| {
             Err(RawError::expected(record_starts[index], missing)
                 .found("none in the file")
-                .note("without timestamps, IDs, versions and offsets cannot be checked"))
+                .note("IDs, versions and offsets cannot be checked without timestamps"))
         })
     }
 
@@ -129,8 +129,9 @@ fn append_result(record: &Record) -> Option<(&Value, &Value)> {
     }
 }
 
-/// Returns whether appends return list indices: every successful append returns a number, every read returns
-/// an entire list, and the numbers do not all just echo the elements.
+/// Returns whether appends return list indices: the history has only appends and reads, every successful
+/// append returns a number, every read returns an entire list, and the numbers do not all just echo the
+/// elements.
 fn appends_return_offsets(records: &[Record]) -> bool {
     records.iter().all(|record| match (&record.operation, &record.outcome) {
         (Operation::Append(_), outcome) => !matches!(outcome, Outcome::Ok(Reply::Done)),

@@ -294,7 +294,9 @@ fn require_streamable(verb: Verb, at: usize) -> ParseResult<()> {
 }
 
 fn late_fraction_error(at: usize) -> RawError {
-    RawError::expected(at, "fractional timestamps to be used from the first line")
+    RawError::expected(at, "integer timestamps, as on earlier lines")
+        .found("a fractional timestamp")
+        .note("this cannot be checked as a stream; save the history to a file and check the file")
 }
 
 fn expect_end_of_line(json: &mut Json<'_>) -> ParseResult<()> {

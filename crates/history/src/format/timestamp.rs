@@ -1,4 +1,4 @@
-//! Parses timestamps. All timestamps in a file must have the same format.
+//! Parses timestamps. A file may mix integers and decimals, but not numbers and dates.
 //!
 //! | Format | Example | Parsed as |
 //! |---|---|---|
@@ -69,7 +69,12 @@ impl TimeFormat {
             return Err(invalid().note("earlier timestamps are dates; use one format throughout"));
         }
         let number = Decimal::new(json.number()?.text).ok_or_else(invalid)?;
-        let overflow = || invalid().note("the number does not fit in 64 bits");
+        let overflow_note = if self.scale() == 1 {
+            "the number does not fit in 64 bits"
+        } else {
+            "the number does not fit in 64 bits at the precision used for earlier timestamps"
+        };
+        let overflow = || invalid().note(overflow_note);
         if *self == Self::Unknown {
             *self = Self::Integers;
         }

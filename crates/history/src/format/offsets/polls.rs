@@ -8,8 +8,8 @@
 //!
 //! Offsets may be sparse, so only an offset that was acknowledged or polled counts as skipped. A consumer's
 //! position is unknown after an assign, subscribe, crash or rebalance, and after a poll or transaction that
-//! did not succeed. A subscribed consumer shares its logs with a group and may be moved at any time, so it
-//! may go backwards, and may skip messages that another member received.
+//! did not succeed. A subscribed consumer shares its logs with a group and may be moved at any time, so
+//! between operations it may go backwards, and may skip messages that another member received.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
