@@ -14,7 +14,8 @@ use crate::JournalEntry;
 use crate::propagation::{Hop, PROTOCOL_FIELDS, carriers};
 use crate::service::Services;
 
-/// The maximum number of messages that are selected for one operation, nearest to its responses first.
+/// The number of messages at which the search for an operation's causes stops, working back from its responses.
+/// The direct effects of its request have a separate limit of the same size.
 const MAX_MESSAGES_PER_OPERATION: usize = 40;
 /// The maximum number of characters of a message's fields in its description.
 const MAX_FIELD_CHARS: usize = 44;

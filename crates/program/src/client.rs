@@ -2,7 +2,7 @@
 //!
 //! As in Maelstrom, a client ignores every message but the response to its latest request, and a malformed
 //! response makes the operation's outcome unknown. Malformed responses fail the test if no request of
-//! the same type succeeds, or if a transaction has the wrong length.
+//! the same type succeeds (except for `list_committed_offsets`), or if a transaction has the wrong length.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -178,7 +178,7 @@ impl Clients {
 
     /// Returns the malformed responses to each request type, and whether they fail the test.
     pub(crate) fn malformed(&self) -> impl Iterator<Item = (&Malformed, bool)> {
-        // Maelstrom's consumers can finish without listing offsets.
+        // A `kafka` test can pass in Maelstrom even if no `list_committed_offsets` request succeeds.
         let never_succeeded =
             |kind: &String| !self.succeeded.contains(kind) && kind != "list_committed_offsets";
         self.malformed

@@ -5,10 +5,10 @@
 //! | `enqueue [3, 17]` | `send` message 17 to log 3 | Its offset |
 //! | `dequeue` | `poll` the assigned logs from the client's position, then `commit_offsets` | `[[3, 5, [[5, 17], [6, 20]]]]`: log 3 from offset 5 |
 //! | `peek` | `list_committed_offsets` for the assigned logs, and seek to them | `[[3, 6], [4, null]]`: log 4 has no committed offset |
-//! | `drain` | `poll` all logs from the start until every known offset has arrived, for at most 10 s | As for `dequeue`, followed by `"incomplete"` if the node may have had more to return |
+//! | `drain` | `poll` all logs from the start until every known offset has arrived, then `commit_offsets` for any uncommitted ones; takes at most 10 s | As for `dequeue`, followed by `"incomplete"` if the node may have had more to return |
 //!
-//! The *assigned* logs are the few that were sent to most recently, and one that is still empty. A long test has
-//! hundreds of other logs, which have reached the limit on writes per key and receive no more messages.
+//! The *assigned* logs are those named in the most recent `send` requests, and one that is still empty. A long
+//! test has hundreds of other logs, which have reached the limit on writes per key and receive no more messages.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -47,7 +47,7 @@ pub(crate) struct Consumers {
     logs: BTreeMap<String, Option<i64>>,
     /// The most recently used logs, with the latest last.
     active: VecDeque<String>,
-    /// A log number higher than any that has been sent to, which therefore names an empty log.
+    /// A number higher than that of any log in `logs`, which therefore names an empty log.
     next_log: u64,
     /// The highest offset of each log that a client has committed.
     committed: BTreeMap<String, i64>,

@@ -61,8 +61,8 @@ pub fn first_difference<'a>(
     pairs.find(|(first, second)| first.map(key) != second.map(key))
 }
 
-/// Adds the messages from and to services to the trace of the same run, and removes the timers that only
-/// carry messages. `nodes` holds the node names.
+/// Adds the messages from and to services to the trace of the same run, and removes all timer events
+/// except the programs' own timeouts. `nodes` holds the node names.
 ///
 /// Also returns the names of the services that were used. The one at index `i` appears in the trace as the
 /// node with index `nodes.len() + i`.
@@ -159,7 +159,7 @@ pub(crate) struct Journal {
     pub(crate) entries: Vec<JournalEntry>,
     /// The remaining memory budget for entries, in bytes. Recording stops when it reaches zero.
     pub(crate) free_bytes: usize,
-    /// The true time and the step, which nodes cannot see. Maintained only if messages are recorded.
+    /// The simulator's global time and step, which nodes cannot see. May be stale if messages are not recorded.
     now: (VirtualTime, u64),
     operations: BTreeMap<RequestId, OperationId>,
     /// The index of each message that is in flight between nodes.

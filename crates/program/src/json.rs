@@ -1,7 +1,7 @@
 //! Reads JSON text in place.
 //!
-//! Messages are never converted to a tree, so numbers of any size keep their digits, and routing a message
-//! does not allocate for its contents.
+//! Messages are routed without being converted to a tree, so numbers of any size keep their digits, and
+//! nested values need no allocations.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

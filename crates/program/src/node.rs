@@ -44,7 +44,7 @@ pub const START_INVARIANT: &str = "a node starts";
 /// The invariant that a node violates if it is killed for exceeding a limit on its computation.
 pub const IDLE_INVARIANT: &str = "a node comes to rest";
 
-/// The timer that makes the program read a batch of input. Tasks have IDs from 1.
+/// The timer that makes the program read a batch of input. No task has the ID 0.
 const READ_TIMER: Timer = Timer::Answered(0);
 /// On average, one input in this many is delayed, so that later inputs are batched with it and the program's
 /// threads can race.
@@ -432,8 +432,8 @@ impl Drop for Program {
 
 fn describe_kill(reason: KillReason) -> &'static str {
     match reason {
-        KillReason::Computes => "was killed after running for several seconds without blocking",
-        KillReason::Calls => "was killed after making 200,000 system calls without blocking",
+        KillReason::Computes => "was killed after using too much CPU time without blocking",
+        KillReason::Calls => "was killed after making more than 200,000 system calls without blocking",
         KillReason::Writes => "was killed after writing more than 64 MiB without blocking",
         KillReason::Stuck => "was killed after making no progress for one minute",
     }

@@ -42,7 +42,7 @@ impl Services {
             "lin-kv" => self.linearizable.handle(&request),
             "seq-kv" => self.sequential.handle(client, &request, random),
             "lww-kv" => {
-                let request = Request { create_if_missing: false, quotes_expected: false, ..request.clone() };
+                let request = Request { create_if_missing: false, error_uses_edn: false, ..request.clone() };
                 self.eventual[usize::from(random.below(2) == 1)].handle(&request)
             }
             _ if request.kind == "ts" => {
@@ -68,7 +68,7 @@ struct Request<'a> {
     create_if_missing: bool,
     /// Whether a failed `cas` prints the expected value as EDN. `lww-kv` instead prints a string without quotes,
     /// and nothing for `null`.
-    quotes_expected: bool,
+    error_uses_edn: bool,
 }
 
 impl<'a> Request<'a> {
@@ -83,7 +83,7 @@ impl<'a> Request<'a> {
             to: field("to"),
             msg_id: field("msg_id"),
             create_if_missing: !matches!(field("create_if_not_exists").0, "null" | "false"),
-            quotes_expected: true,
+            error_uses_edn: true,
         }
     }
 
@@ -104,7 +104,7 @@ impl<'a> Request<'a> {
         let mut text = "current value ".to_owned();
         current.write_edn(&mut text);
         text.push_str(" is not ");
-        if !self.quotes_expected && (self.from.is_string() || self.from.is_null()) {
+        if !self.error_uses_edn && (self.from.is_string() || self.from.is_null()) {
             text.push_str(&self.from.as_str().unwrap_or_default());
         } else {
             self.from.write_edn(&mut text);

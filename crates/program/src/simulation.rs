@@ -157,8 +157,8 @@ fn report_malformed_responses(
         let (node, problem) = (malformed.node, &malformed.problem);
         if !is_fatal {
             shared.warnings.push(format!(
-                "{} responded to {problem}. Such a response does not count as a success. Malformed responses of this \
-                 type: {}.",
+                "{} responded to {problem}. Such a response does not count as a success. Malformed responses to this \
+                 type of request: {}.",
                 config.nodes[node.index()],
                 malformed.count
             ));

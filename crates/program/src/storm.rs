@@ -1,6 +1,6 @@
 //! Detects message storms and endless retry loops.
 //!
-//! Nodes take no virtual time, so nothing else bounds the number of messages in a run. Two limits apply:
+//! Computation takes no virtual time, so nothing else bounds the number of messages in a run. Two limits apply:
 //!
 //! - A *chain* is a sequence of messages in which each one causes the next. A timer or a response to a client ends it.
 //!   Messages deep in a chain consume a budget, which is refunded if the chain ends with a response to a client.
@@ -20,7 +20,7 @@ use crate::message::{Envelope, truncate};
 const MAX_UNCOUNTED_DEPTH: u64 = 500;
 /// The budget for messages beyond [`MAX_UNCOUNTED_DEPTH`].
 const DEEP_MESSAGES: u64 = 40_000;
-/// The additional budget per client request. A final poll may fetch every message with a request of its own.
+/// The additional budget per client request. To serve a final poll, a node may fetch each message separately.
 const DEEP_MESSAGES_PER_REQUEST: u64 = 50;
 /// The budget for deep messages during a fault, which is renewed when a fault ends.
 const DEEP_MESSAGES_PER_FAULT: u64 = 400_000;

@@ -194,7 +194,7 @@ impl Test {
     pub fn scenario_with_operations(&self, seed: u64, names: &[&str]) -> Scenario {
         assert!(
             self.workload.operation_names().iter().any(|name| names.contains(name)),
-            "no operation was chosen"
+            "`names` must include an operation of the workload"
         );
         let mut random = Random::new(seed, STREAM);
         let mut generator = OperationGenerator::new(self);
@@ -300,7 +300,8 @@ impl Test {
     fn cluster(&self) -> Cluster {
         let mut cluster = Cluster::with_nodes(self.nodes.len());
         cluster.nodes.clone_from(&self.nodes);
-        // Maelstrom's constant latency preserves order, so links that only add jitter are FIFO.
+        // With a constant latency, Maelstrom delivers messages in order. A link whose latency is a fixed delay plus
+        // jitter is therefore FIFO too.
         let fifo = match self.latency {
             Distribution::Constant(_) | Distribution::Shifted { .. } => true,
             Distribution::Uniform { low, .. } => low > VirtualDuration::ZERO,

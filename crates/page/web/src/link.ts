@@ -77,7 +77,7 @@ function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: s
     : typeof decoded === "object" && decoded !== null
       ? toNamedEdits(json, decoded as Edits)
       : undefined;
-  if (namedEdits === undefined) return { edits: {}, warning: `This link is truncated. ${fallbackNote}` };
+  if (namedEdits === undefined) return { edits: {}, warning: `This link is malformed. ${fallbackNote}` };
   const { edits, missing } = resolveNamedEdits(json, namedEdits);
   if (missing.length > 0)
     return {

@@ -103,7 +103,7 @@ function renderMessage(view: View, log: MessageLog, index: number, prefix: strin
     const heading = (text: string): HTMLElement => htmlEl("p", { class: "dim small" }, text);
     details.append(
       htmlEl("code", { class: "body" }, body),
-      heading(causes.length === 0 ? "Sent by a client or after a timeout" : "Sent after reading"),
+      heading(causes.length === 0 ? "Sent by a client or after a timeout" : "Sent after receiving"),
       ...causes.map(related),
       ...(effects.length === 0 ? [] : [heading("Its receiver then sent")]),
       ...effects.map(related),

@@ -343,8 +343,8 @@ export class ReportPage {
         .filter(Boolean)
         .join(" · ");
     this.toolbar.replaceChildren(...(this.editor?.renderToolbar() ?? []));
-    // A standalone report shows its counterexample immediately. Only runs on a page with several of them, such as a
-    // chapter, ask for a prediction.
+    // A standalone report shows its counterexample immediately. The user is asked for a prediction only on a page
+    // with several runs, such as a chapter.
     const question = this.standalone ? [] : (this.editor?.renderQuiz() ?? []);
     const explanation = renderExplanation(view);
     explanation.classList.toggle("spoiler", question.length > 0 && this.editor?.isQuizOpen === true);

@@ -370,7 +370,7 @@ impl<'c, 'h> Logs<'c, 'h> {
                 let actual = actual.map_or("no offset".to_owned(), |actual| format!("offset {actual}"));
                 return Some(format!(
                     "{client} requested the committed offset of log {log} from {node} at {} and received {actual}. It had committed \
-                     offset {offset} at {}, and no client has committed a lower offset since.",
+                     offset {offset} at {}, and no other commit explains the result.",
                     Checker::return_time(record),
                     Checker::return_time(commit.record)
                 ));

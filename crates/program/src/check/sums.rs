@@ -52,7 +52,8 @@ impl Sums {
         match self.bounds() {
             (first, last) if first == last => format!("The expected sum is {first}."),
             (first, last) => format!(
-                "The possible sums range from {first} to {last}, because the outcome is unknown for {unknown_count} of the increments."
+                "The outcome is unknown for {unknown_count} of the increments, but no combination of outcomes gives \
+                 that sum. The lowest possible sum is {first}, and the highest is {last}."
             ),
         }
     }

@@ -36,7 +36,8 @@ pub enum Message {
     Stored {
         /// The client request's ID.
         id: RequestId,
-        /// The timestamp of the acknowledged version. A retry after a restart may use a different one.
+        /// The timestamp of the acknowledged version. The request ID alone is ambiguous, because a coordinator that
+        /// has restarted may store a different version when the client retries.
         stamp: LamportTimestamp,
     },
 }

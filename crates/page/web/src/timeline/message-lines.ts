@@ -108,8 +108,8 @@ function layOutMessage(context: MessageContext, index: number): MessageLine | un
     7,
   );
   const drawnLength = isLost ? reach : Math.min(reach, IN_FLIGHT_STUB_LENGTH);
-  // Use the slope that a delivered message would have, but at most 45 degrees so that the line leaves its
-  // lane.
+  // A lost message keeps the slope that it would have if delivered, and an in-flight one leans towards the end of
+  // the axis. Either slants by at most 45 degrees, so that the line leaves its lane.
   const slant = Math.min(
     isLost ? ((finish - start) * drawnLength) / Math.max(length, 1) : finish - start,
     drawnLength,

@@ -79,7 +79,10 @@ export function renderTimeline(
   return new TimelineRenderer(view, viewport, width, axis, vertical, options).render();
 }
 
-/** Returns the times that axis breaks must not hide: in a small run, all calls, returns and state changes. */
+/**
+ * Returns the times that axis breaks must not hide. If few operations are visible, these are their calls and
+ * returns, and also the state changes if the run has few of those.
+ */
 function protectedTimes({ operations, bars }: View, { from, to }: Viewport): number[] {
   const visible = operations.call.flatMap((call, index) =>
     call <= to && (operations.end[index] ?? call) >= from ? [index] : [],
@@ -483,8 +486,8 @@ class TimelineRenderer {
   }
 
   /**
-   * Returns whether a label would cover the state bar of a running node. The empty part of a follower's
-   * unhighlighted bar does not count.
+   * Returns whether a label would cover a state bar that ends later than `after`. The bars of crashed nodes
+   * and the empty part of a follower's unhighlighted bar do not count.
    */
   private overlapsStateBar(box: Box, after: number): boolean {
     return this.view.bars.some((bar) => {

@@ -56,8 +56,8 @@ function lastDelivered(
 }
 
 /**
- * Returns when a node began to store `value` continuously up to `time`, or `time` if it does not store it
- * then.
+ * Returns the time since which a node has stored `value` without interruption, as of `time`. Returns `time`
+ * itself if the node does not store `value` then.
  */
 function storedSince(view: View, node: number, value: string, time: number): number {
   let since = time;
