@@ -14,8 +14,8 @@ use serde_json::{Value as Json, json};
 
 use crate::derived_run;
 
-/// The maximum number of runs. This many take a few seconds in a browser. The catalogue's scenarios need
-/// fewer.
+/// The number of runs after which the search stops, once its current batch is complete. This many take a few
+/// seconds in a browser. The catalogue's scenarios need fewer.
 const MAX_RUNS: u64 = 10_000;
 
 /// Shrinks a failing run and returns the report of the result, with statistics.

@@ -60,7 +60,7 @@ impl Captions {
             });
             let (sender, receiver) = pair.ok_or_else(|| {
                 format!(
-                    "the signal of step {} does not follow a return of client `{}`",
+                    "step {} has a signal from client `{}`, which completes no operation before that step",
                     step + 1,
                     escape_name(from)
                 )

@@ -23,8 +23,8 @@ const FEW_MESSAGES: usize = 200;
 impl Builder<'_> {
     /// Like [`relevance`](Self::relevance), for a node program, whose messages have known causes.
     pub(super) fn causal_relevance(&self, numbered: &[OperationId]) -> BTreeMap<usize, u8> {
-        // In a passing run, both lists of numbered operations are the linearization. They differ only if a
-        // property other than linearizability was checked.
+        // In a passing run, `numbered` and `contradiction.numbered` are both the linearization. They differ
+        // only if a property other than linearizability was checked.
         let has_counterexample = self.input.explanation.is_some() || numbered != self.contradiction.numbered;
         let level = |message: &Message| {
             if !has_counterexample {

@@ -35,8 +35,8 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Selects all events or, if there are too many, a range that ends shortly after `focus`. `traced` is the
-    /// interval in which a truncated trace is complete.
+    /// Selects all events or, if there are too many, the largest allowed range, placed so that it ends
+    /// shortly after `focus` where possible. `traced` is the interval in which a truncated trace is complete.
     pub(super) fn new(
         events: &[Event],
         traced: Option<(VirtualTime, VirtualTime)>,
@@ -110,9 +110,9 @@ impl Selection {
         let Some((from, until)) = self.detail_interval else { return String::new() };
         let limit = match (self.context_from, self.context_until) {
             (None, None) => String::new(),
-            (Some(from), None) => format!(", and none before {from}"),
-            (None, Some(until)) => format!(", and none after {until}"),
-            (Some(from), Some(until)) => format!(", and none before {from} or after {until}"),
+            (Some(from), None) => format!(", except those before {from}"),
+            (None, Some(until)) => format!(", except those after {until}"),
+            (Some(from), Some(until)) => format!(", except those before {from} or after {until}"),
         };
         let interval = if from == VirtualTime::ZERO {
             format!("up to {until}")

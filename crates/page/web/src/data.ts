@@ -48,23 +48,25 @@ export interface StateBar {
   from: number;
   to: number | null;
   kind: "up" | "down" | "paused";
+  /** Whether the node is a leader. */
   leads: boolean;
   value: string;
+  /** The value's timestamp or version vector if it has one, and otherwise the node's role. */
   role: string;
   tone: Tone;
-  /** Describes the write that the node was missing when it returned an anomalous result. */
+  /** Explains a result that the node returned: it was missing a write, or the value was uncommitted. */
   note: string;
 }
 
 export interface Fault {
-  /** The index among the run's faults, ordered by time. Absent for operator actions. */
+  /** The index among the run's faults, ordered by time. Absent for operator commands. */
   fault?: number;
   from: number;
   to: number | null;
   label: string;
   /** The affected nodes. */
   nodes: number[];
-  /** The nodes that are partitioned from all others. Empty if the fault is not a partition. */
+  /** The nodes on one side of a partition. Empty if the fault is not a partition. */
   side: number[];
   /** The directed links that are down. Absent in data from older versions. */
   cuts?: [number, number][];
@@ -78,7 +80,7 @@ export interface Messages {
   from: number[];
   to: number[];
   sent: number[];
-  /** The arrival time. For a dropped message, the time at which it would have arrived. */
+  /** The time at which the message was delivered or dropped, or `null` if the trace records neither. */
   arrived: (number | null)[];
   lost: boolean[];
   /**
@@ -101,7 +103,7 @@ export interface Messages {
 
 /** The messages of a node program in columnar form, including those of clients and services. */
 export interface MessageLog {
-  /** The number of recorded messages that the report does not hold. */
+  /** The number of recorded messages that the report omits. */
   omitted: number;
   from: string[];
   to: string[];
@@ -135,6 +137,11 @@ export interface TraceEvent {
 
 /** One step of the walkthrough. `say` is its caption, and `messages` holds indices into `View.messages`. */
 export interface WalkthroughStep {
+  /**
+   * `answer` is a successful response, `lost-answer` a dropped response, and `no-answer` an operation that
+   * fails, times out or remains pending. `wrong-answer` is the anomalous result, `reversal` a client's
+   * non-monotonic reads, and `orders` the candidate linearizations.
+   */
   kind:
     | "start"
     | "leader"
@@ -367,6 +374,6 @@ export async function loadReport(element: HTMLElement): Promise<Report> {
 /** Returns `list[index]`, or throws if there is no such element. */
 export function at<T>(list: ArrayLike<T>, index: number): T {
   const item = list[index];
-  if (item === undefined) throw new RangeError(`no entry ${index} in a list of ${list.length}`);
+  if (item === undefined) throw new RangeError(`index ${index} is out of range (length ${list.length})`);
   return item;
 }

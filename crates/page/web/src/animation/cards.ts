@@ -90,9 +90,15 @@ function drawValues(
   return group;
 }
 
-/** Draws as many facts as fit on one line. Returns nothing if not even the first fits. */
-function drawFacts(facts: string[], x: number, y: number, maxWidth: number, size: number): SVGElement[] {
-  const lines = facts.map((_, index) => facts.slice(0, index + 1).join(" · "));
+/** Draws as many annotations as fit on one line. Returns nothing if not even the first fits. */
+function drawAnnotations(
+  annotations: string[],
+  x: number,
+  y: number,
+  maxWidth: number,
+  size: number,
+): SVGElement[] {
+  const lines = annotations.map((_, index) => annotations.slice(0, index + 1).join(" · "));
   const line = lines.findLast((candidate) => measureText(candidate, size, false) <= maxWidth);
   return line === undefined ? [] : [drawText(x, y, line, { size, class: "dim facts" })];
 }
@@ -100,7 +106,7 @@ function drawFacts(facts: string[], x: number, y: number, maxWidth: number, size
 export function drawNodeCard(
   index: number,
   state: NodeState,
-  facts: string[],
+  annotations: string[],
   box: CenteredBox,
   run: Run,
   highlights: Highlights,
@@ -143,24 +149,24 @@ export function drawNodeCard(
     );
   const left = x - width / 2 + size * 0.7;
   const innerWidth = width - size * 1.4;
-  // Rows from the bottom up: facts, the log, and the values in the space that remains.
+  // Rows from the bottom up: annotations, the log, and the values in the space that remains.
   let bottom = y + height / 2 - size * 0.3;
   const { election } = highlights;
   const votes =
     election?.nodes[0] === index && election.votes.length > 1
       ? [`${election.votes.length} of ${run.view.nodes.length} votes`]
       : [];
-  const factSize = Math.max(size * 0.78, narrow ? 10 : 13);
-  const factText = drawFacts(
-    run.hasState ? [...votes, ...facts] : ["state not reported"],
+  const annotationSize = Math.max(size * 0.78, narrow ? 10 : 13);
+  const annotationLine = drawAnnotations(
+    run.hasState ? [...votes, ...annotations] : ["state not reported"],
     left,
-    bottom - factSize * 0.3,
+    bottom - annotationSize * 0.3,
     innerWidth,
-    factSize,
+    annotationSize,
   );
   if (height > 70) {
-    group.append(...factText);
-    bottom -= factSize * 1.3;
+    group.append(...annotationLine);
+    bottom -= annotationSize * 1.3;
   }
   const logSize = narrow ? 10 : size * (run.showsTerms && run.showsDisks ? 0.72 : 0.8);
   if (state[5].length > 0 && height > 90) {
@@ -193,7 +199,7 @@ export function drawClientCard(
   time: number,
   run: Run,
   { clients, narrow }: Layout,
-  showsVerdict: boolean,
+  showsAnomaly: boolean,
 ): Group {
   const box = at(
     [clients.get(index)].filter((candidate) => candidate !== undefined),
@@ -201,7 +207,7 @@ export function drawClientCard(
   );
   const size = narrow ? 15 : run.clients.length > 5 ? 19 : 24;
   const started = run.operations.filter((operation) => operation.client === index && operation.call <= time);
-  const isAnomalous = (operation: Operation): boolean => showsVerdict && operation.tone === "got";
+  const isAnomalous = (operation: Operation): boolean => showsAnomaly && operation.tone === "got";
   const name = truncateText(run.view.clients[index] ?? "", narrow ? box.width - 16 : 100, size) || "…";
   const [width, height] = [Math.max(size * 2.1, measureText(name, size) + size), size * 2];
   const left = narrow ? box.x - width / 2 : box.x - box.width / 2;

@@ -2,7 +2,7 @@
 
 import { at, type NodeState } from "../data";
 import { svgEl } from "../dom";
-import { leaseEnd } from "./facts";
+import { leaseEnd } from "./annotations";
 import { MAX_NODES_WITH_LOGS, type Layout } from "./layout";
 import { logLegend } from "./log";
 import { isDown, isPaused, type Message, type Run } from "./run";
@@ -63,7 +63,7 @@ export function stepEntries(run: Run, stepIndex: number, messages: Message[]): E
     if (isVisible) entries.push([tone, description]);
   };
   const anomaly = anomalous.size > 1 ? "contradictory results" : "anomalous result";
-  add(run.showsVerdict(stepIndex) && anomalous.size > 0, anomaly, "got");
+  add(run.showsAnomaly(stepIndex) && anomalous.size > 0, anomaly, "got");
   const hasMissingWrite = states.some((state) =>
     state[4].some(([key, value]) => missing.has(`${key} ${value}`)),
   );
@@ -86,10 +86,10 @@ export function stepEntries(run: Run, stepIndex: number, messages: Message[]): E
     states.some((state) => state[1] === "pre-candidate"),
     "pre-candidate = asking whether it could win an election",
   );
-  const hasFact = (prefix: string): boolean =>
-    states.some((state) => state[7]?.facts.some((fact) => fact.startsWith(prefix)) === true);
-  add(hasFact("seen ["), "seen = number of writes received from each node");
-  add(hasFact("promised "), "promised 2.n1 = rejects ballots below n1's ballot 2");
+  const hasAnnotation = (prefix: string): boolean =>
+    states.some((state) => state[7]?.facts.some((text) => text.startsWith(prefix)) === true);
+  add(hasAnnotation("seen ["), "seen = number of writes received from each node");
+  add(hasAnnotation("promised "), "promised 2.n1 = rejects ballots below n1's ballot 2");
   return entries;
 }
 

@@ -4,7 +4,7 @@ import { at, type Fault } from "../data";
 import { opLabel } from "../describe";
 import { svgEl } from "../dom";
 import { Axis, computeBreaks, formatTime } from "../time";
-import { leaseEnd } from "./facts";
+import { leaseEnd } from "./annotations";
 import { drawCross, drawPath, truncateText, drawText, measureText } from "./shapes";
 import { isDown, isLeader, nodeIndex, type Run } from "./run";
 
@@ -90,9 +90,9 @@ export class MiniTimeline {
   }
 
   /** Reveals the timeline up to `time`. */
-  seek(time: number, showsVerdict: boolean): void {
+  seek(time: number, showsAnomaly: boolean): void {
     const x = this.axis.position(time);
-    this.svg.classList.toggle("shows-verdict", showsVerdict);
+    this.svg.classList.toggle("shows-verdict", showsAnomaly);
     this.clipRect.setAttribute("width", String(x));
     this.playhead.setAttribute("d", `M${x.toFixed(1)} -7V${this.bottom + 2}`);
     for (const { element, from } of this.deferred) element.style.display = from <= x + 0.5 ? "" : "none";

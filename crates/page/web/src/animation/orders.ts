@@ -1,5 +1,5 @@
-// Draws the candidate linearizations (the orders that respect real time), each up to its first invalid result. An arrow
-// points back to where that result would have been valid.
+// Draws the candidate linearizations (the orders that respect real time), each up to its first invalid
+// result. If that result would have been valid at exactly one earlier position, an arrow points back to it.
 
 import { at, type CandidateOrder } from "../data";
 import { opLabel } from "../describe";

@@ -215,7 +215,7 @@ export class Player {
     this.progress = progress;
     const time = this.pacing?.timeAt(progress) ?? 0;
     this.scene?.seek(time, progress);
-    this.timeline.seek(time, this.run.showsVerdict(this.stepIndex));
+    this.timeline.seek(time, this.run.showsAnomaly(this.stepIndex));
   }
 
   /** Ends the animation, shows the caption and schedules the next step if autoplay is on. */
@@ -286,7 +286,7 @@ export class Player {
   private async runAction(action: WhatIfAction | undefined, stepIndex: number): Promise<void> {
     const time = this.run.steps[stepIndex]?.to ?? 0;
     this.caption.replaceChildren(
-      action === undefined ? "Restoring the original run…" : `${action.description}…`,
+      action === undefined ? "Restoring the previous run…" : `${action.description}…`,
     );
     const result = (await this.host.applyAction?.(action)) ?? "This report does not include the simulator.";
     if (typeof result === "string" || result.stage === undefined || result.stage === null) {

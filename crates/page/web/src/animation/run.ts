@@ -125,7 +125,8 @@ export class Run {
   }
 
   /**
-   * Returns at most `limit` nodes, preferring those with the most client messages and then the most messages.
+   * Returns at most `limit` nodes, preferring those that send and receive the most messages. A message to or
+   * from a client counts 100 times as much as one between nodes.
    */
   busiestNodes(limit: number): number[] {
     if (this.nodes.length <= limit) return this.nodes;
@@ -152,7 +153,7 @@ export class Run {
   }
 
   /** Returns whether a step highlights the anomaly: it shows a failing run's anomalous result or candidate orders. */
-  showsVerdict(stepIndex: number): boolean {
+  showsAnomaly(stepIndex: number): boolean {
     const kind = this.steps[stepIndex]?.kind;
     return this.view.verdict === "not-linearizable" && (kind === "wrong-answer" || kind === "orders");
   }

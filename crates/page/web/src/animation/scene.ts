@@ -12,7 +12,7 @@ import {
   type AnimatedMessage,
   type Barrier,
 } from "./messages";
-import { nodeFacts } from "./facts";
+import { nodeAnnotations } from "./annotations";
 import { drawLegend, orderEntries, stepEntries } from "./legend";
 import { drawSignals } from "./signals";
 import { drawCandidateOrders, drawExplanation } from "./orders";
@@ -66,9 +66,9 @@ export class Scene {
     // Hide the orders if some client received no response: a valid order would distract from that failure.
     this.showsOrders = step.kind === "orders" && (run.view.unanswered ?? []).length === 0;
     const { width, height, nodes, narrow } = layout;
-    const showsVerdict = run.showsVerdict(stepIndex);
+    const showsAnomaly = run.showsAnomaly(stepIndex);
     const toneOf = (index: number): string =>
-      showsVerdict &&
+      showsAnomaly &&
       run.operations.some((operation) => operation.index === index && operation.tone === "got")
         ? "got"
         : "";
@@ -131,7 +131,7 @@ export class Scene {
       this.nodeCards,
     );
     this.orderElements = this.showsOrders ? drawCandidateOrders(run, narrow) : [];
-    if (this.showsOrders && this.orderElements.length === 0 && showsVerdict)
+    if (this.showsOrders && this.orderElements.length === 0 && showsAnomaly)
       this.orderElements.push({ element: drawExplanation(run, narrow), step: 0 });
     const legend = this.showsOrders
       ? orderEntries(run)
@@ -156,7 +156,10 @@ export class Scene {
     );
   }
 
-  /** Shows a button for each what-if action, next to the node, link or client that it affects. */
+  /**
+   * Shows a button for each what-if action, next to the node, link or client that it affects. Only the first
+   * ten links get a button.
+   */
   showActions({ nodes, links, clients }: WhatIfActions, onSelect: (action: WhatIfAction) => void): void {
     const { layout } = this;
     const size = layout.narrow ? 13 : 17;
@@ -227,10 +230,10 @@ export class Scene {
       const extent = startsInStep ? (step.kind === "fault" ? ease(progress) : Number(time >= fault.from)) : 1;
       group.replaceChildren(...segments.map((segment) => drawBarrier(segment, extent, layout.narrow)));
     }
-    const showsVerdict = run.showsVerdict(stepIndex);
+    const showsAnomaly = run.showsAnomaly(stepIndex);
     const highlights: Highlights = {
       missing: run.missingWrites(ended ? stepIndex : stepIndex - 1),
-      anomalousNodes: showsVerdict ? run.anomalousNodes() : new Set(),
+      anomalousNodes: showsAnomaly ? run.anomalousNodes() : new Set(),
       election:
         step.votes.length > 0 ? { ...step, votes: ended ? step.votes : this.votesAt(time) } : undefined,
     };
@@ -243,19 +246,19 @@ export class Scene {
         const shownElection =
           isLeader(state) || step.kind !== "leader" || !ended ? highlights.election : undefined;
         const election = shownElection?.nodes[0] === index ? shownElection : undefined;
-        const facts = nodeFacts(run, index, state, time);
-        const key = `${state[0]} ${facts.join()} ${missing} ${highlights.anomalousNodes.has(index)} ${election?.votes.join() ?? ""}`;
+        const annotations = nodeAnnotations(run, index, state, time);
+        const key = `${state[0]} ${annotations.join()} ${missing} ${highlights.anomalousNodes.has(index)} ${election?.votes.join() ?? ""}`;
         if (box !== undefined)
           this.updateCard(this.nodeCards, `server ${index}`, key, () =>
-            drawNodeCard(index, state, facts, box, run, { ...highlights, election }, layout.narrow),
+            drawNodeCard(index, state, annotations, box, run, { ...highlights, election }, layout.narrow),
           );
       }
     }
     for (const index of run.clients) {
       const operations = run.operations.filter((operation) => operation.client === index);
-      const key = `${operations.filter(({ call }) => call <= time).length} ${operations.filter(({ end }) => end <= time).length} ${showsVerdict}`;
+      const key = `${operations.filter(({ call }) => call <= time).length} ${operations.filter(({ end }) => end <= time).length} ${showsAnomaly}`;
       this.updateCard(this.clientCards, `client ${index}`, key, () =>
-        drawClientCard(index, time, run, layout, showsVerdict),
+        drawClientCard(index, time, run, layout, showsAnomaly),
       );
     }
   }

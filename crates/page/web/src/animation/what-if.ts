@@ -55,7 +55,7 @@ function insertRead(clients: Json[], clientIndex: number, when: string, time: nu
   };
 }
 
-/** Returns the edits that remove a node's later crashes, because a node that is down cannot crash again. */
+/** Returns the edits that remove the later faults that crash `node`, which cannot crash again while down. */
 function removeLaterCrashes(faults: Json | undefined, node: string, time: number): Edits {
   const entries = Array.isArray(faults) ? [...faults.entries()] : [];
   const later = entries.filter(
@@ -108,7 +108,7 @@ export function listWhatIfActions(
           between,
           action: {
             name: "heal",
-            description: `the link between ${name(from)} and ${name(to)} heals`,
+            description: `the fault that separates ${name(from)} and ${name(to)} ends`,
             edits: { [`${faultPath}/until`]: when },
           },
         };

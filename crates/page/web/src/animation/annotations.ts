@@ -1,4 +1,4 @@
-// The line of facts on a node's card: its lease, disk and clock, and any other state that its strategy reports.
+// The annotations on a node's card: its lease, disk and clock, and any other state that its strategy reports.
 
 import { at, type NodeState } from "../data";
 import { formatTime } from "../time";
@@ -25,7 +25,7 @@ const formatReading = (run: Run, reading: number): string =>
     (reading < MILLION ? reading : Math.floor(reading / MILLION) * MILLION) - Number(run.view.origin),
   );
 
-function leaseFacts(run: Run, state: NodeState, time: number): string[] {
+function leaseAnnotations(run: Run, state: NodeState, time: number): string[] {
   const [expiry, rate] = [state[7]?.lease?.expiry, clockRate(state)];
   if (expiry === undefined) return [];
   const until = `lease until ${formatReading(run, expiry)}`;
@@ -34,12 +34,12 @@ function leaseFacts(run: Run, state: NodeState, time: number): string[] {
   return [reading < expiry ? until : "no valid lease", `its clock: ${formatReading(run, reading)}`];
 }
 
-/** Returns the facts about a node at `time`, most important first. */
-export function nodeFacts(run: Run, node: number, state: NodeState, time: number): string[] {
+/** Returns a node's annotations at `time`, most important first. */
+export function nodeAnnotations(run: Run, node: number, state: NodeState, time: number): string[] {
   const unsynced = state[7]?.unsynced.length ?? 0;
   const { note } = at(run.view.nodes, node);
   return [
-    ...leaseFacts(run, state, time),
+    ...leaseAnnotations(run, state, time),
     ...(run.showsDisks && unsynced > 0
       ? [`${unsynced} ${unsynced === 1 ? "entry" : "entries"} not on disk`]
       : []),
