@@ -154,7 +154,7 @@ impl Certificate {
         Ok(Self {
             operations: json["operations"]
                 .as_u64()
-                .ok_or("field `operations` is missing or is not a count")?,
+                .ok_or("field `operations` is missing or is not a non-negative integer")?,
             history_hash: digest.parse().map_err(|_| format!("invalid history hash {digest:?}"))?,
             claim: Claim {
                 options: if json["any_initial"] == true { options.any_initial() } else { options },

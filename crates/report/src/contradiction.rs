@@ -113,7 +113,8 @@ fn missed_operation(input: &ReportInput<'_>, anomalous: OperationId) -> Option<O
     })
 }
 
-/// Returns the value that an operation returned or wrote, or `None` if it failed or has no such value.
+/// Returns the value that an operation returned or wrote, or `None` if it failed, returned false or has no
+/// such value.
 pub fn operation_value(history: &History, id: OperationId) -> Option<&Value> {
     let record = history.record(id);
     match &record.outcome {

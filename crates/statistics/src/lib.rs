@@ -37,7 +37,8 @@ const Z: f64 = 1.959_963_984_540_054;
 pub struct Estimate {
     /// The point estimate.
     pub value: f64,
-    /// The bounds of the interval, or `None` if there is too little data. An unknown upper bound is infinite.
+    /// The bounds of the interval, or `None` if there is too little data or no variation to estimate them
+    /// from. An unknown upper bound is infinite.
     pub interval: Option<(f64, f64)>,
 }
 

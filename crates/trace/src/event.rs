@@ -150,7 +150,8 @@ pub enum EventKind {
     Crashed {
         /// The node.
         node: NodeId,
-        /// The number of unsynced records that were lost.
+        /// The number of journal records lost. These include synced records only if the disk was wiped or is
+        /// faulty.
         lost_records: u64,
     },
     /// A node started.

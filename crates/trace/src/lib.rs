@@ -3,10 +3,9 @@
 //! A history contains only what clients observe. Explaining a response also requires the messages, crashes
 //! and role changes that led to it, which the trace records. The checker never sees a trace.
 //!
-//! - [`Fingerprint`] is a 128-bit hash of every event of a run, in order. The same engine version, scenario,
-//!   variant and seed give the same fingerprint with any thread count or build profile.
-//! - An [`Observer`] receives the events. Those that it does not want are never constructed; see
-//!   [`NoopObserver`].
+//! - [`Fingerprint`] is a 128-bit hash of a run's steps and lost messages, in order. The same engine version,
+//!   scenario, variant and seed give the same fingerprint with any thread count or build profile.
+//! - An [`Observer`] receives the events. Those above its [`TraceLevel`] are never constructed.
 //! - [`BoundedRecorder`] falls back to recording only major events when a run is too long to store in full.
 //!
 //! Node state and message contents use the types of `anachron-node`, so this crate does not depend on any

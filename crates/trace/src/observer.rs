@@ -81,7 +81,7 @@ pub struct Audit<'a> {
     pub node: NodeId,
     /// The node's monotonic clock.
     pub clock: VirtualTime,
-    /// The node's wall clock.
+    /// The node's wall clock, in nanoseconds.
     pub wall_clock: i64,
     /// The node's term.
     pub term: u64,

@@ -48,7 +48,7 @@ pub struct TraceLimits {
     pub events: usize,
     /// The maximum estimated size of the events, in bytes.
     pub bytes: usize,
-    /// Whether to record text labels for messages, timers and records.
+    /// Whether to record notes, and text labels for messages, timers and records.
     pub in_words: bool,
 }
 

@@ -29,8 +29,8 @@ pub enum DecodeError {
     TooDeep,
 }
 
-// Not derived with `thiserror`: every other crate depends on this one, so it avoids required dependencies to
-// keep builds fast.
+// Not derived with `thiserror`: most crates depend on this one, so any dependency here would delay the whole
+// build.
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

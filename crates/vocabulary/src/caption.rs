@@ -26,7 +26,7 @@ pub enum Placeholder {
         /// The property to insert.
         fact: OperationFact,
     },
-    /// The value that a node stores at a given time.
+    /// The values that a node stores at a given time, for all keys.
     Holds {
         /// The node.
         node: NodeId,
@@ -51,7 +51,7 @@ pub enum OperationFact {
     Took,
     /// The node that responded.
     By,
-    /// The logical timestamp or version vector of the value.
+    /// The timestamp or version vector of the value written. Only a write has one.
     Stamp,
 }
 

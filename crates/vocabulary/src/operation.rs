@@ -6,8 +6,8 @@ use std::sync::Arc;
 use crate::unicode::{extends_previous, quote};
 use crate::{Interactive, Step};
 
-/// A value that a client writes or reads. The checker compares values only for equality, except in priority
-/// queues.
+/// A value that a client writes or reads. The checker compares values only for equality, except for the
+/// elements of priority queues and for fencing tokens, which are ordered.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 #[cfg_attr(feature = "serde", derive(serde::Serialize, serde::Deserialize))]
 pub enum Value {

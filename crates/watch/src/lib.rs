@@ -122,7 +122,7 @@ impl InvariantMonitor {
     /// Updates the shadow log (the monitor's copy) to match the node's log. Checks each new entry, and any
     /// truncation or change of voters.
     #[inline(never)]
-    fn sync_log(&mut self, audit: &Audit<'_>) {
+    fn update_shadow_log(&mut self, audit: &Audit<'_>) {
         let Audit { time, node, log, ref outline, .. } = *audit;
         let mut voters_changed = false;
         let mut truncated_to = None;
@@ -164,7 +164,7 @@ impl InvariantMonitor {
 
     /// Updates the monitor's copy of a leader's match indices, and checks each follower's index that changed.
     #[inline(never)]
-    fn sync_match_indices(&mut self, audit: &Audit<'_>) {
+    fn update_match_indices(&mut self, audit: &Audit<'_>) {
         let Audit { time, node: leader, log, .. } = *audit;
         let mut indices = std::mem::take(&mut self.match_buffer);
         log.all_matched(&mut indices);
@@ -208,13 +208,13 @@ impl Observer for InvariantMonitor {
         let commit_advanced =
             std::mem::replace(&mut state.commit_index, outline.committed) < outline.committed;
         if !state.log.matches_outline(outline) {
-            self.sync_log(audit);
+            self.update_shadow_log(audit);
             state = self.cluster.node_mut(node);
         }
         let durable = if audit.is_durable { outline.last } else { state.log.durable.max(outline.durable) };
         state.log.durable = durable.min(state.log.last_index());
         if std::mem::replace(&mut state.match_digest, outline.matched) != outline.matched {
-            self.sync_match_indices(audit);
+            self.update_match_indices(audit);
         }
         if commit_advanced {
             self.check(audit.time, Observation::Committed { node, index: outline.committed });

@@ -4,12 +4,13 @@
 //! **Safety.** Unless reads are local, every operation is linearizable despite clock drift and dropped,
 //! delayed, duplicated or reordered messages, provided that at most a minority of nodes is down or recovering
 //! at any time. The log is kept only in memory, and a crashed node recovers it from the others. If a majority
-//! crashes, the cluster therefore stops permanently, whereas Raft and Paxos would recover from disk.
+//! is down or recovering at the same time, the cluster therefore stops permanently, whereas Raft and Paxos
+//! would recover from disk.
 //!
-//! **Liveness.** The cluster makes progress while a majority of nodes can all exchange timely messages,
-//! regardless of the other links.
+//! **Liveness.** With `check_quorum` (the default), the cluster makes progress while a majority of nodes can
+//! all exchange timely messages, regardless of the other links.
 //!
-//! Each rule has its own module:
+//! The main modules are:
 //! - `normal`: normal operation, in which the primary orders, replicates and commits requests (section 4.1).
 //! - `view_change`: switching to the next primary without losing committed operations (section 4.2).
 //! - `connectivity`: pre-vote and check-quorum, which decide when to change views.

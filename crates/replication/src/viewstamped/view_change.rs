@@ -10,7 +10,7 @@
 //! 1. n1, the primary of view 0, logs A and B, which no other node receives.
 //! 2. n2 and n3 move to view 1 and commit C.
 //! 3. n1 learns of view 2 without having seen view 1.
-//! 4. n1's log is longer than n3's, so C is lost.
+//! 4. n3, the primary of view 2, selects n1's log because it is longer than its own, so C is lost.
 
 use anachron_node::{Answer, Context, Refusal};
 use anachron_sorted::SortedMap;

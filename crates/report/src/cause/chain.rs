@@ -82,8 +82,8 @@ impl Chain<'_> {
         }
     }
 
-    /// Adds a line for the last time that each of these nodes became leader. The run's first leader change is
-    /// omitted.
+    /// Adds a line for the last time that each of these nodes became leader. The initial election or
+    /// appointment of a leader is omitted.
     pub(super) fn add_leader_changes(&mut self, nodes: &[NodeId]) {
         let leaders = &self.trace.leaders;
         for &node in nodes {

@@ -69,7 +69,8 @@ pub struct Involved {
     pub node: NodeId,
     /// The operation that `wrong` should have observed, and the node that acknowledged that operation.
     pub missed: Option<(OperationId, NodeId)>,
-    /// The write whose value the anomalous operation returned, and the node that received that write.
+    /// The write whose value `wrong` returned, and the node that received that write. If `missed` is a read,
+    /// this is the write whose value `missed` returned instead.
     pub origin: Option<(OperationId, NodeId)>,
 }
 

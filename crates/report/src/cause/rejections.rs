@@ -14,7 +14,7 @@ use crate::text::format_value;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{Delivery, Message, ServedBy, TraceIndex, virtual_time};
 
-/// The maximum number of operations in a history for which any lines are produced.
+/// No lines are produced for a history with more operations than this.
 const MAX_OPERATIONS: usize = 40;
 
 /// Returns the lines for a linearizable run, in order of time.
@@ -163,7 +163,8 @@ impl Chain<'_> {
         let had_result = trace
             .value(node, record.key, received_at)
             .is_some_and(|stored| stored.values().contains(&result));
-        // Asking other nodes is unremarkable for a node that stores nothing, and for the initial value.
+        // The query is not worth reporting if the node never stores the key or the result is the initial
+        // value.
         let stores_key = trace.values(node, record.key).any(|(_, datum)| datum.is_some());
         if had_result || !stores_key || trace.write_of(id).is_none() {
             return;

@@ -28,7 +28,7 @@
 //!
 //! An acknowledgement carries the clock without advancing it, because acknowledgements are never ordered. It
 //! also carries the sender's request count, so it needs no sequence number. A lost acknowledgement is resent
-//! only on request.
+//! only in response to `Ask` or to a retransmitted request.
 //!
 //! Removing failed nodes from the group, advancing the clock on acknowledgements, and timed batching are not
 //! implemented.

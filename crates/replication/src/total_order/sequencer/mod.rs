@@ -164,7 +164,7 @@ impl Sequencer {
         if self.log.len() > old_len {
             self.replicate(old_len, out);
         } else if origin != self.me {
-            // Respond to the retry, so that the origin learns the stable index.
+            // Nothing was appended. The origin may be retrying because it missed the stable index.
             self.send(origin, Body::Stable { upto: self.stable }, out);
         }
     }
@@ -439,8 +439,8 @@ impl Broadcast for Sequencer {
                 }
             }
             Body::Acknowledge { upto } => self.on_acknowledge(from, upto, out),
-            // The remaining messages come from the sequencer, and apply only once this node has adopted its
-            // log.
+            // The remaining messages apply only once this node has adopted the sequencer's log. Until then,
+            // it responds to those from the sequencer by resending its promise.
             Body::Ordered { first, entries, stable } if has_current_log => {
                 self.on_ordered(first, entries, out);
                 self.learn_stable(stable);
