@@ -41,9 +41,9 @@ pub fn line(kind: &str, fields: Json) -> String {
     escape_unprintable(&Json::Object(object).to_string())
 }
 
-/// Escapes characters that JSON allows but that can confuse a terminal or a line-based parser, such as C1 control
-/// characters, Unicode line separators, direction marks and combining marks. JSON is ASCII outside strings,
-/// so these occur only inside strings.
+/// Escapes characters that JSON allows but that can confuse a terminal or a line-based parser, such as C1
+/// control characters, Unicode line separators, direction marks and combining marks. JSON is ASCII outside
+/// strings, so these occur only inside strings.
 fn escape_unprintable(json: &str) -> String {
     let mut out = String::with_capacity(json.len());
     for c in json.chars() {
