@@ -76,7 +76,7 @@ def _encode_column(cells: pd.Series[Any], has_missing: bool) -> Array | None:
     min_width = len(NULL) if has_missing else 1
     if inferred in ("string", "boolean"):
         codes, uniques = pd.factorize(cells)
-        encoded = [json.dumps(value).encode() for value in uniques.tolist()]
+        encoded = [json.dumps(value).encode() for value in uniques.tolist()] or [NULL]
         width = max(min_width, *map(len, encoded))
         table = b"".join(text.rjust(width) for text in encoded)
         return np.frombuffer(table, np.uint8).reshape(-1, width)[codes] if width <= MAX_STRING_BYTES else None

@@ -14,7 +14,14 @@ from typing import TYPE_CHECKING, Any
 
 from . import _fast_json
 from ._errors import AnachronError, UncertainValue
-from ._values import FLOAT64_EXACT_LIMIT, MixedTypeDetector, reject_rounded_floats, to_json
+from ._values import (
+    FLOAT16_EXACT_LIMIT,
+    FLOAT32_EXACT_LIMIT,
+    FLOAT64_EXACT_LIMIT,
+    MixedTypeDetector,
+    reject_rounded_floats,
+    to_json,
+)
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -132,9 +139,7 @@ class _Column:
     def __init__(self, name: str, cells: pd.Series[Any]) -> None:
         self.name, self._cells = name, cells
         dtype = str(getattr(cells.dtype, "categories", cells).dtype).lower()
-        self._is_narrow_float = any(
-            marker in dtype for marker in ("float32", "float16", "float[", "halffloat")
-        )
+        self._narrow_float_limit = _narrow_float_limit(dtype)
         if dtype.startswith(("int", "uint")):
             _reject_rounded_integers(cells, name)
         self._cache: dict[str, str] = {}
@@ -155,7 +160,7 @@ class _Column:
         if cell_types <= {int, type(None)}:
             null = self._serialize_cell(None, start, zone_locations)
             return [null if cell is None else str(cell) for cell in cells]
-        if cell_types == {float} and not self._is_narrow_float:
+        if cell_types == {float} and self._narrow_float_limit is None:
             return self._serialize_floats(cells, start, zone_locations)
         if cell_types == {str}:
             self._cache |= {text: json.dumps(text) for text in set(cells) - self._cache.keys()}
@@ -186,9 +191,16 @@ class _Column:
         location = f"row {row}, {self.name}"
         if isinstance(cell, date) and self.name not in VALUE_COLUMNS:
             return json.dumps(_format_timestamp(cell, location, zone_locations))
-        if self._is_narrow_float:
-            reject_rounded_floats(cell, location)
+        if self._narrow_float_limit is not None:
+            reject_rounded_floats(cell, location, self._narrow_float_limit)
         return json.dumps(to_json(cell, location, from_frame=True))
+
+
+def _narrow_float_limit(dtype: str) -> float | None:
+    """Returns the limit of exact integers for a 16-bit or 32-bit float dtype, or `None` for any other dtype."""
+    if "float16" in dtype or "halffloat" in dtype:
+        return FLOAT16_EXACT_LIMIT
+    return FLOAT32_EXACT_LIMIT if "float32" in dtype or "float[" in dtype else None
 
 
 def _is_missing(cell: object) -> bool:

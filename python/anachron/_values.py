@@ -23,7 +23,10 @@ FLOAT64_EXACT_LIMIT = 2.0**53
 """The magnitude from which a 64-bit float may be a rounded integer."""
 
 FLOAT32_EXACT_LIMIT = 2.0**24
-"""The magnitude from which a 32-bit float may be a rounded integer. It is also applied to 16-bit floats."""
+"""The magnitude from which a 32-bit float may be a rounded integer."""
+
+FLOAT16_EXACT_LIMIT = 2.0**11
+"""The magnitude from which a 16-bit float may be a rounded integer."""
 
 
 def to_json(value: object, location: str, *, from_frame: bool = False) -> Json:
@@ -81,16 +84,16 @@ def _numpy_to_json(value: Any, location: str, from_frame: bool) -> Json:
         raise UncertainValue(f"{location}: {value!r} of type {value.dtype} is not JSON serializable")
     native = value.tolist()
     if kind == "f" and width != 8:
-        reject_rounded_floats(native, location)
+        reject_rounded_floats(native, location, FLOAT16_EXACT_LIMIT if width == 2 else FLOAT32_EXACT_LIMIT)
     return to_json(native, location, from_frame=from_frame)
 
 
-def reject_rounded_floats(value: Any, location: str) -> None:
-    """Raises unless the value consists of integers whose magnitude is below `FLOAT32_EXACT_LIMIT`."""
+def reject_rounded_floats(value: Any, location: str, limit: float) -> None:
+    """Raises unless the value consists of integers whose magnitude is below `limit`."""
     for item in value if isinstance(value, list) else [value]:
         if isinstance(item, list):
-            reject_rounded_floats(item, location)
-        elif not (float(item).is_integer() and abs(item) < FLOAT32_EXACT_LIMIT):
+            reject_rounded_floats(item, location, limit)
+        elif not (float(item).is_integer() and abs(item) < limit):
             raise UncertainValue(
                 f"{location}: {item} may have been rounded to a float with fewer than 64 bits\nhint: use dtype 'float64'"
             )

@@ -188,6 +188,25 @@ def test_uncertain_values_are_rejected_with_their_location() -> None:
     assert "`arg`" in rejection_message(missing_arg)
 
 
+@pytest.mark.parametrize("dtype", ["string", "boolean"])
+def test_columns_may_be_entirely_missing(dtype: str) -> None:
+    missing = pd.Series([None], dtype=dtype)
+    frame = pd.DataFrame([ROW]).assign(ret=missing, note=missing)
+    assert json.loads(b"".join(_frames.to_json_lines(frame))) == ROW
+
+
+@pytest.mark.parametrize(("dtype", "limit"), [(np.float16, 2**11), (np.float32, 2**24)])
+@pytest.mark.parametrize("as_object", [False, True])
+def test_narrow_floats_are_rejected_from_their_own_limit(dtype: Any, limit: int, as_object: bool) -> None:
+    def frame(number: int) -> pd.DataFrame:
+        return pd.DataFrame([ROW]).assign(
+            arg=pd.Series([dtype(number)], dtype=object if as_object else dtype)
+        )
+
+    assert json.loads(b"".join(_frames.to_json_lines(frame(limit - 1))))["arg"] == limit - 1
+    assert "may have been rounded" in rejection_message(frame(limit + 1))
+
+
 def test_datetime_columns_are_supported() -> None:
     start = pd.Timestamp("2024-05-01 12:00:00.000000001")
     rows = [
