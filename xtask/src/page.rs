@@ -56,6 +56,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     test.args(
         [
             "axe",
+            "editor",
             "engine",
             "exercises",
             "frames",

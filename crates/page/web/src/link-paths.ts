@@ -17,6 +17,15 @@ type NamedPath = (string | number)[];
 /** An edit as it is stored in a link. */
 export type NamedEdit = [NamedPath, Json];
 
+/** Returns whether a value that was decoded from a link has the shape of a named edit. */
+export function isNamedEdit(value: unknown): value is NamedEdit {
+  if (!Array.isArray(value) || value.length !== 2) return false;
+  const path: unknown = value[0];
+  const isPart = (part: unknown): boolean =>
+    typeof part === "string" || (typeof part === "number" && Number.isInteger(part) && part >= 0);
+  return Array.isArray(path) && path.length > 0 && path.every(isPart);
+}
+
 /** The fields that are not part of an item's identity. */
 const TIME_FIELDS = new Set(["at", "until", "restart", "call", "return"]);
 

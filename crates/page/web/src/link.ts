@@ -2,7 +2,7 @@
 
 import type { Viewport } from "./timeline/types";
 import type { Report, Source } from "./data";
-import { toNamedEdits, resolveNamedEdits, type NamedEdit } from "./link-paths";
+import { isNamedEdit, toNamedEdits, resolveNamedEdits } from "./link-paths";
 import { sourceToJson, type Edits } from "./editor/source";
 
 export interface ViewState {
@@ -73,7 +73,9 @@ function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: s
   const [json, decoded] = [sourceToJson(report.source), decodeJson(encoded)];
   // Links from version 0.1.0 use indices instead of names.
   const namedEdits = Array.isArray(decoded)
-    ? (decoded as NamedEdit[])
+    ? decoded.every(isNamedEdit)
+      ? decoded
+      : undefined
     : typeof decoded === "object" && decoded !== null
       ? toNamedEdits(json, decoded as Edits)
       : undefined;

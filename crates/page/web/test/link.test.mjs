@@ -82,7 +82,18 @@ test("a mismatched link produces a warning and applies no edits", () => {
     /created with engine version 2, but this report uses version 3/,
   );
   assert.match(parseFragment(makeReport(scenario), "#paxos").warning, /“paxos”, which is not in this report/);
-  assert.match(parseFragment(makeReport(scenario), hash.slice(0, -20)).warning, /truncated/);
+  assert.match(parseFragment(makeReport(scenario), hash.slice(0, -20)).warning, /malformed/);
+});
+
+test("malformed edits produce a warning", () => {
+  const valid = [["seed"], "7"];
+  const paths = [[], "seed", [null], ["faults", -1], ["faults", 0.5]];
+  for (const edit of [1, null, [], [["seed"]], ...paths.map((path) => [path, 1])]) {
+    const hash = `#raft&changes=${Buffer.from(JSON.stringify([valid, edit])).toString("base64url")}`;
+    const parsed = parseFragment(makeReport(scenario), hash);
+    assert.deepEqual(parsed.edits, {});
+    assert.match(parsed.warning, /malformed/);
+  }
 });
 
 test("index-based links from version 0.1.0 still work", () => {

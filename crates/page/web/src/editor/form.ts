@@ -2,7 +2,7 @@
 
 import { at, type View } from "../data";
 import type { EditSession } from "./session";
-import { getPath, formatValue, ScenarioSource, type Json } from "./source";
+import { getPath, formatValue, operatorLabel, ScenarioSource, type Json } from "./source";
 import { htmlEl } from "../dom";
 
 interface Field {
@@ -45,9 +45,9 @@ function editableFields(scenario: ScenarioSource, session: EditSession, view: Vi
   });
   const variant = `variants/${scenario.variantIndex(view)}`;
   const operatorActions = [`${variant}/operator`, "operator"].flatMap((path) =>
-    list(path).map((_, index) => ({
+    list(path).map((item, index) => ({
       path: `${path}/${index}/at`,
-      name: `promote ${text(`${path}/${index}/promote`)}`.trimEnd(),
+      name: operatorLabel(item) ?? `operator command ${index + 1}`,
     })),
   );
   const settings = getPath(json, `${variant}/strategy/options`);

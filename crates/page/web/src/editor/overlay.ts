@@ -82,7 +82,8 @@ export function drawGhosts(timeline: Timeline, view: View, original: View): void
       (other) => other.label === label && other.nodes.join() === nodes.join(),
     );
     if (index < 0 || at(view.faults, index).from === from || !axis.overlaps(from, from)) continue;
-    const lane = lanes.nodes.get(at(nodes, 0));
+    // A fault that affects only clients has no nodes.
+    const lane = nodes[0] === undefined ? undefined : lanes.nodes.get(nodes[0]);
     const across =
       lanes.barriers.find(({ fault }) => fault === index)?.at ??
       (lane === undefined ? 0 : lane.start + lane.size / 2);

@@ -220,6 +220,10 @@ export class PredictionQuiz {
       "guess",
     );
     if (summary === undefined) this.feedback = "That run could not be simulated.";
+    else if (summary.verdict === "undecided")
+      this.feedback = "The checker could not decide whether that history is linearizable.";
+    else if (summary.verdict === "nothing-observed")
+      this.feedback = "No operation would succeed, so there would be nothing to check.";
     else {
       const isLinearizable = summary.verdict === "linearizable";
       const outcome = isLinearizable

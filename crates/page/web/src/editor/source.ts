@@ -57,6 +57,16 @@ export function formatValue(value: Json | undefined): string {
   return typeof value === "string" ? value : value === undefined ? "" : JSON.stringify(value);
 }
 
+const OPERATOR_COMMANDS = ["promote", "transfer", "add_learner", "add_voter", "remove", "voters"];
+
+/** Returns a label such as `add voter n4`, or `undefined` if `item` is not an operator command. */
+export function operatorLabel(item: Json): string | undefined {
+  if (!isObject(item)) return undefined;
+  const command = OPERATOR_COMMANDS.find((name) => (item[name] ?? null) !== null);
+  if (command === undefined) return undefined;
+  return `${command.replace("_", " ")} ${[item[command]].flat().map(formatValue).join(", ")}`;
+}
+
 /** Formats a value for `--set`. A string is quoted only if it would otherwise parse as JSON. */
 function formatOptionValue(value: Json | undefined): string {
   if (typeof value !== "string") return JSON.stringify(value ?? null);
@@ -350,8 +360,7 @@ export class ScenarioSource implements EditableSource {
       const oldValue = getPath(this.json, path);
       let name = itemPath.replace(`variants/${this.variantIndex(view)}/strategy/options/`, "");
       if (isObject(item)) {
-        const promoted = item.promote === undefined ? undefined : `promote ${formatValue(item.promote)}`;
-        const label = typeof item.label === "string" ? item.label : promoted;
+        const label = typeof item.label === "string" ? item.label : operatorLabel(item);
         const operation =
           typeof item.f === "string"
             ? `${formatValue(client)}: ${item.f} ${formatValue(item.arg)}`.trimEnd()
