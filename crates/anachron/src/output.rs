@@ -253,9 +253,8 @@ impl OutputFile {
         };
         let create = || {
             let exists = path.exists();
-            if exists {
-                open_locked(path)?;
-            }
+            // Hold the old file's lock until it is replaced. Windows cannot replace a file that is open.
+            let _old_lock = exists.then(|| open_locked(path)).transpose()?.filter(|_| cfg!(unix));
             let temp = TempFile::next_to(path, old.as_ref())?;
             // Lock the file before another process can see it.
             lock(temp.file())?;
@@ -288,7 +287,17 @@ impl OutputFile {
 
 fn open_locked(path: &Path) -> io::Result<File> {
     let file = OpenOptions::new().write(true).open(path)?;
-    lock(&file).map(|()| file)
+    lock_current(&file, path).map(|()| file)
+}
+
+/// Locks `file`, and fails if another process has replaced it since it was opened at `path`.
+fn lock_current(file: &File, path: &Path) -> io::Result<()> {
+    lock(file)?;
+    if FileId::from_metadata(path, &file.metadata()?) == FileId::from_metadata(path, &fs::metadata(path)?) {
+        Ok(())
+    } else {
+        Err(io::Error::other("another process is writing to it"))
+    }
 }
 
 fn lock(file: &File) -> io::Result<()> {
@@ -393,4 +402,20 @@ fn contains_sweep(path: &Path) -> bool {
 /// Formats a path for a message, escaping line breaks and terminal control characters.
 pub fn display_path(path: &Path) -> String {
     text::sanitize(&path.display().to_string(), Style::default())
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn replaced_file_cannot_be_locked() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("sweep.jsonl");
+        let old = File::create(&path).expect("the old file");
+        let output = OutputFile::open(&path).expect("the path is writable");
+        let _log = output.start_log(b"header").expect("the file is replaced");
+        assert!(lock_current(&old, &path).is_err());
+        assert!(output.start_log(b"other").is_err());
+    }
 }

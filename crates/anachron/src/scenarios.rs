@@ -61,6 +61,18 @@ impl BuiltIn {
     pub fn scenario(&self) -> Result<Scenario, ScenarioErrors> {
         Scenario::parse(self.text)
     }
+
+    /// Returns the path of the file, relative to the root of the repository.
+    fn repository_path(&self) -> String {
+        let directory = if INJECTED_BUGS.contains(self) {
+            "scenarios/weakenings"
+        } else if PUBLISHED.contains(self) {
+            "scenarios/published"
+        } else {
+            "scenarios"
+        };
+        format!("{directory}/{}.json", self.id)
+    }
 }
 
 /// Returns the built-in scenario with this ID.

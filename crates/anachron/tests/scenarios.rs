@@ -57,3 +57,14 @@ fn words_are_quoted_for_a_posix_shell() {
     assert_eq!(quote_path(Path::new("--help.json"), ascii), "./--help.json");
     assert_eq!(quote_path(Path::new("-"), ascii), "-");
 }
+
+#[test]
+fn a_built_in_scenario_has_its_path_in_the_repository() {
+    for (id, directory) in [
+        (CATALOGUE[0].id, "scenarios"),
+        (scenarios::INJECTED_BUGS[0].id, "scenarios/weakenings"),
+        (scenarios::PUBLISHED[0].id, "scenarios/published"),
+    ] {
+        assert_eq!(Source::load(id).unwrap().file, format!("{directory}/{id}.json"));
+    }
+}

@@ -20,7 +20,7 @@ use serde_json::{Map, Value as Json};
 
 use crate::Experiment;
 use crate::check::Limits;
-use crate::metrics::{Metrics, Sums, Unit};
+use crate::metrics::{METRICS, Metrics, Sums, Unit};
 #[cfg(feature = "simulation")]
 pub use crate::renamed::reproduce::*;
 use crate::strategy::{STRATEGIES, StrategyEntry};
@@ -126,7 +126,14 @@ impl Figure {
     pub fn shares_runs(&self, other: &Self) -> bool {
         // A metric for one region or client is collected only by the runs of the figure that names it.
         let are_global = !self.measure.contains(':') && !other.measure.contains(':');
-        self.story == other.story && self.set == other.set && are_global
+        // Messages are counted only by the runs of a figure that needs them.
+        let counts_messages = |figure: &Self| {
+            METRICS.iter().any(|metric| metric.needs_message_sizes && metric.name == figure.measure)
+        };
+        self.story == other.story
+            && self.set == other.set
+            && are_global
+            && counts_messages(self) == counts_messages(other)
     }
 
     /// Measures the figure, given the JSON text of its scenario. Returns `None` if there are no samples. After
@@ -260,6 +267,13 @@ mod tests {
 
     fn estimate(value: f64, interval: (f64, f64)) -> Estimate {
         Estimate { value, interval: Some(interval) }
+    }
+
+    #[test]
+    fn message_figures_share_only_runs_that_count_messages() {
+        let measuring = |metric: &str| Figure { measure: metric.to_owned(), ..figure(1.0, "ms", "") };
+        assert!(!measuring("fresh-reads").shares_runs(&measuring("messages")));
+        assert!(measuring("bytes").shares_runs(&measuring("messages")));
     }
 
     #[test]

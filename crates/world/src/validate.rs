@@ -236,6 +236,14 @@ impl Fault {
 }
 
 impl Distribution {
+    fn contains_mixture(&self) -> bool {
+        match self {
+            Self::Mixture(_) => true,
+            Self::Shifted { rest, .. } => rest.contains_mixture(),
+            _ => false,
+        }
+    }
+
     fn validate(&self, context: &dyn Display) -> Validation {
         match self {
             Self::Constant(_) | Self::Exponential { .. } => {}
@@ -266,7 +274,7 @@ impl Distribution {
                     "{context}: a mixture requires at least one component with a positive weight"
                 );
                 for (_, component) in components {
-                    ensure!(!matches!(component, Self::Mixture(_)), "{context}: mixtures cannot be nested");
+                    ensure!(!component.contains_mixture(), "{context}: mixtures cannot be nested");
                     component.validate(context)?;
                 }
             }

@@ -33,8 +33,8 @@ type ProgramFactory = Arc<dyn Fn(&Scenario) -> Result<Box<dyn strategy::Strategy
 pub struct Source {
     /// The scenario, with all changes applied.
     pub scenario: Scenario,
-    /// The path of the file. For a built-in scenario, this is `scenarios/ID.json`. For a scenario with no file, it
-    /// is the ID.
+    /// The path of the file. For a built-in scenario, this is its path in the repository, such as
+    /// `scenarios/ID.json`. For a scenario with no file, it is the ID.
     pub file: String,
     /// The ID or path that loads the scenario, quoted for a shell.
     pub name: String,
@@ -82,10 +82,7 @@ impl Source {
                 .or_else(|| matrix::MatrixScenario::parse(id).map(|scenario| scenario.text_with(strategies)))
         };
         let source = if let Some(built_in_scenario) = id.and_then(built_in) {
-            Self {
-                file: format!("scenarios/{}.json", built_in_scenario.id),
-                ..Self::parse(built_in_scenario.text)?
-            }
+            Self { file: built_in_scenario.repository_path(), ..Self::parse(built_in_scenario.text)? }
         } else if let Some(text) = id.and_then(generate) {
             Self::parse(text)?
         } else if is_path || path.exists() {

@@ -6,6 +6,8 @@
 //! NAME = VALUE where CONDITION   only for the items that satisfy the condition
 //! NAME = count where CONDITION   one value per run; also `sum VALUE`, `first VALUE` and `last VALUE`
 //! ```
+//!
+//! A metric over events sees at most [`MAX_EVENTS`](anachron_trace::MAX_EVENTS) events of each run.
 
 mod expression;
 

@@ -92,6 +92,7 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         validation: options.choice("validate", &validations, Validation::Reads)?,
         snapshots: options.choice("snapshots", &snapshots, Snapshots::Latest)?,
         initial_value: options.initial(),
+        own_initial: options.initial_values().own,
         names: options.keys().iter().map(|name| name.as_str().into()).collect(),
     })))
 }

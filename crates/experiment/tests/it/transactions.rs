@@ -90,3 +90,19 @@ fn weaker_validation_allows_anomalies() {
         "{write_skew} {lost_updates} {stale_snapshots}"
     );
 }
+
+#[test]
+fn registers_start_with_their_per_key_initial_values() {
+    let scenario_json = json!({
+        "id": "initial", "title": "-", "story": "-", "notice": "-", "source": "-", "model": "register",
+        "initial": {"X": 5}, "duration": "2s", "cluster": {"nodes": 3},
+        "clients": [{"name": "A", "node": "n1", "operations": [{"at": "500ms", "f": "read", "key": "X"}]}],
+        "variants": [{"name": "v", "title": "-", "expect": {"verdict": "linearizable"},
+            "strategy": {"name": "transactions", "options": {"initial_leader": "n1"}}}],
+    });
+    let scenario = Scenario::parse(&scenario_json.to_string()).unwrap_or_else(|errors| panic!("{errors}"));
+    let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect("the options are valid");
+    let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
+    assert!(matches!(result.run.history.records[0].outcome, Outcome::Ok(_)));
+    assert_eq!(result.verdict_kind(), VerdictKind::Linearizable);
+}

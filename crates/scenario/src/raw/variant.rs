@@ -107,6 +107,16 @@ pub(crate) struct Bounds {
 /// A bound on a metric, written as a duration or a number: `"20ms"`, `"1/100"`, `"0.01"` or `"3"`.
 pub(crate) struct QuantityText(pub(crate) Quantity);
 
+/// Parses a number with up to six decimal places. A serialized bound may have too many digits for a [`Fraction`].
+fn parse_millionths(text: &str) -> Option<u64> {
+    let (integer, decimals) = text.split_once('.')?;
+    let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_digits(integer) || !is_digits(decimals) || decimals.len() > 6 {
+        return None;
+    }
+    format!("{integer}{decimals:0<6}").parse().ok()
+}
+
 impl<'de> Deserialize<'de> for QuantityText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
@@ -114,6 +124,8 @@ impl<'de> Deserialize<'de> for QuantityText {
             Some(Quantity::Time(duration.0))
         } else if let Ok(number) = text.parse::<Fraction>() {
             Some(Quantity::Millionths(number.millionths()))
+        } else if let Some(millionths) = parse_millionths(&text) {
+            Some(Quantity::Millionths(millionths))
         } else {
             text.parse::<RatioText>().ok().filter(|ratio| ratio.0.is_zero()).map(|_| Quantity::Millionths(0))
         };

@@ -120,3 +120,13 @@ fn unrepresentable_scenario_is_an_error() {
     let error = scenario.to_json().expect_err("a fault that has no target");
     assert!(error.to_string().contains("has no target"), "{error}");
 }
+
+#[test]
+fn large_fractional_bounds_round_trip() {
+    let sample = include_str!("../data/everything.json");
+    for bound in ["15001/3", "4294967295/2", "4294967295"] {
+        let text = sample.replace(r#""most": "1" }"#, &format!(r#""most": "{bound}" }}"#));
+        assert_ne!(text, sample);
+        assert_round_trip(bound, &Scenario::parse(&text).expect("the bound is valid"));
+    }
+}

@@ -141,13 +141,18 @@ impl Session {
                     _ if self.has_provisional_violation() => {
                         "a provisional violation has not been retracted".to_owned()
                     }
+                    _ if engine.is_some_and(|engine| !engine.undecided.is_empty()) => {
+                        "at least one object is undecided".to_owned()
+                    }
                     Some(time) => format!("no violation before time {time}"),
                     None if engine.is_none() && self.prefilter.is_none() => {
                         "no operations have been checked".to_owned()
                     }
                     None => "no operations have been fully checked".to_owned(),
                 };
-                Summary::interrupted(progress, &status)
+                let mut summary = Summary::interrupted(progress, &status);
+                summary.undecided = engine.map(Engine::undecided_objects).unwrap_or_default();
+                summary
             }
         })
     }

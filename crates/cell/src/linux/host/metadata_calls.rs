@@ -104,6 +104,10 @@ impl Supervisor {
             let length = (name.len() + 20).next_multiple_of(8);
             let end = bytes.len() + length;
             if end > call.args[2] as u32 as usize {
+                // A result of 0 would mean the end of the directory.
+                if bytes.is_empty() {
+                    return Ok(fail(Errno::EINVAL));
+                }
                 break;
             }
             position += 1;

@@ -24,7 +24,9 @@ pub(super) fn starter_program(language: Language, name: &Path) -> StarterProgram
         }
         Language::Go => {
             let build = format!("go build -o {path} {path}.go");
-            ("go", include_str!("node.go"), vec![build, format!("anachron test -w lin-kv --bin ./{path}")])
+            let prefix = if name.has_root() { "" } else { "./" };
+            let test = format!("anachron test -w lin-kv --bin {prefix}{path}");
+            ("go", include_str!("node.go"), vec![build, test])
         }
         Language::Rust => return rust_package(name),
     };
@@ -48,5 +50,18 @@ fn rust_package(name: &Path) -> StarterProgram {
             format!("cargo build --manifest-path {path}/Cargo.toml"),
             format!("anachron test -w lin-kv --bin {path}/target/debug/{package}"),
         ],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn go_command_prefixes_only_relative_paths() {
+        for (name, binary) in [("x", "./x"), ("/tmp/x", "/tmp/x")] {
+            let commands = starter_program(Language::Go, Path::new(name)).commands;
+            assert_eq!(commands[1], format!("anachron test -w lin-kv --bin {binary}"));
+        }
     }
 }
