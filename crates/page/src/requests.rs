@@ -130,11 +130,11 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {
             let prepared = PreparedRun::new(&params)?;
             let result = prepared.experiment.run(prepared.seed, limits(), &AtomicBool::new(false));
-            replay_order(&result.run.history, &prepared.experiment.options, &order)
+            replay_order(&result.run.history, &prepared.experiment.options, &order)?
         }
         Request::Order(OrderParams { subject: Subject::History(params), order }) => {
             let checked = CheckedHistory::new(&params)?;
-            replay_order(&checked.history, &checked.options, &order)
+            replay_order(&checked.history, &checked.options, &order)?
         }
     };
     serde_json::to_vec(&response).map_err(|error| error.to_string())
@@ -306,12 +306,16 @@ impl CheckedHistory {
 
 /// Applies operations in the given order, stopping at the first one whose result is invalid. Returns the
 /// length of the valid prefix, the state after it, and a description of the invalid operation, if any.
-fn replay_order(history: &History, options: &CheckOptions, order: &[u32]) -> Json {
+/// Fails if an ID is not in the history.
+fn replay_order(history: &History, options: &CheckOptions, order: &[u32]) -> Result<Json, String> {
+    if let Some(id) = order.iter().find(|&&id| id as usize >= history.records.len()) {
+        return Err(format!("the history has no operation with ID {id}"));
+    }
     let first = order.first().and_then(|&id| history.records.get(id as usize));
     let object = first.map_or_else(|| options.object(), |record| options.object_of(record.key));
     let mut state = object.initial();
     for (placed, &id) in order.iter().enumerate() {
-        let Some(record) = history.records.get(id as usize) else { break };
+        let record = history.record(OperationId(id));
         let reply = match &record.outcome {
             Outcome::Ok(reply) => Some(reply),
             Outcome::Unknown => None,
@@ -320,15 +324,15 @@ fn replay_order(history: &History, options: &CheckOptions, order: &[u32]) -> Jso
         match object.step(&state, &record.operation, reply) {
             Some(next) => state = next,
             None => {
-                return json!({
+                return Ok(json!({
                     "placed": placed,
                     "state": state.to_string(),
                     "said": describe(history, OperationId(id)),
-                });
+                }));
             }
         }
     }
-    json!({ "placed": order.len(), "state": state.to_string(), "said": "" })
+    Ok(json!({ "placed": order.len(), "state": state.to_string(), "said": "" }))
 }
 
 #[cfg(test)]
@@ -341,6 +345,12 @@ mod tests {
         let request = json!({ "do": action, "story": SCENARIO, "variant": variant, "seed": "1" });
         handle_request(request.to_string().as_bytes())
             .map(|bytes| serde_json::from_slice(&bytes).expect("valid JSON"))
+    }
+
+    #[test]
+    fn order_with_unknown_operation_is_rejected() {
+        let result = replay_order(&History::default(), &CheckOptions::new(Model::Register), &[7]);
+        assert_eq!(result, Err("the history has no operation with ID 7".to_owned()));
     }
 
     #[test]

@@ -139,10 +139,10 @@ impl Certificate {
         if json["kind"] != "certificate" {
             return Err("not a certificate: missing `\"kind\":\"certificate\"`".to_owned());
         }
-        if json["v"] != VERSION {
+        let version = json.get("v").ok_or("missing field `v`")?;
+        if *version != VERSION {
             return Err(format!(
-                "unsupported certificate version {} (this build reads version {VERSION})",
-                json["v"]
+                "unsupported certificate version {version} (this build reads version {VERSION})"
             ));
         }
         let model = string_field(&json, "model")?;

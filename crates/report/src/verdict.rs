@@ -369,7 +369,7 @@ pub fn undecided(progress: &Undecided<'_>, style: Style) -> String {
     );
     push_paragraph(&mut out, &stop_message, Ink::Plain, style);
     let text = format!(
-        "The longest partial linearization has {} of {}. The history may or may not be linearizable.",
+        "The longest partial linearization found has {} of {}. The history may or may not be linearizable.",
         thousands(progress.placed as u64),
         count(progress.required as u64, "operation")
     );

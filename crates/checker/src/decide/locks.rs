@@ -24,9 +24,9 @@
 //!
 //! **The pass is exact.** Take a linearization in which, of two enabled acquires, the one that returns later
 //! comes first. Swapping them keeps both within their intervals. The pass places nothing earlier than
-//! necessary, so it minimizes the number of alternations. When it gets stuck, more acquires have returned
-//! than the releases called so far allow, or vice versa. `minimize/lock_windows.rs` finds the fewest
-//! operations with that property.
+//! necessary, so it minimizes the number of alternations. So if it gets stuck, there is no linearization.
+//! The verdict does not depend on `minimize/lock_windows.rs`, which finds a small counterexample for most
+//! violations but not for all.
 //!
 //! **`TokenMachine` rejects no step of a complete linearization.** Call a token *certain* if a successful
 //! grant returned it or a successful release specified it. Either operation takes effect in every complete

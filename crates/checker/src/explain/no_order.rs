@@ -1,7 +1,7 @@
 //! Reports the longest partial linearization of a counterexample when no short argument applies.
 //!
 //! ```text
-//! The longest partial linearization is op2, op1. After that, c is 1.
+//! The longest partial linearization found is op2, op1. After that, c is 1.
 //! op3 cannot come next: c is 1, but B read 2.
 //! ```
 //!
@@ -387,9 +387,10 @@ pub(crate) fn explain(
     }
     let renderer = Renderer::new(subject);
     let linearized = required - remaining.len();
+    let found = if exhaustive { "" } else { " found" };
     let headline = format!(
-        "{} on {} cannot be linearized; the longest partial linearization covers {linearized} of {required} \
-         required operations",
+        "{} on {} cannot be linearized; the longest partial linearization{found} covers {linearized} of \
+         {required} required operations",
         these_operations(counterexample.len()),
         renderer.object(),
     );

@@ -67,7 +67,7 @@ pub(super) fn explain(
         "{} on {} cannot be linearized, regardless of the other {}",
         these_operations(operations.len()),
         Renderer::new(subject).object(),
-        count_of(count_omitted(subject, &operations), "operation"),
+        other_operations(count_omitted(subject, &operations)),
     );
     let mut sentences = Vec::new();
     if operations.len() <= MAX_LISTED {
@@ -81,11 +81,16 @@ pub(super) fn explain(
     })
 }
 
+/// Formats the words that follow "the other": `operation`, `2 operations`.
+fn other_operations(count: usize) -> String {
+    if count == 1 { "operation".to_owned() } else { count_of(count, "operation") }
+}
+
 /// Returns the sentence for [`OthersFact::Verified`].
 pub(super) fn describe(subject: &Subject<'_>, counterexample: &Counterexample) -> String {
     let (count, omitted) =
         (counterexample.operations.len(), count_omitted(subject, &counterexample.operations));
-    let (these, others) = (these_operations(count), count_of(omitted, "operation"));
+    let (these, others) = (these_operations(count), other_operations(omitted));
     if counterexample.start == Start::Initial {
         format!(
             "The other {others} cannot change this: a linearization of all {} would imply a linearization \

@@ -270,8 +270,9 @@ impl Renderer<'_> {
             Fact::LongestOrder { order, required, only: filter } => {
                 let ids: Vec<OperationId> = order.iter().map(|op| op.id).collect();
                 let when = if ids.is_empty() { "Initially," } else { "After that," };
-                let state = no_order::replay(self.subject, order, filter)
-                    .map_or_else(String::new, |state| format!(" {when} {}.", self.describe_state(&state)));
+                let state = no_order::replay(self.subject, order, filter).map_or_else(String::new, |state| {
+                    format!(" {when} {}.", self.describe_state(&state, order))
+                });
                 let restriction = match filter.as_slice() {
                     [] => String::new(),
                     filter => {
@@ -288,7 +289,7 @@ impl Renderer<'_> {
                 }
                 let labels: Vec<String> = ids.iter().map(|&id| self.label(id)).collect();
                 format!(
-                    "{restriction}The longest partial linearization is {}.{state}",
+                    "{restriction}The longest partial linearization found is {}.{state}",
                     sequence(&labels, ", ")
                 )
             }
@@ -501,8 +502,20 @@ impl Renderer<'_> {
         text
     }
 
-    /// Formats a state as a clause: `x is 2`, `L is held`.
-    fn describe_state(&self, state: &ObjectState) -> String {
+    /// Returns the latest fencing token that an operation in `order` returned or specified.
+    fn latest_known_token(&self, order: &[crate::CounterexampleOperation]) -> Option<i64> {
+        order.iter().rev().find_map(|op| {
+            let record = self.subject.record(op.id);
+            match (&record.operation, &record.outcome) {
+                (Operation::Acquire, Outcome::Ok(Reply::Value(Value::Integer(token))))
+                | (Operation::ReleaseToken(token), _) => Some(*token),
+                _ => None,
+            }
+        })
+    }
+
+    /// Formats the state after `order` as a clause: `x is 2`, `L is held`.
+    fn describe_state(&self, state: &ObjectState, order: &[crate::CounterexampleOperation]) -> String {
         let object = self.object();
         match state {
             ObjectState::Holds(Value::Null) if self.subject.model() == Model::OwnedLock => {
@@ -520,8 +533,12 @@ impl Renderer<'_> {
             ObjectState::Held => format!("{object} is held"),
             ObjectState::Fenced(grant) => {
                 let status = if grant.held { "held" } else { "free" };
-                match grant.token {
-                    Some(token) => format!("{object} is {status} and its latest token is {token}"),
+                // A grant with an unknown token leaves only a lower bound, which starts at `i64::MIN`.
+                match grant.token.zip(self.latest_known_token(order)) {
+                    Some((token, known)) => {
+                        let bound = if token == known { "" } else { "at least " };
+                        format!("{object} is {status} and its latest token is {bound}{token}")
+                    }
                     None => format!("{object} is {status}"),
                 }
             }
@@ -571,7 +588,7 @@ impl Renderer<'_> {
     ) -> String {
         let label = self.label(next);
         let state = no_order::replay(self.subject, order, filter)
-            .map_or_else(String::new, |state| self.describe_state(&state));
+            .map_or_else(String::new, |state| self.describe_state(&state, order));
         let action = match (&self.subject.record(next).operation, self.subject.state_before(next)) {
             (Operation::Read, Observed::Is(value)) => format!("read {value}"),
             (Operation::CompareAndSet { .. }, Observed::Is(value)) => {

@@ -286,8 +286,9 @@ mod tests {
             let expected = expected.into_iter().flatten().min();
             let case = crate::testing::format_history(&history);
             assert_eq!(counterexample.as_ref().map(|found| found.operations.len()), expected, "{case}");
-            assert_eq!(counterexample.is_none(), oracle(&history, &options), "{case}");
+            // The scan is incomplete, so finding nothing says nothing about the verdict.
             let Some(counterexample) = counterexample else { continue };
+            assert!(!oracle(&history, &options), "{case}");
             found += 1;
             large += usize::from(counterexample.operations.len() > 2);
             assert_eq!(

@@ -6,6 +6,8 @@
 //!
 //! A [`Misread`] is a claim about the history alone, and [`Misread::holds`] checks it against the history.
 
+use std::collections::BTreeSet;
+
 use anachron_history::{History, Record};
 use anachron_vocabulary::{Key, OperationId, Outcome, Step, Value};
 
@@ -50,6 +52,9 @@ pub struct Misread {
 
 impl Misread {
     /// Checks the claim against `history`, in which keys start with the value `initial`.
+    ///
+    /// If `initial` is null, a read of null counts as unwritten only if another read shows that the key
+    /// started with a different value.
     pub fn holds(&self, history: &History, initial: &Value) -> bool {
         let reader = history.record(self.reader);
         let other = self.other.map(|other| history.record(other));
@@ -57,6 +62,12 @@ impl Misread {
         let mut reads = read_values(reader, register);
         let writers = || writers(history, reader.key, register, value);
         match self.wrong {
+            MisreadKind::Unwritten
+                if *value == Value::Null && read_values(reader, register).any(|read| read == value) =>
+            {
+                writers().next().is_none()
+                    && (initial != value || reveals_initial_value(history, reader.key, register))
+            }
             MisreadKind::Unwritten => {
                 reads.any(|read| as_elements(read).contains(value))
                     && !as_elements(initial).contains(value)
@@ -79,22 +90,24 @@ impl Misread {
             }
             MisreadKind::Future => reads_before_writing(reader, register, value),
             MisreadKind::Repeated => {
-                reads.any(|read| as_elements(read).iter().filter(|element| *element == value).count() > 1)
-                    && writers()
-                        .map(|writer| writes(writer, register).filter(|written| *written == value).count())
-                        .sum::<usize>()
-                        == 1
+                let appended: usize = writers()
+                    .map(|writer| writes(writer, register).filter(|written| *written == value).count())
+                    .sum();
+                appended > 0
+                    && reads.any(|read| {
+                        as_elements(read).iter().filter(|element| *element == value).count() > appended
+                    })
             }
             MisreadKind::Disordered => {
                 let Some(other) = other else { return false };
                 let before = writes(other, register).take_while(|written| *written != value).last();
-                before.is_some_and(|before| {
-                    reads.any(|read| {
-                        let position =
-                            |target: &Value| as_elements(read).iter().position(|element| element == target);
-                        position(value)
-                            .is_some_and(|index| position(before).is_none_or(|before| before > index))
-                    })
+                reads.any(|read| {
+                    let list = as_elements(read);
+                    let position = |target: &Value| list.iter().position(|element| element == target);
+                    let is_reordered = before
+                        .zip(position(value))
+                        .is_some_and(|(before, index)| position(before).is_none_or(|before| before > index));
+                    is_reordered || interrupts_appends(history, other, register, list, value)
                 })
             }
             MisreadKind::Incompatible => other.is_some_and(|other| {
@@ -124,6 +137,37 @@ fn writers<'h>(
         record.key == key && writes(record, register).any(|written| written == value)
     };
     history.records.iter().filter(is_writer)
+}
+
+/// Returns whether a read of `register` returned a value that no transaction wrote.
+fn reveals_initial_value(history: &History, key: Key, register: &str) -> bool {
+    let records = || history.records.iter().filter(|record| record.key == key);
+    let written: BTreeSet<&Value> =
+        records().flat_map(|record| writes(record, register)).flat_map(as_elements).collect();
+    records()
+        .flat_map(|record| read_values(record, register))
+        .flat_map(as_elements)
+        .any(|element| !written.contains(element))
+}
+
+/// Returns whether `writer` appended `value`, and `list` has it where another transaction's next append
+/// belongs.
+fn interrupts_appends(
+    history: &History,
+    writer: &Record,
+    register: &str,
+    list: &[Value],
+    value: &Value,
+) -> bool {
+    let is_interrupted_after = |previous: &Value| {
+        writers(history, writer.key, register, previous).any(|record| {
+            let appends = || writes(record, register);
+            !std::ptr::eq(record, writer)
+                && appends().zip(appends().skip(1)).any(|(first, next)| first == previous && next != value)
+        })
+    };
+    writes(writer, register).any(|written| written == value)
+        && list.windows(2).any(|pair| pair[1] == *value && is_interrupted_after(&pair[0]))
 }
 
 /// Returns the steps that access `register`, each with its result if known.

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use anachron_checker::explain::{AnomalyKind, Fact, circled, explain_first};
-use anachron_checker::transactions::{Dependency, DependencyKind};
+use anachron_checker::transactions::{Dependency, DependencyKind, Misread, MisreadKind};
 use anachron_checker::{CheckOptions, CounterexampleOperation, Model, OperationForm, check};
 use anachron_history::TimeUnit::{EventIndex, Nanoseconds, Unstated};
 use anachron_history::format::parse;
@@ -201,4 +201,62 @@ fn reading_a_newer_value_is_not_an_antidependency() {
     assert!(!misses("v:x:2", 0, "1"));
     assert!(misses("v:x:1", 1, "2"));
     assert!(misses("v:x", 0, "1"));
+}
+
+/// The counts are within bounds in every time window of this history, yet it is not linearizable.
+#[test]
+fn explains_lock_violation_that_counting_misses() {
+    let lock = history(
+        "A: acq l @0-1; B: acq l @0-100; C: rel l @0-100; D: rel l @2-3; E: rel l @4-5; F: acq l @6-7
+         G: acq l @8-9; H: rel l @10-11; I: rel l @12-13; J: acq l @50-51",
+        Unstated,
+    );
+    for model in [Model::Mutex, Model::FencingLock] {
+        let options = CheckOptions::new(model);
+        let subhistories = anachron_checker::partition(&lock, &options).expect("a lock history");
+        let verdict = subhistories[0].check(&mut anachron_checker::Budget::default()).verdict;
+        let anachron_checker::Verdict::NotLinearizable(counterexample) = verdict else { panic!("{model:?}") };
+        let explanation = anachron_checker::explain::explain(&subject(&lock, model, "null"), &counterexample);
+        let text = explanation.expect("an explanation").to_string();
+        assert!(!text.contains("latest token") && !text.contains("other 1 operation"), "{text}");
+    }
+}
+
+#[test]
+fn reentrant_lock_need_not_alternate() {
+    let text = r#"{"client":0,"f":"acquire-as","arg":"a","call":0,"return":1}
+        {"client":0,"f":"acquire-as","arg":"a","call":2,"return":3}
+        {"client":0,"f":"release-as","arg":"a","call":4,"return":5}
+        {"client":0,"f":"release-as","arg":"a","call":6,"return":7}
+        {"client":0,"f":"release-as","arg":"a","call":8,"return":9}"#;
+    let lock = parse(text.as_bytes(), None).expect("a valid history").history;
+    let explanation =
+        explain_from_start(&subject(&lock, Model::ReentrantLock, "null"), &all_operations(&lock));
+    let text = explanation.expect("an explanation").to_string();
+    assert!(text.contains("Every release needs its own earlier acquire"), "{text}");
+}
+
+#[test]
+fn misreads_cover_null_repeated_and_interleaved_values() {
+    // Two transactions append to `x`, and a third reads it.
+    let holds = |wrong, second: u8, read: &str, claimed: &str, initial: &str| {
+        let text = [
+            (r#"["append","x",1],["append","x",2]"#.to_owned(), "null,null"),
+            (format!(r#"["append","x",{second}]"#), "null"),
+            (r#"["r","x",null]"#.to_owned(), read),
+        ]
+        .map(|(steps, results)| {
+            format!(r#"{{"client":0,"f":"txn","arg":[{steps}],"ret":[{results}],"call":0,"return":0}}"#)
+        })
+        .join("\n");
+        let history = parse(text.as_bytes(), None).expect("a valid history").history;
+        Misread { wrong, reader: id(2), other: Some(id(1)), register: "x".to_owned(), value: value(claimed) }
+            .holds(&history, &value(initial))
+    };
+    assert!(holds(MisreadKind::Unwritten, 3, "null", "null", "0"));
+    assert!(!holds(MisreadKind::Unwritten, 3, "null", "null", "null"));
+    assert!(holds(MisreadKind::Repeated, 1, "[1,1,1]", "1", "null"));
+    assert!(!holds(MisreadKind::Repeated, 1, "[1,1,2]", "1", "null"));
+    assert!(holds(MisreadKind::Disordered, 3, "[1,3,2]", "3", "null"));
+    assert!(!holds(MisreadKind::Disordered, 3, "[1,2,3]", "3", "null"));
 }

@@ -14,6 +14,7 @@ use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome, for_each_member};
 use super::json_result::parse_outcome;
 use super::nemesis::FaultEvent;
+use super::timestamp::TimeFormat;
 use super::verb::{ResultShape, Verb};
 use crate::Timestamp;
 
@@ -215,9 +216,12 @@ impl Completion {
                 let expected = "a number, an RFC 3339 date or `null` as the return time";
                 let time = dialect.time_format.read(&mut parser_at(offset), expected)?;
                 if time < call {
+                    // Decimals and dates are stored in units that do not appear in the file.
+                    let is_verbatim = dialect.time_format == TimeFormat::Integers;
+                    let shown = if is_verbatim { format!(" ({call})") } else { String::new() };
                     let error = RawError::expected(
                         offset,
-                        format!("a return time no earlier than the call time ({call})"),
+                        format!("a return time no earlier than the call time{shown}"),
                     );
                     return Err(error);
                 }

@@ -82,6 +82,13 @@ fn inconsistent_events_are_rejected_with_line_number() {
     }
 }
 
+#[test]
+fn early_return_error_omits_scaled_call_time() {
+    let line = br#"{"client":0,"f":"write","arg":1,"call":1.5,"return":1.25}"#;
+    let error = parse(line, Some(Format::JsonLines)).expect_err("the return precedes the call");
+    assert!(error.to_string().contains("no earlier than the call time, found"), "{error}");
+}
+
 /// The verbs that insert an element and return it, for each kind of collection.
 const COLLECTION_VERBS: [(&str, &str); 7] = [
     ("enqueue", "dequeue"),

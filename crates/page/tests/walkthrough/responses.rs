@@ -368,7 +368,7 @@ impl SentenceChecker<'_, '_> {
         }
         let claims = [
             (" times out", returns && response_count == 0),
-            (" is rejected on every attempt", returns && is_rejected),
+            (" is rejected on every attempt", returns && is_rejected && !rest.contains("may have")),
             (" receives no definite response", returns && response_count > 0 && !is_rejected),
         ];
         let claim = claims.iter().find(|(prefix, _)| rest.starts_with(prefix));

@@ -221,7 +221,7 @@ fn rejects_malformed_input_with_reason() {
         ("", "invalid JSON"),
         (deep.as_str(), "invalid JSON"),
         ("[]", "not a certificate"),
-        ("{\"kind\":\"certificate\"}", "unsupported certificate version null"),
+        ("{\"kind\":\"certificate\"}", "missing field `v`"),
         ("{\"kind\":\"certificate\",\"v\":2}", "this build reads version 1"),
         ("{\"kind\":\"certificate\",\"v\":1}", "field `model` is missing"),
         ("{\"kind\":\"certificate\",\"v\":1,\"model\":\"zebra\"}", "unknown model \"zebra\""),

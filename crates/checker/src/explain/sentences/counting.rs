@@ -148,6 +148,11 @@ fn describe_lock_violation(renderer: &Renderer<'_>, interval: Interval, definite
     let needed = group.len() - usize::from(!since_start);
     let (singular, plural) = if acquires { ("a release", "releases") } else { ("an acquire", "acquires") };
     let count = if needed == 1 { singular.to_owned() } else { format!("{needed} {plural}") };
+    if subject.model() == Model::ReentrantLock {
+        return format!(
+            "Every release needs its own earlier acquire, so that interval would have to contain {count}."
+        );
+    }
     let opening = if since_start { "The lock is initially free, and acquires" } else { "Acquires" };
     format!("{opening} and releases must alternate, so that interval would have to contain {count}.")
 }

@@ -344,6 +344,7 @@ impl Narrator<'_> {
         };
         let rest = match record.operation.is_read() {
             true if gives_up && is_rejected => " and gives up".to_owned(),
+            false if gives_up && is_rejected => format!(", but its {noun} is recorded as unknown"),
             false if gives_up => format!(": its {noun} may have taken effect"),
             _ => String::new(),
         };
