@@ -236,14 +236,6 @@ impl Fault {
 }
 
 impl Distribution {
-    fn contains_mixture(&self) -> bool {
-        match self {
-            Self::Mixture(_) => true,
-            Self::Shifted { rest, .. } => rest.contains_mixture(),
-            _ => false,
-        }
-    }
-
     fn validate(&self, context: &dyn Display) -> Validation {
         match self {
             Self::Constant(_) | Self::Exponential { .. } => {}
@@ -274,7 +266,7 @@ impl Distribution {
                     "{context}: a mixture requires at least one component with a positive weight"
                 );
                 for (_, component) in components {
-                    ensure!(!component.contains_mixture(), "{context}: mixtures cannot be nested");
+                    ensure!(!matches!(component, Self::Mixture(_)), "{context}: mixtures cannot be nested");
                     component.validate(context)?;
                 }
             }

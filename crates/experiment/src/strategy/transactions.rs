@@ -71,6 +71,11 @@ const MODE: Mode = Mode {
 };
 
 fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
+    if !options.initial_values().own.is_empty() {
+        let message = "`transactions` does not support a different initial value for each key\n\
+            hint: set `initial` to a single value";
+        return Err(options.error("name", message));
+    }
     let validations =
         [("nothing", Validation::Nothing), ("writes", Validation::Writes), ("reads", Validation::Reads)];
     let snapshots = [("latest", Snapshots::Latest), ("local", Snapshots::Local)];
@@ -92,7 +97,6 @@ fn configure(options: &Options<'_>) -> Result<Box<dyn Strategy>, OptionError> {
         validation: options.choice("validate", &validations, Validation::Reads)?,
         snapshots: options.choice("snapshots", &snapshots, Snapshots::Latest)?,
         initial_value: options.initial(),
-        own_initial: options.initial_values().own,
         names: options.keys().iter().map(|name| name.as_str().into()).collect(),
     })))
 }

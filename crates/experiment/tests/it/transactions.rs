@@ -92,7 +92,7 @@ fn weaker_validation_allows_anomalies() {
 }
 
 #[test]
-fn registers_start_with_their_per_key_initial_values() {
+fn per_key_initial_values_are_rejected() {
     let scenario_json = json!({
         "id": "initial", "title": "-", "story": "-", "notice": "-", "source": "-", "model": "register",
         "initial": {"X": 5}, "duration": "2s", "cluster": {"nodes": 3},
@@ -101,8 +101,6 @@ fn registers_start_with_their_per_key_initial_values() {
             "strategy": {"name": "transactions", "options": {"initial_leader": "n1"}}}],
     });
     let scenario = Scenario::parse(&scenario_json.to_string()).unwrap_or_else(|errors| panic!("{errors}"));
-    let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect("the options are valid");
-    let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
-    assert!(matches!(result.run.history.records[0].outcome, Outcome::Ok(_)));
-    assert_eq!(result.verdict_kind(), VerdictKind::Linearizable);
+    let error = Experiment::new(&scenario, &scenario.variants[0]).err().expect("the scenario is rejected");
+    assert!(error.message().contains("a different initial value for each key"), "{error}");
 }

@@ -35,7 +35,6 @@
 
 mod registers;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anachron_node::{
@@ -80,8 +79,6 @@ pub struct Config<C> {
     pub snapshots: Snapshots,
     /// The value of a register before its first write.
     pub initial_value: Value,
-    /// Per-key overrides of `initial_value`.
-    pub own_initial: BTreeMap<Key, Value>,
     /// The register names, indexed by key.
     pub names: Arc<[Arc<str>]>,
 }
@@ -201,12 +198,11 @@ impl<L: ConsensusLog> Replica for Transactions<L> {
         let nodes = u16::try_from(cx.nodes()).expect("nodes are numbered with 16 bits");
         let (log, effects) = nested(cx, nodes, |inner| L::boot(&config.log, disk, inner));
         apply_effects(effects, cx);
-        let initial = (&config.initial_value, &config.own_initial).into();
         Self {
             validation: config.validation,
             snapshots: config.snapshots,
             log,
-            registers: Registers::new(initial, Arc::clone(&config.names)),
+            registers: Registers::new(config.initial_value.clone(), Arc::clone(&config.names)),
             sessions: Sessions::default(),
             last_applied: 0,
             waiting: SortedMap::new(),

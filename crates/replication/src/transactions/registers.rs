@@ -5,14 +5,14 @@ use std::sync::Arc;
 use anachron_node::transaction::apply_step;
 use anachron_node::{Answer, Applied, Refusal, Request};
 use anachron_sorted::SortedMap;
-use anachron_vocabulary::{Initial, Interactive, Key, Operation, Reply, Step, Value};
+use anachron_vocabulary::{Interactive, Key, Operation, Reply, Step, Value};
 
 use super::Validation;
 use crate::common::digest;
 
 #[derive(Debug)]
 pub(super) struct Registers {
-    initial: Initial,
+    initial: Value,
     names: Arc<[Arc<str>]>,
     /// The value and log index of the last write to each register that has been written.
     entries: SortedMap<Key, (Value, u64)>,
@@ -24,7 +24,7 @@ pub(super) struct Registers {
 struct Unsupported;
 
 impl Registers {
-    pub(super) fn new(initial: Initial, names: Arc<[Arc<str>]>) -> Self {
+    pub(super) fn new(initial: Value, names: Arc<[Arc<str>]>) -> Self {
         Self { initial, names, entries: SortedMap::new(), applied: Applied::default() }
     }
 
@@ -37,7 +37,7 @@ impl Registers {
     }
 
     fn value(&self, key: Key) -> &Value {
-        self.entries.get(&key).map_or_else(|| self.initial.get(key), |(value, _)| value)
+        self.entries.get(&key).map_or(&self.initial, |(value, _)| value)
     }
 
     fn key(&self, name: &str) -> Result<Key, Unsupported> {

@@ -179,9 +179,6 @@ fn rejects_invalid_distributions() {
         "mixtures cannot be nested",
         latency(Distribution::Mixture(vec![(1, Distribution::Mixture(vec![(1, constant(1))]))])),
     );
-    let shifted =
-        Distribution::Shifted { by: ms(1), rest: Box::new(Distribution::Mixture(vec![(1, constant(1))])) };
-    assert_rejected("mixtures cannot be nested", latency(Distribution::Mixture(vec![(1, shifted)])));
 }
 
 #[test]

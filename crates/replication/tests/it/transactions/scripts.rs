@@ -1,7 +1,5 @@
 //! Scripted tests of the anomalies that each validation mode and snapshot source allows.
 
-use std::collections::BTreeMap;
-
 use anachron_replication::raft::{self, Raft};
 use anachron_replication::transactions::{Config, Snapshots, Transactions, Validation};
 use anachron_vocabulary::Value;
@@ -15,7 +13,6 @@ fn run(name: &str, registers: &[&str], variants: &[(&str, Validation, Snapshots)
             validation,
             snapshots,
             initial_value: Value::Integer(1),
-            own_initial: BTreeMap::new(),
             names: registers.iter().map(|&name| name.into()).collect(),
         };
         (variant, config)
