@@ -13,7 +13,7 @@
 //! |---|---|
 //! | `proposals` | Proposes candidates to the certificate verifier |
 //! | `greedy` | Removes or weakens one operation at a time |
-//! | `scans`, `lock_windows` | Find violations by counting, without a search |
+//! | `scans`, `lock_windows` | Find violations by scanning the history, without a search |
 //! | `pairs` | Finds counterexamples of two operations that are close in time |
 //! | `projection` | Restricts a collection to one or two elements |
 //!
@@ -335,8 +335,8 @@ impl<'a, 'b> Minimizer<'a, 'b> {
             }
             let mut missing = Vec::new();
             match self.included.get(next) {
-                Some(&index) => self.collect_missing_dependencies(index, self.window(), 1, &mut missing),
-                // An added operation may have moved the start or end of the window.
+                Some(&index) => self.collect_missing_dependencies(index, self.time_range(), 1, &mut missing),
+                // An added operation may have moved the start or end of the time range.
                 None => missing = self.missing_dependencies(1),
             }
             if let Some(&mutator) = missing.first() {
@@ -394,17 +394,17 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     /// Returns up to `limit` omitted operations that the candidate depends on.
     fn missing_dependencies(&self, limit: usize) -> Vec<usize> {
         let mut missing = Vec::new();
-        let window = self.window();
+        let time_range = self.time_range();
         if self.needs_all_mutators {
             // The dependencies of the operation that returned last include those of all the others.
             let required = self.included.iter().filter(|&&index| self.forms[index] != Form::Unknown);
             if let Some(&last) = required.max_by_key(|&&index| self.effective_return(index)) {
-                self.collect_missing_dependencies(last, window, limit, &mut missing);
+                self.collect_missing_dependencies(last, time_range, limit, &mut missing);
             }
             return missing;
         }
         for &index in &self.included {
-            self.collect_missing_dependencies(index, window, limit, &mut missing);
+            self.collect_missing_dependencies(index, time_range, limit, &mut missing);
             if missing.len() >= limit {
                 break;
             }
@@ -415,7 +415,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     /// Returns the time range from the first call to the last return of the candidate's required operations.
     /// The range starts at `i64::MIN` instead if one of them can observe the state from before the first
     /// call.
-    fn window(&self) -> (i64, i64) {
+    fn time_range(&self) -> (i64, i64) {
         let required =
             || self.included.iter().copied().filter(|&index| self.effective_return(index) < i64::MAX);
         let is_blind_write = |index: usize| self.machine.is_blind_write(self.class(index));
@@ -457,13 +457,12 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         if opaque && self.forms[index] == Form::Unknown {
             return;
         }
-        let observer = &self.operations[index];
+        let call = self.operations[index].call;
         let class = self.class(index);
         // Ignore mutators that were called after this operation returned, or after every required operation
         // had returned.
         let end = self.effective_return(index).min(last);
-        let earlier =
-            || self.included.iter().copied().filter(|&other| self.effective_return(other) < observer.call);
+        let earlier = || self.included.iter().copied().filter(|&other| self.effective_return(other) < call);
         // `cutoff` is the latest call time of an included write that returned before this operation was
         // called. A mutator that returned before then has been overwritten.
         let is_write = |other: usize| {

@@ -21,13 +21,13 @@ use crate::table::{BitMatrix, PairMap};
 /// The analysis of which messages are dead.
 #[derive(Default)]
 pub(crate) struct DeadMessages {
-    /// Maps a receiver state and a message ID plus one to [`LIVE`] or an index into `candidates`.
+    /// The class of each `(receiver state, message ID + 1)`: [`LIVE`] or an index into `candidates`.
     classes: PairMap,
     /// The pairs in `classes` that are [`LIVE`]. Most are, and testing a bit is faster than a hash lookup.
     live: BitMatrix,
     candidates: Vec<Candidate>,
-    /// Maps a candidate index and a sender state plus one to 1 if the message was dropped, or 0 if it was
-    /// kept.
+    /// The decision for each `(candidate index, sender state + 1)`: 1 if the message was dropped, or 0 if it
+    /// was kept.
     dropped: PairMap,
     /// The transition graph, indexed by node state.
     graph: Vec<Vertex>,
@@ -42,7 +42,7 @@ struct Candidate {
     replies: Vec<u32>,
     /// The sender states in which the message was dropped.
     dropped_in: Vec<u32>,
-    /// Whether another message was dropped on the assumption that this one is ignored.
+    /// Whether another message may have been dropped on the assumption that this one is ignored.
     is_relied_on: bool,
 }
 

@@ -34,7 +34,7 @@ pub enum CompactEffect {
     Dequeue(u64),
     /// A `dequeue` whose `ret` is `null`. If its outcome is unknown, it may still have removed an element.
     FoundEmpty,
-    /// No effect: a failed operation, or a read without a result.
+    /// No effect: a failed operation, or a read whose outcome is unknown.
     Nothing,
 }
 
@@ -58,7 +58,7 @@ pub struct CompactOperation {
     pub effect: CompactEffect,
     /// The time of the call.
     pub call: i64,
-    /// The time of the return, or `None` if the outcome is unknown.
+    /// The time of the return, or `None` if the outcome is unknown or a failed operation has no return time.
     pub returned: Option<i64>,
 }
 

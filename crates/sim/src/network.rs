@@ -273,11 +273,11 @@ impl Network {
             Transit { arrival: duplicate_arrival, drop_sample: DropSample::eager(reorder_bits as u32) }
         });
         let delayed_duplicate = |(number, &(probability, arrival)): (usize, &(Ratio, VirtualTime))| {
-            let [fault_bits, reorder_bits] = derive_bits([fault_bits, reorder_bits], number + 1);
+            let [duplicate_bits, loss_bits] = derive_bits([fault_bits, reorder_bits], number + 1);
             #[allow(clippy::cast_possible_truncation)] // Any 32 of the bits will do.
             probability
-                .happens(fault_bits)
-                .then_some(Transit { arrival, drop_sample: DropSample::eager(reorder_bits as u32) })
+                .happens(duplicate_bits)
+                .then_some(Transit { arrival, drop_sample: DropSample::eager(loss_bits as u32) })
         };
         self.duplicate =
             duplicate.or_else(|| condition.delayed_duplicates.iter().enumerate().find_map(delayed_duplicate));

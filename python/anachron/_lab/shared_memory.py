@@ -2,6 +2,7 @@
 
 Named shared memory outlives its processes, and a server that receives SIGKILL cannot remove its own. An object
 is removed only if it appeared after a server was started, belongs to that server, and is no longer in use.
+An unmapped file is also removed if it is listed in a PostgreSQL control file that meets these conditions.
 """
 
 from __future__ import annotations

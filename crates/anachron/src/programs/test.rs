@@ -55,7 +55,7 @@ pub struct Test {
     pub(super) progress: Progress,
     /// The scenario to run with every seed. Without one, each seed generates its own.
     pub(super) scenario: Option<Scenario>,
-    pub(super) generator: TestGenerator,
+    pub(super) scenario_generator: TestGenerator,
     /// The fault generator, if the user chose one.
     fault_generator: Option<Generator>,
     /// The total number of clients, which overrides `clients_per_node`.
@@ -69,7 +69,7 @@ pub struct Test {
 impl Test {
     /// Creates a test with five nodes (`n1` to `n5`), five operations per second for 60 s, and no faults.
     pub fn new(program: Program, workload: Workload) -> Self {
-        let generator = TestGenerator {
+        let scenario_generator = TestGenerator {
             workload,
             nodes: (1..=5).map(|number| format!("n{number}")).collect(),
             clients: 0,
@@ -95,7 +95,7 @@ impl Test {
             checks_reported_state: true,
             progress: Progress::default(),
             scenario: None,
-            generator,
+            scenario_generator,
             fault_generator: None,
             clients: None,
             clients_per_node: 1,
@@ -112,7 +112,7 @@ impl Test {
     /// Sets the names of the nodes. A name consists of ASCII letters, digits, `-`, `_` and `.`, and must differ
     /// from those of clients (`c0`, `c1`, …) and services.
     pub fn node_names(mut self, names: Vec<String>) -> Self {
-        self.generator.nodes = names;
+        self.scenario_generator.nodes = names;
         self
     }
 
@@ -145,32 +145,32 @@ impl Test {
 
     /// Sets the duration of the workload, in virtual time.
     pub fn duration(mut self, duration: Duration) -> Self {
-        self.generator.time = to_virtual(duration);
+        self.scenario_generator.time = to_virtual(duration);
         self
     }
 
     /// Sets the number of keys in use at a time. The default is 2 for `lin-kv`, and otherwise 10.
     pub fn keys(mut self, count: usize) -> Self {
-        self.generator.keys = count;
+        self.scenario_generator.keys = count;
         self
     }
 
     /// Sets the maximum number of reads and writes per transaction. The default is 4.
     pub fn max_transaction_length(mut self, length: usize) -> Self {
-        self.generator.steps = length;
+        self.scenario_generator.steps = length;
         self
     }
 
     /// Sets the number of writes after which the `kafka` and transaction workloads retire a key. The default is 16.
     pub fn max_writes_per_key(mut self, writes: usize) -> Self {
-        self.generator.writes = writes;
+        self.scenario_generator.writes = writes;
         self
     }
 
     /// Sets the latency of messages between nodes. A mean of zero selects the default, 0.05 to 0.5 ms.
     pub fn latency(mut self, mean: Duration, distribution: Latency) -> Self {
         let mean = to_virtual(mean);
-        self.generator.latency = match distribution {
+        self.scenario_generator.latency = match distribution {
             _ if mean == VirtualDuration::ZERO => LOCAL_LATENCY,
             Latency::Constant => Distribution::Shifted { by: mean, rest: Box::new(LOCAL_LATENCY) },
             Latency::Uniform => {
@@ -183,20 +183,20 @@ impl Test {
 
     /// Sets the fraction of messages between nodes that are dropped.
     pub fn loss(mut self, loss: Ratio) -> Self {
-        self.generator.loss = loss;
+        self.scenario_generator.loss = loss;
         self
     }
 
     /// Adds a kind of fault to inject.
     pub fn nemesis(mut self, nemesis: Nemesis) -> Self {
-        self.generator.nemeses.push(nemesis);
+        self.scenario_generator.nemeses.push(nemesis);
         self
     }
 
     /// Selects [`Generator::Classic`] and sets its mean time between faults, which is capped at a quarter of the duration. The
     /// default is 10 s.
     pub fn nemesis_interval(mut self, interval: Duration) -> Self {
-        self.generator.nemesis_interval = to_virtual(interval);
+        self.scenario_generator.nemesis_interval = to_virtual(interval);
         self.generator(Generator::Classic)
     }
 
@@ -281,7 +281,7 @@ impl Test {
         let run = self.run(seed, interrupt)?;
         let has_failed = |run: &TestRun<'_>| matches!(run.status(), Status::Violation | Status::Failure);
         let generators_differ = self.scenario.is_none()
-            && self.generator.nemeses.iter().any(|&nemesis| nemesis != Nemesis::Partition);
+            && self.scenario_generator.nemeses.iter().any(|&nemesis| nemesis != Nemesis::Partition);
         if has_failed(&run) || self.fault_generator.is_some() || !generators_differ || self.is_live {
             return Ok(run);
         }
@@ -386,7 +386,7 @@ impl Test {
     }
 
     pub(super) fn workload_duration(&self) -> VirtualDuration {
-        self.scenario.as_ref().map_or(self.generator.time, |scenario| scenario.duration)
+        self.scenario.as_ref().map_or(self.scenario_generator.time, |scenario| scenario.duration)
     }
 }
 

@@ -25,7 +25,8 @@ impl Test {
 
     /// Validates the settings, and returns the scenario generator that they describe.
     pub(super) fn validated_generator(&self) -> Result<TestGenerator, Error> {
-        let TestGenerator { nodes, keys, steps, writes, time, nemesis_interval, .. } = &self.generator;
+        let TestGenerator { nodes, keys, steps, writes, time, nemesis_interval, .. } =
+            &self.scenario_generator;
         let clients = self.clients.unwrap_or(self.clients_per_node.saturating_mul(nodes.len()));
         let valid_durations = VirtualDuration::micros(100)..=VirtualDuration::secs(1_000_000);
         let requirements = [
@@ -49,7 +50,7 @@ impl Test {
         validate_node_names(nodes).map_err(Error::Invalid)?;
         #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // positive, and the cast saturates
         let pause = (self.rate > 0.0).then(|| VirtualDuration((1.0 / self.rate * 1e9) as u64));
-        Ok(TestGenerator { clients, pause, ..self.generator.clone() })
+        Ok(TestGenerator { clients, pause, ..self.scenario_generator.clone() })
     }
 
     /// Returns whether a fault pauses a node or changes its clock.
@@ -57,7 +58,7 @@ impl Test {
         use FaultKind::{ClockDrift, ClockFreeze, ClockStep, Pause};
         let Some(scenario) = &self.scenario else {
             return self
-                .generator
+                .scenario_generator
                 .nemeses
                 .iter()
                 .any(|nemesis| matches!(nemesis, Nemesis::Clock | Nemesis::Pause));

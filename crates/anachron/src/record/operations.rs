@@ -57,8 +57,8 @@ fn is_lock_operation(operation: &Operation) -> bool {
 
 /// Blocking operations. Each method runs its closure, records the interval and the result, and returns the result.
 ///
-/// If the closure returns, the operation counts as successful. For an operation that can fail, use
-/// [`begin`](Self::begin).
+/// If the closure returns, the operation counts as successful, unless the result means that a lock rejected the
+/// request (see [`Pending::complete`]). For an operation that can fail in other ways, use [`begin`](Self::begin).
 impl Recorder {
     /// Records any [`Operation`].
     pub fn call<T: ToReply>(&self, key: impl Display, operation: Operation, run: impl FnOnce() -> T) -> T {

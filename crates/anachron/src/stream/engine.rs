@@ -105,7 +105,7 @@ pub(super) struct Engine {
     pub(super) time_budget: TimeBudget,
     pub(super) online: OnlineChecker,
     pub(super) keys: Names,
-    /// The value of `latest_call` after each of the last `lag` lines.
+    /// The value of `latest_call` after each of the last `lag` records passed to the online checker.
     recent_calls: VecDeque<i64>,
     latest_call: i64,
     /// The latest time of a separate call or return event.

@@ -224,17 +224,17 @@ fn scan_counter(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Cou
                     (std::cmp::Reverse(increment.amount.abs()), increment.id)
                 });
                 let mut excess = excess;
-                let mut tightening_ids = Vec::new();
+                let mut opposite_ids = Vec::new();
                 for extra in opposite {
                     if excess > 0 {
                         break;
                     }
                     excess += extra.amount.abs();
-                    tightening_ids.push(extra.id);
+                    opposite_ids.push(extra.id);
                 }
                 let size = ids.len()
                     + pending_counts[sign_index]
-                    + tightening_ids.len()
+                    + opposite_ids.len()
                     + 1
                     + usize::from(first.is_some());
                 if excess > 0 && size < min_size {
@@ -248,7 +248,7 @@ fn scan_counter(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Cou
                         std::cmp::Reverse((subhistory.history.record(id).call, id))
                     });
                     let endpoints = first.map(|first| first.id).into_iter().chain([last.id]);
-                    let required = endpoints.chain(tightening_ids).map(|id| (id, OperationForm::AsItWas));
+                    let required = endpoints.chain(opposite_ids).map(|id| (id, OperationForm::AsItWas));
                     let start = if first.is_some() { Start::Any } else { Start::Initial };
                     candidates.push(build_candidate(
                         start,

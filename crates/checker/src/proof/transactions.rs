@@ -1,4 +1,4 @@
-//! Verifies a counterexample of transactions from their reads of each other's writes.
+//! Verifies a transactional counterexample by showing that no serial order explains its reads.
 //!
 //! ```text
 //! T1: append x 1, r y → []
@@ -146,7 +146,10 @@ impl<'h> TransactionVerifier<'h> {
     }
 
     /// Verifies that `entries` have no serial order. They must be a subset of those passed to `new`.
-    pub(crate) fn verify(&self, entries: &[CounterexampleOperation], effort: usize) -> Result<(), Flaw> {
+    ///
+    /// Fails with [`Flaw::TooBig`] if the number of visited states times the number of transactions exceeds
+    /// `max_work`.
+    pub(crate) fn verify(&self, entries: &[CounterexampleOperation], max_work: usize) -> Result<(), Flaw> {
         if entries.len() > MAX_TRANSACTIONS {
             return Err(Flaw::TooBig);
         }
@@ -191,7 +194,7 @@ impl<'h> TransactionVerifier<'h> {
                 .filter(|element| is_relevant(register, element));
             start.insert(register, initial_elements.collect());
         }
-        self.search(&transactions, start, effort)
+        self.search(&transactions, start, max_work)
     }
 
     /// Splits a list into its leading elements that no transaction wrote, which must come from an unknown
@@ -249,7 +252,7 @@ impl<'h> TransactionVerifier<'h> {
         &self,
         transactions: &[ProjectedTransaction<'h>],
         start: State<'h>,
-        effort: usize,
+        max_work: usize,
     ) -> Result<(), Flaw> {
         let required = bitmask(transactions, |transaction| transaction.is_required);
         let mut visited: BTreeSet<(u64, State<'h>)> = BTreeSet::new();
@@ -261,7 +264,7 @@ impl<'h> TransactionVerifier<'h> {
             if !visited.insert((done, state.clone())) {
                 continue;
             }
-            if visited.len() * transactions.len() > effort {
+            if visited.len() * transactions.len() > max_work {
                 return Err(Flaw::TooBig);
             }
             let is_remaining = |index: usize| done & (1 << index) == 0;

@@ -30,7 +30,7 @@ pub(super) enum Selection {
     All,
 }
 
-/// The effect of a crash on the journal's unsynced tail.
+/// The effect of a crash on the journal. Only `Wiped` affects more than the unsynced tail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Tail {
     /// All unsynced records are lost.

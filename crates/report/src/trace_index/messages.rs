@@ -84,7 +84,8 @@ pub(crate) struct ServedBy {
     pub(crate) node: NodeId,
     /// When the request reached the node.
     pub(crate) received_at: VirtualTime,
-    /// When the node sent the response; `None` if no response reached the client.
+    /// When the node sent the response that completed the operation. `None` if there was no such response,
+    /// even if one arrived too late.
     pub(crate) responded_at: Option<VirtualTime>,
 }
 

@@ -29,6 +29,8 @@ pub(crate) struct Retry {
     pub(crate) attempts: Option<u32>,
     pub(crate) backoff: Option<LatencyText>,
     pub(crate) after_timeout: Option<Keyword<AfterTimeout>>,
+    /// The interval at which to retry an acquire while another client holds the lock. A scenario may also
+    /// call it `lock_retry_interval`.
     pub(crate) ask_again_for_lock: Option<DurationText>,
     pub(crate) deadline: Option<DurationText>,
 }

@@ -42,7 +42,9 @@ struct Checkpoint {
     kind: String,
     complete: bool,
     next_seed: u64,
+    /// The totals so far for each case in the header.
     sums: Vec<StoredTally>,
+    /// The prefix of the separate CSV file that this checkpoint covers, if there is such a file.
     table: Option<StoredPrefix>,
     checksum: Option<String>,
 }

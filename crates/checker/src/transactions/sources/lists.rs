@@ -10,7 +10,7 @@ use crate::table::{Interner, to_u32};
 use crate::transactions::index::{Index, NONE, Status, elements};
 use crate::transactions::reads::{BadRead, ExternalRead, ReadAnomaly};
 
-/// The longest read of a list.
+/// The version order of a list, as inferred from its reads.
 #[derive(Clone, Default)]
 pub(super) struct List<'h> {
     /// The elements of the list's initial value.
