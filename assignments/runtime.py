@@ -119,7 +119,11 @@ class Node:
 
     def save(self, state: Body) -> None:
         """Replaces the node's persistent state. Nothing else survives a crash."""
-        self._state_file().write_text(json.dumps(state))
+        # Renaming is atomic, so a kill in the middle of the write (possible with `--live`) keeps the old state.
+        file = self._state_file()
+        temporary = file.with_suffix(".tmp")
+        temporary.write_text(json.dumps(state))
+        temporary.replace(file)
 
     def load(self) -> Body:
         """Returns the state that was last saved, or an empty dictionary."""

@@ -32,6 +32,13 @@ const MAX_LINE_BYTES: u64 = 64 << 20;
 /// How long to wait for more output after a program exits. A leftover child process can keep the pipe open.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
 
+/// The maximum total time spent reading a stream after a program exits. A leftover child process can keep writing.
+const MAX_DRAIN_TIME: Duration = Duration::from_secs(1);
+
+/// The maximum number of lines read from a stream after a program exits. It exceeds [`MAX_BUFFERED_LINES`] plus
+/// the number of lines that fit in a 64 KiB pipe, so that none of the program's own output is lost.
+const MAX_DRAINED_LINES: usize = 100_000;
+
 /// The timestamped output of all programs in one real-time run.
 #[derive(Clone, Default, Debug)]
 pub struct Recording(Arc<Mutex<Inner>>);
@@ -189,8 +196,8 @@ impl Running {
         let exit_status = self.child.try_wait().ok().flatten();
         if let Some(status) = exit_status {
             chunk.status = RunStatus::Ended(status);
-            chunk.stdout.extend(std::iter::from_fn(|| self.stdout.recv_timeout(DRAIN_TIMEOUT).ok()));
-            chunk.stderr.extend(std::iter::from_fn(|| self.stderr.recv_timeout(DRAIN_TIMEOUT).ok()));
+            chunk.stdout.extend(drain(&self.stdout));
+            chunk.stderr.extend(drain(&self.stderr));
         } else {
             chunk.stdout.extend(self.stdout.try_iter());
             chunk.stderr.extend(self.stderr.try_iter());
@@ -214,6 +221,16 @@ impl Drop for Running {
     }
 }
 
+/// Returns the remaining lines of a program that has exited.
+fn drain(lines: &Receiver<String>) -> Vec<String> {
+    let deadline = Instant::now() + MAX_DRAIN_TIME;
+    let next_line = || {
+        let remaining = deadline.checked_duration_since(Instant::now())?;
+        lines.recv_timeout(remaining.min(DRAIN_TIMEOUT)).ok()
+    };
+    std::iter::from_fn(next_line).take(MAX_DRAINED_LINES).collect()
+}
+
 /// Spawns a thread that reads `stream` and sends each line to the returned channel.
 fn spawn_line_reader(stream: impl Read + Send + 'static) -> Receiver<String> {
     let (sender, lines): (SyncSender<String>, _) = sync_channel(MAX_BUFFERED_LINES);
@@ -229,4 +246,25 @@ fn spawn_line_reader(stream: impl Read + Send + 'static) -> Receiver<String> {
         }
     });
     lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn drain_ends_while_output_continues() {
+        let (sender, lines) = channel();
+        sender.send("last words".to_owned()).expect("the receiver exists");
+        let writer = thread::spawn(move || {
+            (0..3000).all(|_| {
+                thread::sleep(Duration::from_millis(10));
+                sender.send("tick".to_owned()).is_ok()
+            })
+        });
+        assert_eq!(drain(&lines)[0], "last words");
+        drop(lines);
+        let has_sent_all = writer.join().expect("the writer does not panic");
+        assert!(!has_sent_all);
+    }
 }

@@ -84,7 +84,7 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
             };
             let old = extract(old);
             // `shrink --out` prints no results. Anywhere else, finding none means that the format is unknown.
-            (!old.is_empty() || subcommand == "shrink") && old == extract(new)
+            (!old.is_empty() || (is_stdout && subcommand == "shrink")) && old == extract(new)
         }),
     }
 }
@@ -146,6 +146,12 @@ fn uncolored_words(line: &str) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_standard_output_of_shrink_may_lack_results() {
+        assert!(has_same_results("stdout.txt", true, "shrink", Some(("", ""))));
+        assert!(!has_same_results("small.txt", false, "shrink", Some(("one text", "another text"))));
+    }
 
     #[test]
     fn only_wall_clock_times_are_ignored() {

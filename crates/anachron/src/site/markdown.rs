@@ -194,7 +194,7 @@ pub(super) fn anchor(heading: &str) -> String {
 fn repository_path(link: &str, page: &str) -> String {
     let mut components: Vec<&str> = std::iter::once("docs").chain(page.split('/')).collect();
     components.pop();
-    for component in link.split('/').filter(|component| !component.is_empty()) {
+    for component in link.split('/').filter(|component| !matches!(*component, "" | ".")) {
         match component {
             ".." => drop(components.pop()),
             name => components.push(name),
@@ -276,6 +276,13 @@ mod tests {
     #[test]
     fn a_link_to_an_omitted_chapter_becomes_text() {
         let text = "[one](1-linearizability.md), [five](5-why-clocks-are-not-enough.md)";
+        let Content { body, .. } = rendered(text, "course/7-consensus.md");
+        assert_eq!(body, "<p><a href=\"../course/1-linearizability.html\">one</a>, five</p>\n");
+    }
+
+    #[test]
+    fn dot_components_of_a_link_are_ignored() {
+        let text = "[one](./1-linearizability.md), [five](../course/./5-why-clocks-are-not-enough.md)";
         let Content { body, .. } = rendered(text, "course/7-consensus.md");
         assert_eq!(body, "<p><a href=\"../course/1-linearizability.html\">one</a>, five</p>\n");
     }

@@ -215,7 +215,7 @@ pub(super) fn parse_outcome_word(word: &str) -> Option<ReportedOutcome> {
         _ => {}
     }
     let word = normalize_name(word);
-    let bare = word.strip_prefix("err").map_or(&*word, |rest| rest.strip_prefix("or").unwrap_or(rest));
+    let bare = without_error_prefix(&word);
     if bare == "maybe" {
         return Some(ReportedOutcome::Maybe);
     }
@@ -232,12 +232,16 @@ pub(super) fn parse_outcome_word(word: &str) -> Option<ReportedOutcome> {
     listed.map(|(outcome, _)| outcome).or_else(|| is_error().then_some(ReportedOutcome::Unknown))
 }
 
+/// Removes a leading `error` or `err` from a normalized name.
+fn without_error_prefix(name: &str) -> &str {
+    name.strip_prefix("error").or_else(|| name.strip_prefix("err")).unwrap_or(name)
+}
+
 /// Returns whether `text` means that a key or element was not found.
 pub(super) fn means_not_found(text: &str) -> bool {
     let text = normalize_name(text);
-    let text = text.strip_prefix("err").unwrap_or(&text);
     matches!(
-        text,
+        without_error_prefix(&text),
         "notfound"
             | "nokey"
             | "keynotfound"

@@ -462,8 +462,10 @@ fn error_word_as_a_result_is_not_an_acknowledgement() {
 #[test]
 fn not_found_error_is_the_result_of_a_read() {
     for field in ["error", "status", "result", "outcome"] {
-        let text = lines(&[&format!(r#""f":"read","{field}":"ErrNoKey""#)]);
-        assert_eq!(outcomes(&text), ["nothing"], "{field}");
+        for word in ["ErrNoKey", "ErrorNotFound", "ERROR_NO_SUCH_KEY"] {
+            let text = lines(&[&format!(r#""f":"read","{field}":"{word}""#)]);
+            assert_eq!(outcomes(&text), ["nothing"], "{field}: {word}");
+        }
     }
     assert_eq!(outcomes(&lines(&[r#""f":"write","arg":1,"status":"ErrNoKey""#])), ["unknown"]);
     assert_eq!(outcomes(&lines(&[r#""f":"read","status":"ErrWrongLeader""#])), ["unknown"]);

@@ -34,7 +34,7 @@ impl Narrator<'_> {
         if let Some(sentence) = self.read_of_failed_write() {
             return sentence;
         }
-        let headline = self.short_headline();
+        let headline = self.headline_sentence();
         let contradiction = input.contradiction();
         let subject = contradiction.wrong.or_else(|| contradiction.numbered.last().copied());
         let client = |id: OperationId| self.phrases.client(input.history.record(id).client);
@@ -113,7 +113,7 @@ impl Narrator<'_> {
     }
 
     /// Returns the headline as a sentence, omitting the key if the walkthrough covers only one.
-    fn short_headline(&self) -> Vec<Span> {
+    fn headline_sentence(&self) -> Vec<Span> {
         let input = self.input;
         let numbered = input.contradiction().numbered;
         let key = numbered.first().map(|&id| input.history.key_name(input.history.record(id).key));
@@ -164,17 +164,22 @@ impl Narrator<'_> {
         let Outcome::Ok(Reply::Value(Value::Integer(result))) = record.outcome else { return None };
         let increment = |other: &anachron_history::Record| match other.operation {
             Operation::Increment(amount) if other.key == record.key && Some(other.call) <= record.end => {
-                amount.max(0)
+                Some(amount)
             }
-            _ => 0,
+            _ => None,
         };
-        let total: i64 = history.records.iter().map(increment).sum();
+        let maximum = max_total(history.records.iter().filter_map(increment));
         let sentence = format!(
-            "{} received {result}, which is more than the sum of all increments.",
+            "{} received {result}, more than the sum of all increments called by then.",
             self.phrases.client(record.client)
         );
-        (result > total).then(|| vec![Span::plain(sentence)])
+        (i128::from(result) > maximum).then(|| vec![Span::plain(sentence)])
     }
+}
+
+/// Returns the largest sum of any subset of `amounts`.
+fn max_total(amounts: impl IntoIterator<Item = i64>) -> i128 {
+    amounts.into_iter().map(|amount| i128::from(amount.max(0))).sum()
 }
 
 /// Splits a headline into what a client observed and the fact that contradicts it.
@@ -188,4 +193,14 @@ fn main_and_contrast(headline: &[Span]) -> Option<[Vec<Span>; 2]> {
 /// this state, so it may differ from what the nodes store.
 fn inferred_state(headline: &[Span]) -> Option<Vec<Span>> {
     main_and_contrast(headline).map(|[_, state]| concat_spans(&[("But the history implies that ", &state)]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn total_of_increments_does_not_overflow() {
+        assert_eq!(max_total([i64::MAX, -1, i64::MAX]), 2 * i128::from(i64::MAX));
+    }
 }
