@@ -7,6 +7,7 @@
 //!
 //! The result is an ordinary [`Scenario`], which can be saved, rerun and shrunk.
 
+mod backlog;
 mod faults;
 
 use anachron_history::{History, Record};
@@ -254,13 +255,17 @@ impl Test {
     }
 
     /// Returns a copy of `scenario` without the operations that clients could not start in time, or `None` if
-    /// there was no backlog or the workload has no final reads.
+    /// there was no backlog that could affect the verdict.
     ///
     /// If nodes are slower than the request rate, clients would otherwise still be working through their
-    /// scripts when the final reads should start.
+    /// scripts when the final reads should start. In `lin-kv` and the transaction workloads, they would use
+    /// keys that faster clients have retired.
     pub fn without_backlog(&self, scenario: &Scenario, history: &History) -> Option<Scenario> {
         let called_at_or_after =
             |time: VirtualTime, record: &Record| record.call.0 >= i64::try_from(time.0).unwrap_or(i64::MAX);
+        if matches!(self.workload, Workload::LinKv | Workload::TxnListAppend | Workload::TxnRwRegister) {
+            return backlog::thin_slow_clients(scenario, history, self.time);
+        }
         if !self.workload.has_final_reads() {
             return None;
         }

@@ -99,7 +99,8 @@ impl<'a> TestRun<'a> {
             if let Some(later) = generator.with_later_start(run.scenario(), &run.shared_state) {
                 (run, options) = simulate(later, false)?;
             }
-            // Slow nodes leave clients with a backlog that would delay the final reads. Run again without it.
+            // Slow nodes leave clients with a backlog that would delay the final reads or hide anomalies.
+            // Run again without it.
             if !run.shared_state.is_aborted()
                 && let Some(shorter) = generator.without_backlog(run.scenario(), run.history())
             {

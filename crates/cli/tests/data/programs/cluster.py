@@ -15,7 +15,7 @@ disk = os.path.join(os.environ["ANACHRON_DISK"], "values")
 is_restart = os.path.exists(disk)
 open(disk, "a").close()
 values = {int(line) for line in open(disk)}
-waiting = []
+waiting, appended_at = [], {}
 
 
 def send(dest, body, src=None):
@@ -101,12 +101,22 @@ def generate(message, _):
 
 def txn(message, body):
     if me != nodes[0]:
+        if mode.startswith("slow"):
+            time.sleep(0.1)
         return send(nodes[0], {**body, "forwarded": True}, message["src"])
     result = []
     for kind, key, value in body["txn"]:
         if kind == "append" and mode != "stores-nothing":
             lists[key] = lists.get(key, []) + [value]
-        result.append([kind, key, lists.get(key) if kind == "r" else value])
+            if "forwarded" not in body:
+                appended_at[key, value] = time.monotonic()
+        if kind == "r":
+            value = lists.get(key)
+        if kind == "r" and value and mode == "slow-and-stale" and "forwarded" in body:
+            # After 4 s, other nodes miss the values that n0's clients appended in the last half second.
+            now = time.monotonic()
+            value = [item for item in value if now - started < 4 or appended_at.get((key, item), 0) < now - 0.5]
+        result.append([kind, key, value])
     if mode == "aborts-but-applies" and "forwarded" in body:
         return send(message["src"], {"type": "error", "code": 30, "in_reply_to": body["msg_id"]})
     reply(message, txn=result)

@@ -73,6 +73,13 @@ fn slow_echo_gets_its_full_timeout() {
 }
 
 #[test]
+fn clients_of_a_slow_node_share_keys_with_the_others() {
+    let flags = "-w txn-list-append --nodes 2 --time-limit 8 --rate 60 --key-count 1";
+    assert_verdict(flags, "slow", 0, "more operations not sent");
+    assert_verdict(flags, "slow-and-stale", 1, "✗");
+}
+
+#[test]
 fn last_write_to_a_key_is_read() {
     let flags = "-w txn-list-append --nodes 1 --time-limit 5 --max-writes-per-key 1";
     assert_verdict(&format!("{flags} --output jsonl"), "stores-nothing", 1, r#""anomaly":""#);
