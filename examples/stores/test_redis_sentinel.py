@@ -85,7 +85,10 @@ def test_partitioned_master(lab: an.Lab, servers: list[an.Node]) -> None:
         node.start("redis-sentinel", node.directory / "sentinel.conf")
     sentinel = redis.Redis(port=sentinels[0].port, decode_responses=True)
     wait_until(
-        lambda: (master := sentinel.sentinel_master("m"))["num-other-sentinels"] == 2 and master["num-slaves"] == 2
+        lambda: (
+            (master := sentinel.sentinel_master("m"))["num-other-sentinels"] == 2
+            and master["num-slaves"] == 2
+        )
     )
 
     class SentinelClient(Client):

@@ -332,7 +332,10 @@ mod tests {
     fn value_that_was_read_must_not_disappear() {
         let with_reads = |early: Outcome| {
             let add = (1, Operation::Add(0.into()), Outcome::Unknown);
-            finding_texts(Workload::GSet, vec![add, (2, Operation::Read, early), (20, Operation::Read, list([]))])
+            finding_texts(
+                Workload::GSet,
+                vec![add, (2, Operation::Read, early), (20, Operation::Read, list([]))],
+            )
         };
         assert!(with_reads(list([])).is_empty());
         assert!(with_reads(list([0]))[0].ends_with("c2 had read it from n2 at 2500 ms."));

@@ -333,7 +333,10 @@ fn linearization_row(
     let interval = match record.returned() {
         Some(end) => interval(history.time_unit, since(record.call), since(end), style),
         None => {
-            format!("called at {}, outcome unknown", format_relative_time(history, origin, record.call, style))
+            format!(
+                "called at {}, outcome unknown",
+                format_relative_time(history, origin, record.call, style)
+            )
         }
     };
     [

@@ -120,7 +120,9 @@ mod tests {
 
     #[test]
     fn separates_smaller_side_unless_bridged() {
-        let split = Fault::Partition { groups: vec![vec![endpoint(0), endpoint(3)], vec![endpoint(1), endpoint(2), endpoint(4)]] };
+        let split = Fault::Partition {
+            groups: vec![vec![endpoint(0), endpoint(3)], vec![endpoint(1), endpoint(2), endpoint(4)]],
+        };
         assert_eq!(split.separates(5), [NodeId(0), NodeId(3)]);
         let bridge = Fault::Partition { groups: vec![vec![endpoint(0)], vec![endpoint(1)]] };
         assert_eq!(bridge.separates(3), []);

@@ -127,7 +127,9 @@ impl Hints<'_> {
         let object = if name.is_empty() { "the object".to_owned() } else { format!("{name:?}") };
         let value = json_value(&initial.value);
         let suits_all_objects = is_mentioned
-            && self.passing_verdict(self.history, &self.options.clone().initial(initial.value.clone())).is_some();
+            && self
+                .passing_verdict(self.history, &self.options.clone().initial(initial.value.clone()))
+                .is_some();
         Some(if suits_all_objects {
             format!(
                 "{object} may have started with the value {value}; with {}, the history is linearizable",

@@ -324,7 +324,8 @@ fn resolve_servers(
                 && name.starts_with(|first: char| first.is_ascii_lowercase())
                 && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
             if !is_valid {
-                let hint = "hint: use at most 63 lowercase letters, digits and hyphens, and start with a letter";
+                let hint =
+                    "hint: use at most 63 lowercase letters, digits and hyphens, and start with a letter";
                 errors.add(group.span(), format!("invalid host name `{name}`\n{hint}"));
                 break;
             } else if [CLIENT_HOST, "clients", "nodes", "leader", "localhost"].contains(&&*name)

@@ -73,7 +73,8 @@ pub(super) fn specs(
     common.extend(file.variables.iter().map(|(name, value)| variable(name, value)));
     let host = |name: &str, run: &str, extra: &[(OsString, OsString)]| {
         let mut spec = HostSpec::default();
-        (spec.name, spec.run, spec.environment) = (name.to_owned(), run.to_owned(), [&common, extra].concat());
+        (spec.name, spec.run, spec.environment) =
+            (name.to_owned(), run.to_owned(), [&common, extra].concat());
         spec
     };
     let mut specs = Vec::new();

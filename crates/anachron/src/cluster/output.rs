@@ -290,14 +290,14 @@ impl ClusterRun {
             ..event.clone()
         };
         let events: Vec<Event> = self.outcome.events.iter().map(shift).collect();
-        let property_verdict =
-            self.finding_headline().filter(|_| self.report.verdict() != Verdict::Violation).map(|headline| {
-                PropertyVerdict {
-                    is_right: Some(false),
-                    headline: format!("Failed: {headline}"),
-                    sentences: self.finding_logs().lines().map(|line| line.trim().to_owned()).collect(),
-                    operations: Vec::new(),
-                }
+        let property_verdict = self
+            .finding_headline()
+            .filter(|_| self.report.verdict() != Verdict::Violation)
+            .map(|headline| PropertyVerdict {
+                is_right: Some(false),
+                headline: format!("Failed: {headline}"),
+                sentences: self.finding_logs().lines().map(|line| line.trim().to_owned()).collect(),
+                operations: Vec::new(),
             });
         let property_verdict = property_verdict.or_else(|| {
             self.is_pass_without_writes().then(|| PropertyVerdict {

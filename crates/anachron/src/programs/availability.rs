@@ -65,8 +65,10 @@ impl TestRun<'_> {
         let last = names.pop().unwrap_or_default();
         let names =
             if names.is_empty() { last.to_owned() } else { format!("{} or {last}", names.join(", ")) };
-        let evidence = witness
-            .map_or_else(|| "No operation started in the required interval.".to_owned(), |&(id, _)| self.describe_result(id));
+        let evidence = witness.map_or_else(
+            || "No operation started in the required interval.".to_owned(),
+            |&(id, _)| self.describe_result(id),
+        );
         let verb = if *completes == Completes::None { "may" } else { "must" };
         Some(Finding {
             rule: if *completes == Completes::None && !is_empty { FORBIDDEN_SUCCESS } else { "Availability" },

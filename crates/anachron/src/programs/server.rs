@@ -164,9 +164,13 @@ impl Response {
         let type_header = |content_type| format!("Content-Type: {content_type}");
         match self {
             Self::Page(html) => send("200 OK", &type_header(HTML), html.len() as u64, &mut html.as_bytes()),
-            Self::File(mut file, kind) => send("200 OK", &type_header(kind), file.metadata()?.len(), &mut file),
+            Self::File(mut file, kind) => {
+                send("200 OK", &type_header(kind), file.metadata()?.len(), &mut file)
+            }
             Self::AddSlash(path) => send("302 Found", &format!("Location: /{path}/"), 0, &mut io::empty()),
-            Self::Error(status, text) => send(status, &type_header(TEXT), text.len() as u64, &mut text.as_bytes()),
+            Self::Error(status, text) => {
+                send(status, &type_header(TEXT), text.len() as u64, &mut text.as_bytes())
+            }
         }
     }
 }

@@ -92,7 +92,9 @@ impl<S: Specification<State: Debug, Operation: Debug, Reply: Debug>> Recorder<S>
         });
         let checker = self.with_budget(Checker::new());
         expect_report(
-            checker.check_custom(history, |history, budget| check_keys(specification, &entries, history, budget)),
+            checker.check_custom(history, |history, budget| {
+                check_keys(specification, &entries, history, budget)
+            }),
         )
     }
 }

@@ -354,7 +354,9 @@ fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Sugg
     let file = Some(path.with_extension("json")).filter(|file| file.is_file());
     file.map(Suggestion::File)
         .or_else(|| AnomalyKind::from_name(name).map(|kind| Suggestion::Anomaly(kind.name())))
-        .or_else(|| strategies.iter().find(|entry| entry.name == name).map(|entry| Suggestion::Strategy(entry.name)))
+        .or_else(|| {
+            strategies.iter().find(|entry| entry.name == name).map(|entry| Suggestion::Strategy(entry.name))
+        })
         .or_else(|| closest(name, &catalogue_ids()).map(Suggestion::Scenario))
 }
 

@@ -102,7 +102,8 @@ fn learning_goal(path: &str) -> &'static str {
 /// exercise.
 fn estimate_minutes(chapter: &str, exercises: usize) -> usize {
     let words: usize = chapter.split("```").step_by(2).map(|prose| prose.split_whitespace().count()).sum();
-    let console_blocks = chapter.split("```").skip(1).step_by(2).filter(|code| code.starts_with("console")).count();
+    let console_blocks =
+        chapter.split("```").skip(1).step_by(2).filter(|code| code.starts_with("console")).count();
     (words / 180 + 2 * console_blocks + 3 * exercises + 2) / 5 * 5
 }
 

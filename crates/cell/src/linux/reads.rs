@@ -87,7 +87,11 @@ impl Supervisor {
         }
         let is_nonblocking = message_flags(call) & libc::MSG_DONTWAIT != 0 || is_nonblocking(&file);
         let condition = Condition::Files(vec![WatchedFile { file, events: PollFlags::POLLIN }]);
-        Ok(if is_nonblocking { self.handle_empty_read(condition) } else { Decision::Wait(condition, deadline) })
+        Ok(if is_nonblocking {
+            self.handle_empty_read(condition)
+        } else {
+            Decision::Wait(condition, deadline)
+        })
     }
 
     /// Handles a read from the supervisor's input pipe.

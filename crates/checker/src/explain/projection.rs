@@ -156,7 +156,8 @@ pub(crate) fn find_cycle(
         .cloned()
         .zip(histories.iter().map(|history| projected_subject(history, subject)))
         .collect();
-    let Some((points, mut candidate)) = cycle::find_cycle_across(subject, &projections, counterexample, &wrap_fact)
+    let Some((points, mut candidate)) =
+        cycle::find_cycle_across(subject, &projections, counterexample, &wrap_fact)
     else {
         return Vec::new();
     };

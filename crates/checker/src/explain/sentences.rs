@@ -59,7 +59,11 @@ impl Renderer<'_> {
             Fact::FinishedBefore { earlier, later } => {
                 let (end, call) = (self.end_time(*earlier), self.subject.record(*later).call);
                 let (earlier, later) = (self.label(*earlier), self.label(*later));
-                format!("{earlier} returned ({}) before {later} started ({}).", self.time(end), self.time(call))
+                format!(
+                    "{earlier} returned ({}) before {later} started ({}).",
+                    self.time(end),
+                    self.time(call)
+                )
             }
             Fact::InTurn(observations) => self.describe_observations(observations),
             Fact::OnlyMakers { value, starts: is_initial, makers: writers, until } => {
@@ -173,8 +177,10 @@ impl Renderer<'_> {
             Fact::NotBeginning { first, second } => {
                 let (first_label, second_label) = (self.label(*first), self.label(*second));
                 if self.subject.precedes(*first, *second) {
-                    format!("So the result of {first_label} must be a prefix of the result of \
-                         {second_label}, but it is not.")
+                    format!(
+                        "So the result of {first_label} must be a prefix of the result of \
+                         {second_label}, but it is not."
+                    )
                 } else {
                     format!(
                         "So one of the results of {first_label} and {second_label} must be a prefix of \

@@ -156,11 +156,17 @@ pub(crate) fn find_unorderable_pair(
         (claimed_leader(subject, id).is_none(), subject.record(id).call, id)
     });
     ids.truncate(subject.pairwise_limit(MAX_COMPARED));
-    let pairs = ids.iter().enumerate().flat_map(|(index, &right)| ids[..index].iter().map(move |&left| (left, right)));
+    let pairs = ids
+        .iter()
+        .enumerate()
+        .flat_map(|(index, &right)| ids[..index].iter().map(move |&left| (left, right)));
     let mut unorderable: Vec<(bool, Point, OperationId, Vec<Transition>)> = Vec::new();
     for (left, right) in pairs {
-        let (first, second) =
-            if (subject.record(right).call, right) < (subject.record(left).call, left) { (right, left) } else { (left, right) };
+        let (first, second) = if (subject.record(right).call, right) < (subject.record(left).call, left) {
+            (right, left)
+        } else {
+            (left, right)
+        };
         let Some(forwards) = missing_transition(subject, Some(first), second) else { continue };
         if subject.precedes(first, second) {
             unorderable.push((false, Some(first), second, vec![forwards]));

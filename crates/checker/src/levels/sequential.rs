@@ -291,7 +291,8 @@ impl<'a> Search<'a> {
                 // The machines keep every state that they reach, which counts towards the memory limit.
                 // Adding up their sizes visits every object, so it is not done for each configuration.
                 if configurations.is_multiple_of(64) {
-                    let machine_bytes: usize = self.objects.iter().map(|object| object.machine().bytes()).sum();
+                    let machine_bytes: usize =
+                        self.objects.iter().map(|object| object.machine().bytes()).sum();
                     if bytes + machine_bytes > budget.memory {
                         return LevelResult::Undecided(Limit::Memory);
                     }

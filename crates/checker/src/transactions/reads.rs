@@ -171,8 +171,12 @@ impl<'h> Reads<'h> {
 
     fn add_register_read(&mut self, read: ExternalRead<'h>, access: &mut Access<'h>) {
         match (access.writes.last(), access.last_read) {
-            (Some(&written), _) if written != read.value => self.record_anomaly(&read, ReadAnomaly::MissedOwnWrite),
-            (None, Some(last)) if last.value != read.value => self.record_anomaly(&read, ReadAnomaly::NonRepeatable),
+            (Some(&written), _) if written != read.value => {
+                self.record_anomaly(&read, ReadAnomaly::MissedOwnWrite);
+            }
+            (None, Some(last)) if last.value != read.value => {
+                self.record_anomaly(&read, ReadAnomaly::NonRepeatable);
+            }
             _ => {}
         }
         if !access.has_written(read.value) {

@@ -58,7 +58,10 @@ fn advice(result: &Exploration<'_>, args: &ExploreArgs) -> Vec<String> {
             vec![format!("hint: allow more timers to fire, for example with `--timeouts {timeouts}`")]
         }
         Status::Undecided => {
-            vec!["hint: raise `--budget` or `--memory`, or use fewer operations, timeouts or crashes".to_owned()]
+            vec![
+                "hint: raise `--budget` or `--memory`, or use fewer operations, timeouts or crashes"
+                    .to_owned(),
+            ]
         }
         Status::Pass => {
             let assumptions = [

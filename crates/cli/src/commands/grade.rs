@@ -41,7 +41,8 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
     // Return any error from printing only at the end, so that the result files are written even if standard output is
     // closed.
     let mut printed = output.text(&suite.header(style)).and_then(|()| output.flush());
-    let mut grading = grader.start(Program::new(&args.bin).map(|program| program.args(&args.arguments)), &INTERRUPTED);
+    let mut grading =
+        grader.start(Program::new(&args.bin).map(|program| program.args(&args.arguments)), &INTERRUPTED);
     while let Some(name) = grading.next_name() {
         let progress = Progress::start(&format!("running {name}"), style);
         let grade = grading.run_next()?;

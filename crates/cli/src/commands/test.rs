@@ -154,8 +154,9 @@ fn node_names(args: &TestArgs) -> Result<Vec<String>, CliError> {
         return Err(CliError::usage(format!("`--node` takes a name, but `{count}` is a number"))
             .with_hint(format_args!("to set the number of nodes, use `--nodes {count}`")));
     }
-    let read =
-        |path| exit_on_signal(|| fs::read_to_string(path)).map_err(|error| CliError::unreadable(path, &error));
+    let read = |path| {
+        exit_on_signal(|| fs::read_to_string(path)).map_err(|error| CliError::unreadable(path, &error))
+    };
     let file = args.nodes_file.as_deref().map(read).transpose()?.unwrap_or_default();
     let from_file = file.lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned);
     Ok(from_file.chain(args.nodes.iter().chain(&args.node).cloned()).collect())

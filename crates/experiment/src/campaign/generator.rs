@@ -207,7 +207,8 @@ impl SwarmScenarios<'_> {
     fn server_count(&self, scenario: &Scenario) -> u16 {
         // A cluster with no servers consists of only the auxiliary nodes, such as a lock service's workers.
         let auxiliary_nodes = self.mode.cluster.names(0).len();
-        u16::try_from(scenario.cluster.nodes.len() - auxiliary_nodes).expect("nodes are numbered with 16 bits")
+        u16::try_from(scenario.cluster.nodes.len() - auxiliary_nodes)
+            .expect("nodes are numbered with 16 bits")
     }
 
     /// Turns a classic scenario into a short one with random clients, and returns the window for its faults.

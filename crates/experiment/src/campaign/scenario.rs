@@ -342,7 +342,8 @@ const HUB: usize = 1;
 /// between the hub's two neighbours is also cut.
 fn permanent_cuts(needed: Option<RequiredLinks>, names: &[String], at: usize) -> Vec<Json> {
     let last = names.len() - 1;
-    let cut_to_last = json!({"at": ms(at), "cut": {"from": names[..last], "to": names[last], "both_ways": false}});
+    let cut_to_last =
+        json!({"at": ms(at), "cut": {"from": names[..last], "to": names[last], "both_ways": false}});
     match needed {
         Some(RequiredLinks::Hub) => {
             vec![cut_to_last, json!({"at": ms(at), "cut": {"from": names[HUB - 1], "to": names[HUB + 1]}})]

@@ -330,7 +330,9 @@ pub(super) fn parse_result(
             parse_versioned_put_result(&value, expected, new, at.value)
         }
         Operation::Append(_) if verb != Verb::Append => ok(Reply::Value(value)),
-        Operation::Read if workload.has_elements && verb == Verb::Read => ok(Reply::Value(set_to_list(value))),
+        Operation::Read if workload.has_elements && verb == Verb::Read => {
+            ok(Reply::Value(set_to_list(value)))
+        }
         Operation::Drain => ok(Reply::Value(drained_elements(value))),
         Operation::Read
         | Operation::Dequeue
@@ -342,7 +344,8 @@ pub(super) fn parse_result(
         Operation::Transaction(called_steps) => {
             let steps = RawStep::parse_all(&value, at.value)?;
             let mut invoked = called_steps.iter();
-            let matches_invocation = |step: RawStep<'_>| invoked.next() == Some(&step.to_step(&mut workload.registers));
+            let matches_invocation =
+                |step: RawStep<'_>| invoked.next() == Some(&step.to_step(&mut workload.registers));
             ensure_same(steps.clone().all(matches_invocation) && invoked.next().is_none())?;
             ok(Reply::Value(steps.map(|step| workload.step_result(&step)).collect()))
         }

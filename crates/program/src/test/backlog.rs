@@ -13,7 +13,11 @@ use anachron_world::Workload;
 ///
 /// A client is slow if it did not finish its script, and its median latency exceeds the mean time between its operations.
 /// Timeouts do not count, because a client catches up once a fault has ended.
-pub(super) fn thin_slow_clients(scenario: &Scenario, history: &History, time: VirtualDuration) -> Option<Scenario> {
+pub(super) fn thin_slow_clients(
+    scenario: &Scenario,
+    history: &History,
+    time: VirtualDuration,
+) -> Option<Scenario> {
     let mut thinned = scenario.clone();
     let mut has_slow_client = false;
     for (index, client) in thinned.clients.iter_mut().enumerate() {

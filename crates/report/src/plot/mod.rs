@@ -159,7 +159,8 @@ pub fn svg_with_axes(plot: &Plot, axes: &[Axes]) -> String {
         plot.panels.chunks(per_row).map(|row| row.iter().map(Panel::height).fold(0.0, f64::max)).collect();
     let height = top + row_heights.iter().map(|height| height + GAP).sum::<f64>();
     let mut drawing = Drawing::default();
-    let (width_text, height_text, view) = (width.to_string(), height.to_string(), format!("0 0 {width} {height}"));
+    let (width_text, height_text, view) =
+        (width.to_string(), height.to_string(), format!("0 0 {width} {height}"));
     let root: Attributes<'_> = &[
         ("xmlns", "http://www.w3.org/2000/svg"),
         ("width", &width_text),

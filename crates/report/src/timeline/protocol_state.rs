@@ -32,19 +32,13 @@ pub(super) fn state_bands(
     let in_counterexample = marked.keys().filter(|_| input.marks.wrong.is_some());
     let values = in_counterexample.filter_map(|&id| contradiction::operation_value(input.history, id));
     let shown_values = (!is_detailed).then(|| values.collect());
-    let builder = BandBuilder {
-        input,
-        objects,
-        names: &names,
-        operation_by_request,
-        rejected,
-        shown_values,
-    };
+    let builder = BandBuilder { input, objects, names: &names, operation_by_request, rejected, shown_values };
     let holders = builder.holders();
     if !holders.is_empty() {
         return ("lock", holders);
     }
-    let kinds: [(_, LabelFn<'_>); 2] = [("version", BandBuilder::clock_labels), ("log", BandBuilder::entry_labels)];
+    let kinds: [(_, LabelFn<'_>); 2] =
+        [("version", BandBuilder::clock_labels), ("log", BandBuilder::entry_labels)];
     for (name, labels_for) in kinds.into_iter().take(if is_detailed { 2 } else { 1 }) {
         let bands = builder.first_seen(labels_for);
         if !bands.is_empty() {

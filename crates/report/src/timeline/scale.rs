@@ -93,8 +93,9 @@ impl Scale {
             for digit in [1, 2, 5] {
                 let Some(step) = power.checked_mul(digit) else { return (i64::MAX, 0) };
                 let decimals = decimals(step, unit.scale);
-                let widest =
-                    format_tick(self.start, unit, decimals).len().max(format_tick(self.end, unit, decimals).len());
+                let widest = format_tick(self.start, unit, decimals)
+                    .len()
+                    .max(format_tick(self.end, unit, decimals).len());
                 let room = i128::from(step) * columns / self.span();
                 if room >= i128::try_from(widest + 3).expect("labels are short") {
                     return (step, decimals);

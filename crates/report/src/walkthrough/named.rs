@@ -86,8 +86,10 @@ pub fn named_walkthrough(
 
     let phrases = Phrases::new(history, input.nodes, &covered, style);
     let trace = TraceIndex::new(history, input.events, input.nodes.len(), covered, until);
-    let causes: Vec<Vec<usize>> =
-        events.iter().map(|event| event.map(|event| causing_messages(&trace, event)).unwrap_or_default()).collect();
+    let causes: Vec<Vec<usize>> = events
+        .iter()
+        .map(|event| event.map(|event| causing_messages(&trace, event)).unwrap_or_default())
+        .collect();
     let mut extra = causes.concat();
     extra.extend(events.iter().flatten().flat_map(|event| pending_writes(&trace, event.time)));
     let visible = select_messages(&trace, &phrases, &extra);
@@ -238,7 +240,8 @@ fn step_messages(
     }
     let is_shown = |(index, message): &(usize, &VisibleMessage)| {
         let source = trace.messages.index_of(message.drawn.message);
-        let is_pending_write = message.ended > step.to && source.is_some_and(|position| all[position].carries_data());
+        let is_pending_write =
+            message.ended > step.to && source.is_some_and(|position| all[position].carries_data());
         let is_related = source.is_some_and(|position| causes.contains(&position))
             || step.messages.contains(index)
             || message.operations.iter().any(|id| operations.contains(id));

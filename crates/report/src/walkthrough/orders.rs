@@ -133,11 +133,12 @@ fn collect_entries(input: &ReportInput<'_>, key: Key, counterexample: &Counterex
     let history = input.history;
     let last_return =
         counterexample.operations.iter().filter_map(|member| history.record(member.id).returned()).max();
-    let was_called_in_time = |record: &Record| last_return.is_some_and(|last_return| record.call <= last_return);
+    let was_called_in_time =
+        |record: &Record| last_return.is_some_and(|last_return| record.call <= last_return);
     let has_returned = |record: &Record| record.returned().is_some_and(|end| Some(end) <= last_return);
-    let relevant = history
-        .iter()
-        .filter(|(_, record)| record.key == key && record.outcome != Outcome::Failed && was_called_in_time(record));
+    let relevant = history.iter().filter(|(_, record)| {
+        record.key == key && record.outcome != Outcome::Failed && was_called_in_time(record)
+    });
     relevant
         .map(|(id, record)| {
             make_entry(

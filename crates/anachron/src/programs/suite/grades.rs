@@ -87,7 +87,8 @@ impl Grade<'_> {
             (style.verdict(self.passed()), self.name(), self.score(), self.case.points);
         // In ASCII, the two markers differ in width.
         let marker_width = style.verdict(true).chars().count();
-        let prefix = format!("{marker:marker_width$} {name:name_width$}  {score:digits$}/{points:<digits$}  ");
+        let prefix =
+            format!("{marker:marker_width$} {name:name_width$}  {score:digits$}/{points:<digits$}  ");
         match &self.case.title {
             Some(title) => paragraph(&prefix, title, style),
             None => format!("{}\n", prefix.trim_end()),

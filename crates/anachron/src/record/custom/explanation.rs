@@ -61,7 +61,11 @@ impl<S: Specification> Prefix<'_, S> {
 
     /// Returns the unplaced successful operations that real-time order allows to come next.
     fn candidates(&self) -> Vec<OperationId> {
-        self.by_call.iter().take_while(|(call, _)| *call <= self.earliest_return()).map(|&(_, id)| id).collect()
+        self.by_call
+            .iter()
+            .take_while(|(call, _)| *call <= self.earliest_return())
+            .map(|&(_, id)| id)
+            .collect()
     }
 
     /// Appends an operation to the order. Returns false if real-time order or the specification forbids it.

@@ -52,9 +52,15 @@ fn is_linearizable(discipline: Discipline, collection: &Collection) -> bool {
 fn queue_rejects_reordered_removes() {
     // Insert 0, insert 1, remove 1, remove 0. Value 2 is unrelated.
     let crossed = [((0, 1), Some((6, 7))), ((2, 3), Some((4, 5))), ((8, 8), None)];
-    assert_eq!(expect_contradiction(Queue, &collection_of(&crossed)), minimal_contradiction(&[0, 1], &[], &[]));
+    assert_eq!(
+        expect_contradiction(Queue, &collection_of(&crossed)),
+        minimal_contradiction(&[0, 1], &[], &[])
+    );
     assert!(is_linearizable(Stack, &collection_of(&crossed)));
-    assert_eq!(expect_contradiction(PriorityQueue, &collection_of(&crossed)), minimal_contradiction(&[0, 1], &[], &[]));
+    assert_eq!(
+        expect_contradiction(PriorityQueue, &collection_of(&crossed)),
+        minimal_contradiction(&[0, 1], &[], &[])
+    );
 }
 
 #[test]
@@ -71,7 +77,10 @@ fn stack_rejects_fifo_order() {
 fn rejects_remove_before_insert() {
     let early = [((0, 9), Some((1, 9))), ((5, 6), Some((2, 4)))];
     for discipline in Discipline::ALL {
-        assert_eq!(expect_contradiction(discipline, &collection_of(&early)), minimal_contradiction(&[1], &[], &[]));
+        assert_eq!(
+            expect_contradiction(discipline, &collection_of(&early)),
+            minimal_contradiction(&[1], &[], &[])
+        );
     }
 }
 
@@ -83,8 +92,11 @@ fn empty_remove_requires_gap() {
         let mut collection = collection_of(&overlapping);
         collection.empties = vec![empty(2, 11)];
         // For a stack, this is a violation even without the empty remove.
-        let expected =
-            if discipline == Stack { minimal_contradiction(&[0, 1], &[], &[]) } else { minimal_contradiction(&[0, 1, 2], &[0], &[]) };
+        let expected = if discipline == Stack {
+            minimal_contradiction(&[0, 1], &[], &[])
+        } else {
+            minimal_contradiction(&[0, 1, 2], &[0], &[])
+        };
         assert_eq!(expect_contradiction(discipline, &collection), expected);
         collection.empties = vec![empty(2, 12)];
         assert_eq!(is_linearizable(discipline, &collection), discipline != Stack);
@@ -112,14 +124,21 @@ fn pending_remove_explains_lost_value() {
     for discipline in [Queue, PriorityQueue] {
         let mut collection = collection_of(&two_lost);
         collection.pending = vec![pending(0), pending(6)];
-        assert_eq!(expect_contradiction(discipline, &collection), minimal_contradiction(&[0, 1, 2], &[], &[0]));
+        assert_eq!(
+            expect_contradiction(discipline, &collection),
+            minimal_contradiction(&[0, 1, 2], &[], &[0])
+        );
     }
     // In a stack, it is the later value that must have been removed.
     let buried = [((0, 1), Some((4, 5))), ((2, 3), None)];
     let mut collection = collection_of(&buried);
     assert_eq!(expect_contradiction(Stack, &collection), minimal_contradiction(&[0, 1], &[], &[]));
     collection.pending = vec![pending(6)];
-    assert_eq!(expect_contradiction(Stack, &collection), minimal_contradiction(&[0, 1], &[], &[]), "called too late");
+    assert_eq!(
+        expect_contradiction(Stack, &collection),
+        minimal_contradiction(&[0, 1], &[], &[]),
+        "called too late"
+    );
     collection.pending = vec![pending(5)];
     assert!(is_linearizable(Stack, &collection), "just in time");
 }

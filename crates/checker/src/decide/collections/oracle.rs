@@ -435,7 +435,9 @@ fn injected_violations_have_small_contradictions() {
                             "{discipline:?} {corruption:?} {seed}"
                         );
                     }
-                    Some(CollectionVerdict::Order(order)) => assert_linearization(discipline, &events, &order),
+                    Some(CollectionVerdict::Order(order)) => {
+                        assert_linearization(discipline, &events, &order);
+                    }
                     None => panic!("undecided, although no remove is pending"),
                 }
             }

@@ -16,10 +16,17 @@ impl SuccessionFact {
                 let (first_label, second_label) = (renderer.point(*first), renderer.label(*second));
                 let is_ordered = precedes(renderer.subject, *first, *second);
                 let at = first.map_or_else(|| "initially".to_owned(), |_| format!("after {first_label}"));
-                let between = first.map_or_else(|| format!("before {second_label}"), |_| format!("between {first_label} and {second_label}"));
-                let premise = describe_transition(renderer, transition, [&between, &second_label, &at], is_ordered);
-                let suppose =
-                    if is_ordered { String::new() } else { format!("Suppose that {first_label} precedes {second_label}. ") };
+                let between = first.map_or_else(
+                    || format!("before {second_label}"),
+                    |_| format!("between {first_label} and {second_label}"),
+                );
+                let premise =
+                    describe_transition(renderer, transition, [&between, &second_label, &at], is_ordered);
+                let suppose = if is_ordered {
+                    String::new()
+                } else {
+                    format!("Suppose that {first_label} precedes {second_label}. ")
+                };
                 format!("{suppose}{premise}. But {}.", describe_observation(renderer, *second))
             }
             Self::NeitherFirst { one: first, other: second } => {

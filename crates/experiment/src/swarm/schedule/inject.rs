@@ -300,7 +300,12 @@ impl Schedule<'_> {
 
     fn change_membership(&mut self, [start, end]: Span) {
         let mut nodes = self.shuffled_targets();
-        let change = self.rng.pick(&[MembershipChange::Joint, MembershipChange::TwoNodes, MembershipChange::ViaLearner, MembershipChange::OneNode]);
+        let change = self.rng.pick(&[
+            MembershipChange::Joint,
+            MembershipChange::TwoNodes,
+            MembershipChange::ViaLearner,
+            MembershipChange::OneNode,
+        ]);
         if change == MembershipChange::Joint {
             let everyone =
                 OperatorCommand::SetVoters { voters: (0..self.swarm.targets).map(NodeId).collect() };

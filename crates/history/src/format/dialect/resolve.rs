@@ -363,8 +363,7 @@ impl<'a> Line<'a, '_> {
                     _ => false,
                 };
                 let is_strong = self.rank(extra, field).is_some_and(|rank| !rank.is_weak);
-                (affects_verdict && is_strong || normalized_name == field.name())
-                    && !self.is_explicit(field)
+                (affects_verdict && is_strong || normalized_name == field.name()) && !self.is_explicit(field)
             });
             let Some(field) = field else {
                 self.dialect.name_info[extra.name as usize].was_ignored = true;

@@ -19,8 +19,10 @@ impl Narrator<'_> {
         if !crashed.is_empty() {
             let crash = self.crash(&crashed, at);
             // Mention a link fault that begins at the same time.
-            let link_fault =
-                faults().filter(|fault| !fault.down_links.is_empty()).map(|fault| self.fault_clause(fault)).next();
+            let link_fault = faults()
+                .filter(|fault| !fault.down_links.is_empty())
+                .map(|fault| self.fault_clause(fault))
+                .next();
             let both = link_fault.map(|more| format!("{}; {more}.", crash.trim_end_matches('.')));
             return first_that_fits([both.unwrap_or_default(), crash]);
         }
