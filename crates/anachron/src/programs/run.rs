@@ -103,6 +103,8 @@ impl<'a> TestRun<'a> {
             // Run again without it.
             if !run.shared_state.is_aborted()
                 && let Some(shorter) = generator.without_backlog(run.scenario(), run.history())
+                // Without final reads, a backlog cannot cause a violation, so keep a run that has one.
+                && (test.workload.has_final_reads() || matches!(run.check(&options), Verdict::Pass))
             {
                 (run, options) = simulate(shorter, false)?;
             }

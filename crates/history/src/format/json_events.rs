@@ -221,7 +221,14 @@ impl EventParser {
     }
 
     /// Derives the type of the completion at `start` from its status and error fields. The default is `Ok`.
-    fn completion_type(&self, text: &str, start: usize, offsets: &FieldOffsets) -> ParseResult<EventType> {
+    ///
+    /// Also returns whether one of those fields says that a lookup found nothing.
+    fn completion_type(
+        &self,
+        text: &str,
+        start: usize,
+        offsets: &FieldOffsets,
+    ) -> ParseResult<(EventType, bool)> {
         let hint = |name: &str, at: usize| {
             parse_outcome_hint(name, Json::new(text, at), |word| {
                 parse_outcome_word(self.naming.translate(word).trim_start_matches(':'))
@@ -232,21 +239,29 @@ impl EventParser {
         let mut has_error = is_error_mapped && offsets[EventField::Error as usize].is_some_and(is_error);
         let word_at =
             |at: usize| parse_name(text, at).ok().flatten().map(|word| self.naming.translate_cow(word));
-        let is_not_found = |at: usize| {
-            word_at(at).is_some_and(|word| means_not_found(&word))
-                && offsets[EventField::F as usize]
-                    .and_then(|f_at| Verb::from_alias(word_at(f_at)?.trim_start_matches(':')))
-                    .is_some_and(Verb::is_lookup)
-        };
+        // `None` if the completion does not name its operation.
+        let is_lookup = offsets[EventField::F as usize].map(|f_at| {
+            word_at(f_at)
+                .and_then(|f| Verb::from_alias(f.trim_start_matches(':')))
+                .is_some_and(Verb::is_lookup)
+        });
+        let is_not_found = |at: usize| word_at(at).is_some_and(|word| means_not_found(&word));
+        let mut found_nothing = offsets[EventField::Error as usize].is_some_and(is_not_found);
         let mut kind = EventType::Ok;
         for_each_member(&mut Json::new(text, start), |_, name, at| {
             let is_mapped = NAMES.iter().any(|(_, field, _)| self.naming.field(field) == Some(&*name));
             match &*normalize_name(&name) {
                 _ if is_mapped || self.naming.ignores(&name) => {}
-                "error" | "err" | "exception" => has_error |= !is_error_mapped && is_error(at),
+                "error" | "err" | "exception" if !is_error_mapped => {
+                    has_error |= is_error(at);
+                    found_nothing |= is_not_found(at);
+                }
                 "status" | "outcome" if kind == EventType::Ok => {
+                    found_nothing |= is_not_found(at);
                     kind = match (parse_event_type(text, at, &self.naming), hint("status", at)) {
-                        (Some(EventType::Info), _) if is_not_found(at) => EventType::Ok,
+                        (Some(EventType::Info), _) if is_lookup == Some(true) && is_not_found(at) => {
+                            EventType::Ok
+                        }
                         (Some(stated), _) if stated != EventType::Invoke => stated,
                         (_, OutcomeHint::Outcome(ReportedOutcome::NotOk)) => EventType::Info,
                         (_, OutcomeHint::Unrecognized) if !is_blank_or_success(text, at) => {
@@ -262,7 +277,8 @@ impl EventParser {
             }
             Ok(())
         })?;
-        Ok(if has_error && kind == EventType::Ok { EventType::Info } else { kind })
+        let kind = if has_error && kind == EventType::Ok { EventType::Info } else { kind };
+        Ok((kind, found_nothing && is_lookup != Some(false)))
     }
 
     /// Returns the ID of a field name, and classifies the name if it is new.
@@ -325,7 +341,14 @@ impl EventParser {
             && parse_name(text, type_at)?.is_some_and(|word| {
                 parse_outcome_word(self.naming.translate(&word).trim().trim_start_matches(':')).is_none()
             });
-        let kind = if is_neutral { self.completion_type(text, start, &offsets)? } else { kind };
+        let (kind, found_nothing) =
+            if is_neutral { self.completion_type(text, start, &offsets)? } else { (kind, false) };
+        // Go and some other languages write a zero value when there is no value.
+        let value = match value {
+            Some(Value::Integer(0)) if found_nothing => Some(Value::Null),
+            Some(Value::Text(empty)) if found_nothing && empty.is_empty() => Some(Value::Null),
+            value => value,
+        };
         let f = match (f, kind) {
             (Some(f), _) => f,
             (None, EventType::Invoke) => return Err(missing(EventField::F)),

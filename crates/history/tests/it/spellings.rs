@@ -469,7 +469,13 @@ fn not_found_error_is_the_result_of_a_read() {
     }
     assert_eq!(outcomes(&lines(&[r#""f":"write","arg":1,"status":"ErrNoKey""#])), ["unknown"]);
     assert_eq!(outcomes(&lines(&[r#""f":"read","status":"ErrWrongLeader""#])), ["unknown"]);
-    let events = r#"{"process":0,"type":"invoke","f":"read"}
-{"process":0,"type":"return","f":"read","value":null,"status":"ErrNoKey"}"#;
-    assert_eq!(outcomes(events), ["nothing"]);
+    for field in ["error", "status"] {
+        for value in ["null", "0", r#""""#] {
+            let events = format!(
+                r#"{{"process":0,"type":"invoke","f":"read"}}
+{{"process":0,"type":"return","f":"read","value":{value},"{field}":"ErrNoKey"}}"#
+            );
+            assert_eq!(outcomes(&events), ["nothing"], "{field}: {value}");
+        }
+    }
 }

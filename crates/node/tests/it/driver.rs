@@ -186,7 +186,7 @@ fn prints_every_kind_of_response() {
 > request n1 c1#1 read x
   n1 answers c1#1 ok null
 > request n1 c1#2 cas x 1 2
-  n1 answers c1#2 ok false
+  n1 answers c1#2 ok, not swapped
 > request n1 c1#3 acquire l
   n1 answers c1#3 rejected: invalid lock state
 > request n1 c1#4 release l

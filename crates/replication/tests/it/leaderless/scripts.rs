@@ -165,7 +165,7 @@ fn union_merge_resurrects_deleted_items() {
     let outputs = run_variants::<Leaderless<DottedVersions>>(FAMILY, "cart", 2, &[("union", config)]);
     outputs.assert_response("c1#3", &["ok []"]);
     outputs.assert_response("c1#4", &["ok [eggs, milk]"]);
-    outputs.assert_response("c1#5", &["ok true"]);
+    outputs.assert_response("c1#5", &["ok, swapped"]);
 }
 
 /// DDIA figure 8-3; Kulkarni et al. 2014.
