@@ -116,7 +116,8 @@ impl Linter {
 
     fn is_value(&self, word: &str) -> bool {
         let bare = word.trim_matches(|c: char| matches!(c, '.' | ',' | ';' | ':' | '?' | '!' | ')' | '('));
-        let quoted = bare.starts_with('"');
+        // A quoted placeholder leaves only its quotes.
+        let quoted = bare.starts_with('"') && bare.contains(char::is_alphanumeric);
         quoted || bare.parse::<i64>().is_ok() || self.strings.contains(bare)
     }
 }

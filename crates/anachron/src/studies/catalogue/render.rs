@@ -50,7 +50,7 @@ impl Render for Header {
 
 impl Render for HardCodedResult<'_> {
     fn text(&self, style: Style) -> String {
-        paragraph("", self.message, style)
+        self.message.lines().map(|line| paragraph("", line, style)).collect()
     }
 
     fn json_lines(&self) -> Vec<String> {
