@@ -103,8 +103,7 @@ impl<'a> TestRun<'a> {
             // Run again without it.
             if !run.shared_state.is_aborted()
                 && let Some(shorter) = generator.without_backlog(run.scenario(), run.history())
-                // Without final reads, a backlog cannot cause a violation, so keep a run that has one.
-                && (test.workload.has_final_reads() || matches!(run.check(&options), Verdict::Pass))
+                && !run.fails_regardless_of_backlog(&options)
             {
                 (run, options) = simulate(shorter, false)?;
             }
@@ -216,6 +215,19 @@ impl<'a> TestRun<'a> {
             check::Verdict::Violation => Verdict::ConsistencyViolation(None),
             check::Verdict::Undecided | check::Verdict::Empty => Verdict::Undecided,
         }
+    }
+
+    /// Returns whether the run has a failure that a second run with fewer operations could hide.
+    ///
+    /// Call this before setting `final_reads_start`, so that final reads, which a backlog delays, are not checked.
+    fn fails_regardless_of_backlog(&self, options: &CheckOptions) -> bool {
+        !self.violations.is_empty()
+            || match self.check(options) {
+                Verdict::Incorrect(_) => true,
+                _ if self.test.workload.has_final_reads() => false,
+                Verdict::Pass => self.low_availability().is_some(),
+                _ => true,
+            }
     }
 
     /// Checks every required model. Returns `None` if the models are not defined for the history.

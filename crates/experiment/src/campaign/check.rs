@@ -214,7 +214,7 @@ fn check_level(
     // The causal levels are computed together, in a phase that the checker reports as `CausalMemory`.
     let target_phase = if level == Level::Sequential { level } else { Level::CausalMemory };
     let in_target_phase = Cell::new(false);
-    let deadline = limits.time.map(|time| Instant::now() + time);
+    let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
     let mut stop = || {
         let timed_out = deadline.is_some_and(|deadline| Instant::now() >= deadline);
         !in_target_phase.get() || timed_out || interrupted.load(Ordering::Relaxed)

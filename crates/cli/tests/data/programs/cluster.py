@@ -103,6 +103,8 @@ def txn(message, body):
     if me != nodes[0]:
         if mode.startswith("slow"):
             time.sleep(0.1)
+        if mode == "slow-and-exits" and count == 75:
+            sys.exit(1)
         return send(nodes[0], {**body, "forwarded": True}, message["src"])
     result = []
     for kind, key, value in body["txn"]:

@@ -77,6 +77,8 @@ fn clients_of_a_slow_node_share_keys_with_the_others() {
     let flags = "-w txn-list-append --nodes 2 --time-limit 8 --rate 60 --key-count 1";
     assert_verdict(flags, "slow", 0, "more operations not sent");
     assert_verdict(flags, "slow-and-stale", 1, "✗");
+    // The second run would end before the request at which the node exits.
+    assert_verdict(flags, "slow-and-exits", 6, "exited");
 }
 
 #[test]
