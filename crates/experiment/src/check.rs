@@ -72,8 +72,9 @@ const BYTES_PER_OPERATION: usize = 250;
 
 /// Checks a history for linearizability.
 ///
-/// The check stops early if it finds a violation, reaches the time limit or `interrupted` is set. Objects
-/// without a verdict at that point are reported as undecided.
+/// If there are several objects, a first pass checks each with a small budget, and a second pass finishes
+/// the rest. A violation cancels only the second pass. Both passes stop at the time limit or when
+/// `interrupted` is set. Objects left without a verdict are reported as undecided.
 ///
 /// # Errors
 /// Returns the first operation that the model does not support.

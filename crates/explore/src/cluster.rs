@@ -206,9 +206,9 @@ impl Cluster {
         MessageId(id)
     }
 
-    fn call_index(&self, id: RequestId) -> u16 {
-        let call = self.setup.requests.iter().position(|request| request.id == id);
-        to_u16(call.expect("a node responds only to known requests"))
+    fn request_index(&self, id: RequestId) -> u16 {
+        let index = self.setup.requests.iter().position(|request| request.id == id);
+        to_u16(index.expect("a node responds only to known requests"))
     }
 }
 
@@ -238,7 +238,7 @@ impl Nodes for Cluster {
                         self.responses.push(answer);
                         self.responses.len() - 1
                     });
-                    step.answers.push((self.call_index(to), to_u16(id)));
+                    step.answers.push((self.request_index(to), to_u16(id)));
                 }
                 Output::Note(_) => {}
                 Output::Broken { invariant, text } => {

@@ -1,8 +1,9 @@
 //! Compares a figure's files with those recorded in the artefact.
 //!
-//! Files from the same release must be identical, except for the wall-clock times that `check` and `run` print. Wording
-//! and layout change between releases, so files from another release are compared by their results instead: see
-//! [`super::results`]. Its plots and HTML reports are not compared, and its CSV and `.dat` files must be identical.
+//! Files from the same release must be identical, except for wall-clock times, layout and colours in the standard
+//! output of `check` and `run`. Wording and layout change between releases, so files from another release are compared by
+//! their results instead: see [`super::results`]. Its plots and HTML reports are not compared, and its CSV and `.dat` files
+//! must be identical.
 
 use std::path::Path;
 

@@ -9,8 +9,8 @@ use anachron_scenario::{Scenario, canonical_json};
 use super::{Error, Report, Runner};
 use crate::scenarios::built_in;
 
-/// A report with a short trace omits the other variants if their runs are estimated to have more events than this in total.
-/// The limit does not apply to built-in scenarios.
+/// The maximum total number of events in a report's other variants, assuming that each has as many as the selected run.
+/// Above it, the report omits them, unless the scenario is built in or a full trace was requested.
 const MAX_OTHER_EVENTS: usize = 10_000;
 
 /// An HTML report that shows a run next to the other variants of its scenario.

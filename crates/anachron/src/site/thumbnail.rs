@@ -25,7 +25,8 @@ const MAX_CLIENTS: usize = 4;
 const MAX_NODES: usize = 5;
 /// The maximum number of messages drawn per operation. It applies separately to messages between nodes and to client messages.
 const MAX_MESSAGES: usize = 4;
-/// The maximum number of faults and status changes that get their own position on the time axis.
+/// The maximum number of fault starts, fault ends, node boots and operator commands, in total, that get their own
+/// position on the time axis.
 const MAX_CHANGES: usize = 10;
 
 struct Operation<'a> {

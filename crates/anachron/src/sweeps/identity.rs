@@ -2,8 +2,8 @@
 //!
 //! The *behaviour hash* omits the scenario's descriptions, so rewording a scenario does not invalidate its sweep files.
 //!
-//! Files from release 0.1.0 only have a *text hash*, which also covers the descriptions. To recognize those files after a
-//! description has been reworded, the text hash is computed with the descriptions that the built-in scenario had in that release.
+//! Files from early development builds have only a *text hash*, which also covers the descriptions. To recognize those files after
+//! a description has been reworded, the text hash is computed with the descriptions that the built-in scenario had in those builds.
 //! A table of old hashes would not suffice, because the hash also covers any fields that the user has overridden.
 
 use std::hash::Hasher as _;
@@ -14,7 +14,7 @@ use serde_json::{Map, Value as Json};
 
 use crate::scenarios::Source;
 
-/// Each line has comma-separated scenario IDs, and an object that maps JSON pointers to their text in release 0.1.0.
+/// Each line has comma-separated scenario IDs, and an object that maps JSON pointers to their text in early development builds.
 /// When a description is reworded for the first time, its old text must be added here; the test below checks that.
 const RELEASED_DESCRIPTIONS: &str = include_str!("descriptions-0.1.0.txt");
 
@@ -45,7 +45,7 @@ pub(super) struct Hashes {
 
 pub(super) fn hashes(source: &Source) -> Hashes {
     let mut scenario = to_json(source);
-    // Release 0.1.0 had no claims, and they do not affect a run.
+    // Early development builds had no claims, and they do not affect a run.
     remove(&mut scenario, &["claims"]);
     restore_descriptions(&source.scenario.id, &mut scenario);
     let text = hash(&scenario);
@@ -58,8 +58,8 @@ pub(super) fn hashes(source: &Source) -> Hashes {
     Hashes { text, behavior: hash(&scenario) }
 }
 
-/// Replaces each description that is unchanged from the built-in scenario `id` with its text from release
-/// 0.1.0.
+/// Replaces each description that is unchanged from the built-in scenario `id` with its text from early
+/// development builds.
 fn restore_descriptions(id: &str, scenario: &mut Json) {
     let released = released_descriptions(id);
     if released.is_empty() {
@@ -109,7 +109,8 @@ fn hash(scenario: &Json) -> String {
 mod tests {
     use super::*;
 
-    /// One line per built-in scenario of release 0.1.0: its ID, its text hash, and a prefix of each variant's fingerprint for seed 0.
+    /// One line per built-in scenario of early development builds: its ID, its text hash, and a prefix of each
+    /// variant's fingerprint for seed 0.
     const RELEASED_HASHES: &str = include_str!("../../tests/data/scenario-hashes-0.1.0.txt");
 
     #[test]

@@ -20,9 +20,9 @@
 //!
 //! - A later read of its value would force B to precede C, which is a conflict. A read of an unknown value is
 //!   a violation too, so the verdict does not need C.
-//! - C cannot conflict with any other cluster D. If D returned before the horizon and must precede C, it is
-//!   overwritten as well, and a read of it is a violation on its own. If D returns later, that is after the
-//!   latest call of C, so D need not precede C.
+//! - Any later conflict between C and another cluster D is detected without C. If D returned before the
+//!   horizon and must precede C, it is overwritten as well, and a read of it is a violation on its own. If D
+//!   returns later, that is after the latest call of C, so D need not precede C.
 
 use std::cmp::Ordering;
 
