@@ -170,5 +170,5 @@ for line in sys.stdin:
     if message["src"] == "lin-kv":
         on_service_response(body)
     else:
-        count += body["type"] in ("echo", "generate", "poll")
+        count += body["type"] in ("echo", "generate", "poll", "txn")
         HANDLERS[body["type"]](message, body)
