@@ -103,6 +103,8 @@ def txn(message, body):
     if me != nodes[0]:
         if mode.startswith("slow"):
             time.sleep(0.1)
+        if mode == "slow-and-exits" and count == 75:
+            sys.exit(1)
         return send(nodes[0], {**body, "forwarded": True}, message["src"])
     result = []
     for kind, key, value in body["txn"]:
@@ -168,5 +170,5 @@ for line in sys.stdin:
     if message["src"] == "lin-kv":
         on_service_response(body)
     else:
-        count += body["type"] in ("echo", "generate", "poll")
+        count += body["type"] in ("echo", "generate", "poll", "txn")
         HANDLERS[body["type"]](message, body)
