@@ -148,8 +148,8 @@ impl<'a> Runner<'a> {
     /// Runs a case and checks the mode's guarantees. A panic in a replica counts as an invariant violation.
     ///
     /// A delayed message or sync may complete seconds after its fault has ended, and the workers of a lock service may
-    /// still have a backlog. With the swarm generator, a liveness or convergence failure of such a run counts only if it
-    /// recurs in a second run that has longer to recover.
+    /// still have a backlog. With the swarm generator, a liveness failure of such a run counts only if it recurs in a second
+    /// run that has longer to recover. So does every convergence failure, because a replica may be waiting to retry a transfer.
     pub fn run(&self, case: &Case<'_>, limits: Limits, interrupted: &AtomicBool) -> SeedReport {
         let check = |case: &Case<'_>| {
             let is_on_time = case.conditions.meets_timing_assumptions;
@@ -158,7 +158,8 @@ impl<'a> Runner<'a> {
         let mut report = check(case);
         if matches!(report.cause, Some(Cause::Liveness | Cause::Divergence))
             && let Some(faults_end) = case.conditions.faults_end
-            && (self.mode.cluster == Cluster::Locks
+            && (report.cause == Some(Cause::Divergence)
+                || self.mode.cluster == Cluster::Locks
                 || has_late_completion(&case.experiment, case.seed, faults_end, interrupted))
             && let scenario = with_longer_recovery(&case.scenario, faults_end)
             && let Some(longer) = self.prepare_case(scenario, case.seed, case.conditions)
@@ -235,13 +236,14 @@ mod tests {
 
     use super::*;
 
-    /// In these runs, a delayed message or sync, or a backlog of requests, outlasts the faults by seconds.
+    /// In these runs, a delayed message or sync, a backlog of requests or an exponential backoff outlasts the faults by seconds.
     #[test]
     fn slow_recovery_is_not_a_failure() {
         for (text, faults_end_ns) in [
             (include_str!("../../tests/data/campaign/slow-recovery-raft.json"), 3_110_091_000),
             (include_str!("../../tests/data/campaign/slow-recovery-total-order.json"), 3_700_336_000),
             (include_str!("../../tests/data/campaign/lock-backlog.json"), 4_500_000_000),
+            (include_str!("../../tests/data/campaign/snapshot-backoff.json"), 3_640_379_000),
         ] {
             let scenario = Scenario::parse(text).unwrap();
             let (entry, mode) = crate::campaign::find(&scenario.variants[0].name).unwrap();
