@@ -20,7 +20,7 @@ pub(crate) struct Header {
     pub scenario: String,
     #[serde(rename = "digest")]
     pub text_hash: String,
-    /// Absent from the files of release 0.1.0.
+    /// Absent from the files of earlier builds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub behavior_hash: Option<String>,
     pub first_seed: u64,

@@ -64,7 +64,7 @@ impl Merge {
 fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
     let (first, last) = shards.first().zip(shards.last()).ok_or(Error::NothingToMerge)?;
     let seeds = first.header.all_seeds().start..last.header.all_seeds().end;
-    // Files from release 0.1.0 do not have this hash.
+    // Files from earlier builds do not have this hash.
     let behavior_hash = shards.iter().find_map(|shard| shard.header.behavior_hash.clone());
     let header = Header {
         shard: None,

@@ -149,7 +149,9 @@ impl<'a> Runner<'a> {
     ///
     /// A delayed message or sync may complete seconds after its fault has ended, and the workers of a lock service may
     /// still have a backlog. With the swarm generator, a liveness failure of such a run counts only if it recurs in a second
-    /// run that has longer to recover. So does every convergence failure, because a replica may be waiting to retry a transfer.
+    /// run that has longer to recover. The same holds for a convergence failure of such a run, or of any run of a
+    /// linearizable mode, whose leader may be waiting to resend a snapshot. In the other modes, anti-entropy would eventually
+    /// repair the divergence and hide the bug that caused it.
     pub fn run(&self, case: &Case<'_>, limits: Limits, interrupted: &AtomicBool) -> SeedReport {
         let check = |case: &Case<'_>| {
             let is_on_time = case.conditions.meets_timing_assumptions;
@@ -158,7 +160,7 @@ impl<'a> Runner<'a> {
         let mut report = check(case);
         if matches!(report.cause, Some(Cause::Liveness | Cause::Divergence))
             && let Some(faults_end) = case.conditions.faults_end
-            && (report.cause == Some(Cause::Divergence)
+            && ((report.cause == Some(Cause::Divergence) && self.mode.is_linearizable())
                 || self.mode.cluster == Cluster::Locks
                 || has_late_completion(&case.experiment, case.seed, faults_end, interrupted))
             && let scenario = with_longer_recovery(&case.scenario, faults_end)
