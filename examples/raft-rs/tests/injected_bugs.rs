@@ -28,6 +28,7 @@ fn sending_before_sync_makes_raft_panic() {
 
 #[test]
 fn thread_rng_is_reported_as_nondeterminism() {
-    let findings = campaign_with(Bug::ThreadRng).seeds(0..1).run().unwrap();
-    assert_eq!(findings.failures[0].kind, FailureKind::Nondeterminism);
+    let findings = campaign_with(Bug::ThreadRng).run().unwrap();
+    // A short run may end before any election timeout, so not every seed exposes the bug.
+    assert!(findings.failures.iter().any(|failure| failure.kind == FailureKind::Nondeterminism));
 }
