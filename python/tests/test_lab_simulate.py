@@ -193,6 +193,27 @@ def test_stuck(lab):
     assert 'name="lab_fingerprint"' in (tmp_path / "junit.xml").read_text(encoding="utf-8")
 
 
+def test_options_are_forwarded_in_any_spelling(tmp_path: Path) -> None:
+    conftest = """
+def pytest_addoption(parser):
+    parser.addoption("--data")
+    parser.addoption("--optional", nargs="?")
+    parser.addoption("--many", nargs="+")
+    parser.addoption("-F", action="store_true", dest="flag")
+"""
+    (tmp_path / "conftest.py").write_text(conftest, encoding="utf-8")
+    code = """
+def test_options(lab, pytestconfig):
+    options = pytestconfig.option
+    assert (options.optional, options.many, options.flag, options.keyword) == (".", ["a", "."], True, "")
+    assert (options.confcutdir, options.data, options.showlocals) == (".", ".", True)
+    assert options.verbose < 0, "-v should not be forwarded"
+"""
+    arguments = "--confcutdir . --data . --optional . --many a . -Fk options -vl ."
+    output = simulate(tmp_path, code, *arguments.split())
+    assert "1 passed" in output, output
+
+
 def test_failure_that_does_not_repeat_is_reported(tmp_path: Path) -> None:
     code = """
 def test_once(lab):
