@@ -1,7 +1,7 @@
 //! Finds and installs the external programs that steps need.
 
 use std::env;
-use std::fs::File;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -57,21 +57,28 @@ pub(crate) fn find_or_install(
 
 /// Returns a directory under `target/` with these conda-forge packages, but not their dependencies.
 ///
-/// A missing environment is created if `ANACHRON_INSTALL=1` and `micromamba` is available. Otherwise the result
-/// is `None`.
+/// An environment that is missing or has other packages is created if `ANACHRON_INSTALL=1` and `micromamba` is
+/// available. Otherwise the result is `None`.
 pub(crate) fn conda_environment(root: &Path, packages: &[&str]) -> Result<Option<PathBuf>, String> {
     let prefix = target_dir(root).join("tools").join(packages[0].replace('=', "-"));
-    // Use a marker file, because the directory also exists after a failed download.
+    // The directory also exists after a failed download, and its name has only the first package. The marker file
+    // lists all packages, and is written last.
     let marker = prefix.join(".installed");
-    if !marker.exists() {
+    let package_list = packages.join(" ");
+    if !fs::read_to_string(&marker).is_ok_and(|installed| installed == package_list) {
         if !may_install() || !is_installed("micromamba") {
             return Ok(None);
         }
-        println!("   installing {}", packages.join(" "));
+        println!("   installing {package_list}");
+        if prefix.exists() {
+            fs::remove_dir_all(&prefix)
+                .map_err(|error| format!("cannot remove `{}`: {error}", prefix.display()))?;
+        }
         let mut command = Command::new("micromamba");
         command.args(["create", "--yes", "--quiet", "--no-deps", "--channel", "conda-forge", "--prefix"]);
         run_command(command.arg(&prefix).args(packages))?;
-        File::create(&marker).map_err(|error| format!("cannot create `{}`: {error}", marker.display()))?;
+        fs::write(&marker, package_list)
+            .map_err(|error| format!("cannot write `{}`: {error}", marker.display()))?;
     }
     Ok(Some(prefix))
 }
