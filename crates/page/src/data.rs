@@ -390,19 +390,34 @@ fn linearization_points(input: &ReportInput<'_>, timebase: Timebase, order: &[Op
     if input.judgement.kind() != VerdictKind::Linearizable {
         return Vec::new();
     }
-    let record = |id: OperationId| input.history.record(id);
+    let records = order.iter().map(|&id| input.history.record(id));
+    let intervals: Vec<_> =
+        records.map(|record| (record.call.0, record.returned().map(|end| end.0))).collect();
+    place_points(&intervals).into_iter().map(|point| timebase.offset(point)).collect()
+}
+
+/// Returns a non-decreasing sequence of points, one within each interval. `intervals` holds the call and
+/// return times of a linearization. An operation with an unknown outcome has no return time.
+fn place_points(intervals: &[(i64, Option<i64>)]) -> Vec<i64> {
+    // No point can precede the call of its own operation or of any operation that is linearized before it.
+    let mut points = Vec::with_capacity(intervals.len());
+    let mut earliest = i64::MIN;
+    for &(call, _) in intervals {
+        earliest = earliest.max(call);
+        points.push(earliest);
+    }
     // Work backwards, so that each point is bounded by its operation's return and by the next point.
     let mut latest = i64::MAX;
-    let mut points: Vec<i64> = Vec::with_capacity(order.len());
-    for &id in order.iter().rev() {
-        let record = record(id);
-        let end = record.returned().map_or(record.call.0.saturating_add(1), |end| end.0);
-        let width = end - record.call.0;
-        let preferred = if latest <= end { latest - 1 } else { end - width / 12 };
-        latest = preferred.clamp(record.call.0, end).min(latest);
-        points.push(timebase.offset(latest));
+    for (point, &(call, end)) in points.iter_mut().zip(intervals).rev() {
+        let earliest = *point;
+        let preferred = match end {
+            Some(end) if latest <= end => latest.saturating_sub(1),
+            Some(end) => end - end.saturating_sub(call) / 12,
+            None => earliest.saturating_add(1).min(latest.saturating_sub(1)),
+        };
+        latest = preferred.max(earliest);
+        *point = latest;
     }
-    points.reverse();
     points
 }
 
@@ -465,6 +480,18 @@ fn footnote(input: &ReportInput<'_>, content: &ReportContent) -> String {
 #[cfg(all(test, feature = "simulation"))]
 mod tests {
     use serde_json::json;
+
+    use super::place_points;
+
+    #[test]
+    fn linearization_points_lie_within_their_operations() {
+        // An operation with an unknown outcome takes effect after a write that was called later.
+        assert_eq!(place_points(&[(10, Some(20)), (0, None), (30, Some(40))]), [10, 11, 40]);
+        // A long operation takes effect after a short one that was called just before its return.
+        assert_eq!(place_points(&[(98, Some(100)), (0, Some(100))]), [98, 98]);
+        // Sequential operations take effect near their returns.
+        assert_eq!(place_points(&[(0, Some(12)), (24, Some(48))]), [11, 46]);
+    }
 
     /// A right-to-left override in a name would reverse the rest of its sentence.
     #[test]
