@@ -1,4 +1,4 @@
-//! Helpers for tests that cannot run on every machine.
+//! Test data that several crates use, and helpers for tests that cannot run on every machine.
 //!
 //! Rust's test harness cannot skip a test at run time, so a test that returns early would count as passed. Such
 //! a test calls [`report_skip`], and `cargo xtask test` counts it as skipped instead.
@@ -33,3 +33,6 @@ pub fn shared_dir() -> Option<PathBuf> {
     }
     Some(dir)
 }
+
+/// The reference catalogue of anomalies, as a JSON array. `data/README.md` describes its fields.
+pub const REFERENCE_CATALOGUE: &str = include_str!("../data/anomalies.json");

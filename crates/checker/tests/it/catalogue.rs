@@ -1,11 +1,11 @@
-//! Checks each anomaly in the shared test data (`catalogue/anomalies.json`) and its fixed variant, if the
+//! Checks each anomaly in the reference catalogue and its fixed variant, if the
 //! notation supports them.
 
 use anachron_checker::{CheckOptions, Model, VerdictKind};
 use anachron_history::History;
 use anachron_vocabulary::Operation;
 
-use crate::notation::{check_and_verify, history, shared_dir};
+use crate::notation::{check_and_verify, history};
 
 /// Returns the first model that supports all operations of a single-key history.
 fn infer_model(history: &History) -> Model {
@@ -32,11 +32,7 @@ fn is_linearizable(history: &History) -> bool {
 
 #[test]
 fn catalogue_verdicts_match() {
-    let Some(dir) = shared_dir() else { return };
-    let text = std::fs::read_to_string(dir.join("catalogue/anomalies.json")).expect("the catalogue");
-    // The file contains `Infinity` and `NaN`, which are not valid JSON.
-    let text = text.replace(": Infinity", ": null").replace(": NaN", ": null");
-    let entries: serde_json::Value = serde_json::from_str(&text).expect("JSON");
+    let entries: serde_json::Value = serde_json::from_str(test_support::REFERENCE_CATALOGUE).expect("JSON");
     let (mut checked, mut skipped) = (0, Vec::new());
     for entry in entries.as_array().expect("a list") {
         for (history_field, verdict_field) in [("history", "verdict"), ("cure_history", "cure_verdict")] {

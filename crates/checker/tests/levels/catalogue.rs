@@ -1,4 +1,4 @@
-//! Compares levels with those in the external anomaly catalogue, which were computed by exhaustive search.
+//! Compares levels with those in the reference catalogue, which were computed by exhaustive search.
 //! All results are also compared with the brute-force oracle, which covers the levels that the catalogue
 //! omits.
 
@@ -214,11 +214,7 @@ fn course_levels_match() {
 
 #[test]
 fn catalogue_levels_match() {
-    let Some(shared) = test_support::shared_dir() else { return };
-    let text = std::fs::read_to_string(shared.join("catalogue/anomalies.json")).expect("the catalogue");
-    // `Infinity` is not valid JSON.
-    let text = text.replace(": Infinity", ": \"Infinity\"");
-    let entries: serde_json::Value = serde_json::from_str(&text).expect("JSON");
+    let entries: serde_json::Value = serde_json::from_str(test_support::REFERENCE_CATALOGUE).expect("JSON");
     let entries = entries.as_array().expect("a list");
     assert_eq!(entries.len(), 61, "number of catalogue entries");
     let (mut histories, mut compared) = (0, 0);

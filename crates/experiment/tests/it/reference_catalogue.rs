@@ -23,18 +23,6 @@ use crate::{scenarios, single_threaded};
 /// The name and key of each operation of a client.
 type Script = Vec<(&'static str, String)>;
 
-/// Returns the entries of the reference catalogue, or `None` if it is not available.
-fn entries() -> Option<Vec<Json>> {
-    let shared = test_support::shared_dir()?;
-    let text = std::fs::read_to_string(shared.join("catalogue/anomalies.json")).expect("the catalogue");
-    // `Infinity` is not valid JSON.
-    let text = text.replace(": Infinity", ": \"Infinity\"");
-    let Json::Array(entries) = serde_json::from_str(&text).expect("JSON") else {
-        panic!("the catalogue is not a JSON array")
-    };
-    Some(entries)
-}
-
 /// Parses the clients' operations from an entry's notation: `P: w x 1 @0-10; Q: r x 1 @20-25`.
 fn entry_scripts(history: &str) -> Vec<Script> {
     let mut clients: Vec<(&str, Script)> = Vec::new();
@@ -147,7 +135,7 @@ fn differences(scenario: &Scenario, entry: &Json) -> Vec<String> {
 
 #[test]
 fn scenarios_match_reference_levels() {
-    let Some(entries) = entries() else { return };
+    let entries: Vec<Json> = serde_json::from_str(test_support::REFERENCE_CATALOGUE).expect("a JSON array");
     let mut failures = Vec::new();
     let (mut total, mut compared) = (0, 0);
     for scenario in scenarios() {

@@ -1,14 +1,12 @@
 //! Tests on recorded histories in `../shared/corpus`. Every file must parse and match an independent count of
 //! its operations. A truncated or corrupted file must give an error or a valid history.
 //!
-//! The third-party and generated test data in `../shared` consists of:
+//! The third-party test data in `../shared` consists of:
 //!
 //! - `corpus/jepsen-etcd/` and `corpus/porcupine-kv/`: recordings of etcd under Jepsen (Horn and
 //!   Kroening 2015) and of key-value stores, with verdicts. From Porcupine's test data (MIT).
 //! - `corpus/knossos/`: recordings of MongoDB, RethinkDB and etcd's lock, with verdicts. From Knossos's test
 //!   data (EPL).
-//! - `catalogue/`: 61 anomalies and their fixed variants, classified by exhaustive search. Written for this
-//!   project.
 //! - `transactions/`: transactions and the isolation levels that they satisfy. From Elle's tests and two
 //!   public recordings, which its README names.
 
