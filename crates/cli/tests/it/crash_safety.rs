@@ -14,8 +14,8 @@ use std::time::{Duration, Instant};
 use crate::harness::{TestCommand, TestDir, report_skip};
 use crate::signals::{send_signal, shell_exit_code};
 
-/// The number of kills if `ANACHRON_KILLS` is not set. This covers only the first jobs.
-const DEFAULT_KILLS: usize = 12;
+/// The signals that each job receives, in separate runs.
+const SIGNALS: [&str; 3] = ["KILL", "TERM", "INT"];
 
 /// The input scenario of the commands.
 const SCENARIO: &str = include_str!("../data/sweeps-engine-2/story.json");
@@ -36,7 +36,7 @@ const fn simple_job(args: &'static str) -> Job {
     Job { args, resume: None, rejects_existing: false, partial_result: None }
 }
 
-/// The jobs, with the fast ones first.
+/// The jobs. Unless `ANACHRON_KILLS` asks for more, each receives every signal once.
 const JOBS: [Job; 20] = [
     Job {
         args: "sweep scenario.json --seeds 0..400 --threads 1 --out all.jsonl",
@@ -180,7 +180,7 @@ fn pseudorandom(number: u64) -> u64 {
 #[test]
 fn random_kills_lose_nothing() {
     let kills = std::env::var("ANACHRON_KILLS")
-        .map_or(DEFAULT_KILLS, |kills| kills.parse().expect("ANACHRON_KILLS is a number"));
+        .map_or(JOBS.len() * SIGNALS.len(), |kills| kills.parse().expect("ANACHRON_KILLS is a number"));
     let inputs = create_inputs();
     let mut baselines: BTreeMap<usize, Option<Baseline>> = BTreeMap::new();
     for kill in 0..kills {
@@ -190,7 +190,7 @@ fn random_kills_lose_nothing() {
             continue;
         };
         let random = pseudorandom(kill as u64);
-        let signal_name = ["KILL", "TERM", "INT"][kill / JOBS.len() % 3];
+        let signal_name = SIGNALS[kill / JOBS.len() % SIGNALS.len()];
         let has_old = !job.rejects_existing && random.is_multiple_of(2);
         let dir = TestDir::new();
         write_files(&dir, &inputs);
