@@ -6,5 +6,6 @@ mod captions;
 mod catalogue;
 mod errors;
 mod faults;
+mod manual;
 mod minimal;
 mod round_trip;
