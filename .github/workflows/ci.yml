@@ -16,18 +16,17 @@ env:
 
 jobs:
   linux:
-    name: All checks
+    name: Quick and slow tiers
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
         with:
-          # The API compatibility check needs the last release.
+          # The API compatibility check needs the earlier releases.
           fetch-depth: 0
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: clippy, rustfmt
-          targets: x86_64-pc-windows-msvc, aarch64-apple-darwin
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny, cargo-nextest, cargo-semver-checks@0.51.0
@@ -54,14 +53,6 @@ jobs:
         run: cargo xtask test fingerprints
       - name: Test the checker and the simulator
         run: cargo xtask test portable
-
-  packages:
-    name: Crate packages
-    runs-on: ubuntu-24.04
-    steps:
-      - uses: actions/checkout@v5
-      - uses: dtolnay/rust-toolchain@1.95.0
-      - run: cargo xtask test packages
 
   advisories:
     name: Security advisories

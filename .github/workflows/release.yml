@@ -26,6 +26,35 @@ jobs:
     needs: metadata
     uses: ./.github/workflows/ci.yml
 
+  release-tier:
+    name: Release tier
+    needs: metadata
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    env:
+      ANACHRON_INSTALL: 1
+      ANACHRON_STRICT_SKIPS: 1
+      CARGO_INCREMENTAL: 0
+      CARGO_PROFILE_DEV_DEBUG: false
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # Cargo cannot install from a shallow clone.
+          fetch-depth: 0
+      - uses: dtolnay/rust-toolchain@1.95.0
+        with:
+          components: clippy, rustfmt
+          targets: x86_64-pc-windows-msvc, aarch64-apple-darwin
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-nextest
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Install the tools that tests use
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y librsvg2-bin strace
+      - run: cargo xtask test --release
+
   build:
     name: Archive and wheel (${{ matrix.os }})
     needs: metadata
@@ -51,7 +80,7 @@ jobs:
   github:
     name: Publish the GitHub release
     if: github.event_name == 'push'
-    needs: [ci, build]
+    needs: [ci, release-tier, build]
     runs-on: ubuntu-24.04
     environment: release
     permissions:

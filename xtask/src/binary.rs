@@ -1,4 +1,4 @@
-//! Provides the optimized `anachron` binary that the slow steps test.
+//! Provides the `anachron` binary that the steps test.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ pub(crate) const PROGRAM_VAR: &str = "ANACHRON_PROGRAM";
 
 static SELECTED: OnceLock<PathBuf> = OnceLock::new();
 
-/// Makes later steps test the binary at `path`, which saves them a release build. [`PROGRAM_VAR`] takes
+/// Makes later steps test the binary at `path`. [`PROGRAM_VAR`] takes
 /// precedence.
 pub(crate) fn select(path: PathBuf) {
     let _ = SELECTED.set(path);
@@ -25,8 +25,18 @@ pub(crate) fn selected() -> Option<PathBuf> {
     from_user.or_else(|| SELECTED.get().cloned())
 }
 
-/// Returns the selected binary, or else builds the release binary.
+/// Returns the selected binary, or else builds the one that the Rust tests use.
 pub(crate) fn find_or_build(root: &Path) -> Result<PathBuf, String> {
+    if let Some(path) = selected() {
+        return Ok(path);
+    }
+    // Without the tests, Cargo would select other features of the dependencies, and compile everything again.
+    run_command(cargo(root).args(["test", "--quiet", "--locked", "--workspace", "--tests", "--no-run"]))?;
+    Ok(target_dir(root).join("debug").join(file_name()))
+}
+
+/// Returns the selected binary, or else builds the release binary.
+pub(crate) fn find_or_build_optimized(root: &Path) -> Result<PathBuf, String> {
     if let Some(path) = selected() {
         return Ok(path);
     }

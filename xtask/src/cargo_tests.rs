@@ -9,78 +9,77 @@ use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::{env, fs, thread};
 
-use crate::step::{Counts, command_line, record_skip, run_command};
+use crate::skips::record_skip;
+use crate::step::{Counts, command_line, run_command};
 use crate::tools::succeeds;
-use crate::{binary, cargo};
+use crate::{binary, cargo, list_entries};
 
-/// The names of the tests that the quick tier leaves out.
+/// The names of the tests in the slow tier and in the release tier. All others are in the quick tier.
 const SLOW_TESTS: &str = include_str!("../slow-tests.txt");
+const RELEASE_TESTS: &str = include_str!("../release-tests.txt");
 
 /// The environment variable that makes randomized tests run all of their cases (see
 /// `crates/checker/src/testing.rs`).
 const ALL_CASES_VAR: &str = "ANACHRON_ALL_CASES";
 
-/// The Cargo profiles of the quick and slow test tiers.
-const QUICK_PROFILE: &str = "quick-tests";
-const SLOW_PROFILE: &str = "test";
-
-/// Runs the tests that are not listed as slow, in an unoptimized build.
+/// Runs the tests that are on neither list.
 pub(crate) fn run_quick(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let mut command =
-        if has_nextest(root) { nextest(root, QUICK_PROFILE) } else { libtest(root, QUICK_PROFILE) };
-    run_tests(skip_slow_tests(&mut command).env_remove(binary::PROGRAM_VAR), counts)
+    run_tests(workspace_tests(root).args(skip(SLOW_TESTS)).args(skip(RELEASE_TESTS)), counts)
 }
 
 /// Runs the quick tests of the crates that must behave the same on every platform.
 pub(crate) fn run_portable(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let mut command = cargo(root);
-    command.args(["test", "--locked", "--no-fail-fast", "--quiet", "--profile", QUICK_PROFILE]);
+    command.args(["test", "--locked", "--no-fail-fast", "--quiet", "--tests"]);
     for name in ["checker", "history", "replication", "sim"] {
         command.args(["--package", &format!("anachron-{name}")]);
     }
-    run_tests(skip_slow_tests(&mut command), counts)
+    run_tests(command.arg("--").args(skip(SLOW_TESTS)).args(skip(RELEASE_TESTS)), counts)
 }
 
 /// Runs the doctests, which nextest does not support.
 pub(crate) fn run_doctests(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    run_tests(libtest(root, QUICK_PROFILE).arg("--doc"), counts)
+    run_tests(libtest(root).arg("--doc"), counts)
+}
+
+/// Runs the tests that are listed as slow, in the same build as the quick ones.
+pub(crate) fn run_slow(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    run_tests(workspace_tests(root).args(list_entries(SLOW_TESTS)).args(skip(RELEASE_TESTS)), counts)
 }
 
 /// Runs all tests with all of their random cases. Most command-line tests run the optimized binary.
-pub(crate) fn run_slow(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let mut command =
-        if has_nextest(root) { nextest(root, SLOW_PROFILE) } else { libtest(root, SLOW_PROFILE) };
-    command.arg("--tests").env(ALL_CASES_VAR, "1").env(binary::PROGRAM_VAR, binary::find_or_build(root)?);
-    run_tests(&mut command, counts)
+pub(crate) fn run_release(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    let binary = binary::find_or_build_optimized(root)?;
+    run_tests(workspace_tests(root).env(ALL_CASES_VAR, "1").env(binary::PROGRAM_VAR, binary), counts)
 }
 
 /// Regenerates the golden files by running `cargo test` with `extra_args`.
 pub(crate) fn bless(root: &Path, extra_args: &[&str]) -> Result<(), String> {
-    run_command(libtest(root, SLOW_PROFILE).env("UPDATE_EXPECT", "1").args(extra_args))
+    run_command(libtest(root).env("UPDATE_EXPECT", "1").args(extra_args))
 }
 
-fn skip_slow_tests(command: &mut Command) -> &mut Command {
-    command.args(["--tests", "--"]).args(slow_tests().flat_map(|name| ["--skip", name]))
+/// Returns the arguments that exclude the tests on a list.
+fn skip(list: &str) -> impl Iterator<Item = &str> {
+    list_entries(list).flat_map(|name| ["--skip", name])
 }
 
-fn slow_tests() -> impl Iterator<Item = &'static str> {
-    SLOW_TESTS.lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
-}
-
-fn has_nextest(root: &Path) -> bool {
-    succeeds(cargo(root).args(["nextest", "--version"]))
-}
-
-fn nextest(root: &Path, profile: &str) -> Command {
-    let mut command = cargo(root);
-    command.args(["nextest", "run", "--workspace", "--locked", "--no-fail-fast", "--status-level", "fail"]);
-    command.args(["--cargo-profile", profile]);
+/// Returns a command that runs the unit and integration tests. Further arguments are filters.
+fn workspace_tests(root: &Path) -> Command {
+    let has_nextest = succeeds(cargo(root).args(["nextest", "--version"]));
+    let mut command = if has_nextest { nextest(root) } else { libtest(root) };
+    command.args(["--tests", "--"]);
     command
 }
 
-fn libtest(root: &Path, profile: &str) -> Command {
+fn nextest(root: &Path) -> Command {
     let mut command = cargo(root);
-    command.args(["test", "--workspace", "--locked", "--no-fail-fast", "--quiet", "--profile", profile]);
+    command.args(["nextest", "run", "--workspace", "--locked", "--no-fail-fast"]);
+    command
+}
+
+fn libtest(root: &Path) -> Command {
+    let mut command = cargo(root);
+    command.args(["test", "--workspace", "--locked", "--no-fail-fast", "--quiet"]);
     command
 }
 
@@ -210,8 +209,12 @@ mod tests {
         let functions: BTreeSet<&str> =
             sources.lines().filter_map(|line| line.trim().strip_prefix("fn ")?.split('(').next()).collect();
         let exists = |name: &&str| functions.contains(name.rsplit("::").next().unwrap());
-        let missing: Vec<&str> = slow_tests().filter(|name| !exists(name)).collect();
-        assert!(missing.is_empty(), "xtask/slow-tests.txt lists tests that do not exist: {missing:?}");
+        let missing: Vec<&str> = [SLOW_TESTS, RELEASE_TESTS]
+            .into_iter()
+            .flat_map(list_entries)
+            .filter(|name| !exists(name))
+            .collect();
+        assert!(missing.is_empty(), "the lists in xtask/ name tests that do not exist: {missing:?}");
     }
 
     #[test]

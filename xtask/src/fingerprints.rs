@@ -12,7 +12,7 @@ use crate::binary;
 use crate::step::Counts;
 
 pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    let binary = binary::find_or_build(root)?;
+    let binary = binary::find_or_build_optimized(root)?;
     let report = fs::read_to_string(root.join("reports/stories.md"))
         .map_err(|error| format!("cannot read `reports/stories.md`: {error}"))?;
     let runs: Vec<PinnedRun> = report.lines().filter_map(PinnedRun::from_row).collect();

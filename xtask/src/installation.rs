@@ -58,6 +58,33 @@ fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> 
     Ok(work_dir.join("bin").join(binary::file_name()))
 }
 
+/// Installs the last commit with `cargo install --git` and with `pip install git+URL`, outside the checkout, and runs a
+/// scenario with each.
+pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    let work_dir = env::temp_dir().join(format!("anachron-git-{}", std::process::id()));
+    create_empty_dir(&work_dir)?;
+    let result = install_from_git(&format!("file://{}", root.display()), &work_dir);
+    let _ = fs::remove_dir_all(&work_dir);
+    result?;
+    counts.passed += 2;
+    Ok(())
+}
+
+fn install_from_git(url: &str, work_dir: &Path) -> Result<(), String> {
+    // Optimization has no effect on which files a build needs, and the archive's binary is tested with it.
+    let unoptimized = [("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
+    let mut install = cargo(work_dir);
+    install.args(["install", "--quiet", "--locked", "--git", url, "anachron-cli", "--root"]).arg(work_dir);
+    run_command(install.envs(unoptimized))?;
+    run_smoke_test(&mut Command::new(work_dir.join("bin").join(binary::file_name())))?;
+
+    let scripts = tools::create_venv(&work_dir.join("venv"))?;
+    run_command(
+        tools::pip_install(&scripts).current_dir(work_dir).envs(unoptimized).arg(format!("git+{url}")),
+    )?;
+    run_smoke_test(Command::new(scripts.join("anachron")).env("PATH", &scripts))
+}
+
 /// Builds the distribution, installs the archive and the wheel in empty directories, and runs a scenario with
 /// each. Later steps test the binary from the archive.
 pub(crate) fn check_archive_and_wheel(root: &Path, counts: &mut Counts) -> Result<(), String> {

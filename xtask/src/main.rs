@@ -16,6 +16,8 @@ mod page;
 mod portability;
 mod python;
 mod renew;
+mod semver;
+mod skips;
 mod step;
 mod test;
 mod tools;
@@ -31,7 +33,8 @@ Usage: cargo xtask <COMMAND>
 
 Commands:
   test              Check the formatting and run the quick tests
-  test --slow       Run the lints, the slow tests, the browser and Python tests, and release checks
+  test --slow       Run the lints, the API check, and the slow, browser and Python tests
+  test --release    Test the packages, the optimized binary and the builds for other platforms
   test <STEP>...    Run selected steps
   dist              Build the release archive and Python packages in target/distrib
   bench [ARG]...    Run the benchmarks, passing any arguments to `cargo bench`
@@ -108,6 +111,11 @@ fn remap_flags(root: &Path) -> String {
 fn create_empty_dir(dir: &Path) -> Result<(), String> {
     let _ = fs::remove_dir_all(dir);
     fs::create_dir_all(dir).map_err(|error| format!("cannot create `{}`: {error}", dir.display()))
+}
+
+/// Returns the lines of a list file that are neither empty nor comments.
+fn list_entries(text: &str) -> impl Iterator<Item = &str> {
+    text.lines().filter(|line| !line.is_empty() && !line.starts_with('#'))
 }
 
 fn exit_code(result: Result<(), String>) -> ExitCode {

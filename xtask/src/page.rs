@@ -9,7 +9,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use crate::step::{Counts, record_skip, run_command};
+use crate::skips::record_skip;
+use crate::step::{Counts, run_command};
 use crate::tools::Tool;
 use crate::{binary, target_dir, tools};
 
@@ -107,7 +108,7 @@ fn check_bundle(web: &Path, out_dir: &Path) -> Result<(), String> {
     Ok(())
 }
 
-/// Generates HTML reports with the optimized binary: for scenarios, a long run, a history with script injection in its
+/// Generates HTML reports: for scenarios, a long run, a history with script injection in its
 /// names, a history with Unix timestamps, and one with 100,000 operations.
 fn write_reports(root: &Path, pages: &Path) -> Result<(), String> {
     let binary = binary::find_or_build(root)?;

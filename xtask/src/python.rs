@@ -1,14 +1,15 @@
 //! Lints, type-checks and tests the Python package. The tests cover data frames, real servers, a Dask cluster and
 //! the notebook in `docs/`.
 //!
-//! This step requires Python 3.10 or later with `venv`, and installs the libraries in a virtual environment
+//! This step requires Python 3.11 or later with `venv`, and installs the libraries in a virtual environment
 //! under `target/`. Unless `ANACHRON_INSTALL=1`, it is skipped if Python or the package index is unavailable.
 //! Tests that need etcd, Redis or PostgreSQL are skipped if those are missing.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::step::{Counts, record_skip, run_command};
+use crate::skips::record_skip;
+use crate::step::{Counts, run_command};
 use crate::tools::Tool;
 use crate::{binary, target_dir, tools};
 
@@ -45,7 +46,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     run_command(&mut python(&["-m", "ruff", "check", "--quiet"]))?;
     run_command(&mut python(&["-m", "ruff", "format", "--quiet", "--check"]))?;
     run_command(&mut python(&["-m", "mypy"]))?;
-    let output = python(&["-m", "pytest", "--quiet"])
+    let output = python(&["-m", "pytest", "--quiet", "--durations=15"])
         .env(binary::PROGRAM_VAR, binary::find_or_build(root)?)
         .stderr(Stdio::inherit())
         .output()

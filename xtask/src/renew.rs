@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use crate::step::{Counts, Phase, Step, run_all, run_command};
+use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::{binary, cargo_tests, engine, python};
 
 const STEPS: &[Step] = &[
@@ -58,7 +58,7 @@ pub(crate) fn run(root: &Path, filters: &[&str]) -> ExitCode {
         );
         return ExitCode::from(2);
     }
-    match run_all(&[Phase::new(steps)], root).1 {
+    match run_all(&[Phase::new(steps)], root, OnFailure::Stop).1 {
         Ok(()) => {
             println!("review the changes with `git diff --stat` before committing");
             ExitCode::SUCCESS
@@ -71,7 +71,7 @@ pub(crate) fn run(root: &Path, filters: &[&str]) -> ExitCode {
 }
 
 fn regenerate_long_reports(root: &Path, _: &mut Counts) -> Result<(), String> {
-    let anachron = binary::find_or_build(root)?;
+    let anachron = binary::find_or_build_optimized(root)?;
     for arguments in [
         "reproduce --report reports/reproductions.md",
         "mutants --seeds 100 --max-seeds 8000 --cases scenarios/weakenings --report reports/mutants.md",

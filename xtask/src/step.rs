@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::{LazyLock, Mutex};
+use std::sync::LazyLock;
 use std::time::Instant;
 use std::{env, fs, io, thread};
 
-use crate::binary;
+use crate::{binary, skips};
 
 /// A step of `cargo xtask test` or `cargo xtask renew`.
 pub(crate) struct Step {
@@ -38,22 +38,12 @@ impl Counts {
     /// Counts a check that cannot run on this machine as one skipped test, and records the reason.
     pub(crate) fn skip(&mut self, reason: &str) {
         self.skipped += 1;
-        record_skip(reason);
+        skips::record_skip(reason);
     }
 }
 
 /// The path of this program. It is read once, because Linux reports another path after a build replaces the file.
 static EXECUTABLE: LazyLock<PathBuf> = LazyLock::new(|| env::current_exe().expect("the program has a path"));
-
-/// The skipped checks, each with its reason.
-static SKIPPED: Mutex<Vec<String>> = Mutex::new(Vec::new());
-
-/// Records a skipped check, which is listed again in the final summary. A skip is not a failure, because it
-/// is caused by the environment rather than the code.
-pub(crate) fn record_skip(message: &str) {
-    println!("   skipped: {message}");
-    SKIPPED.lock().expect("the lock is not poisoned").push(message.to_owned());
-}
 
 /// A group of steps. `steps` run in order, while a child process runs the `background` steps concurrently.
 pub(crate) struct Phase<'a> {
@@ -71,24 +61,39 @@ impl<'a> Phase<'a> {
     }
 }
 
-/// Runs `phases` until a step fails, then prints the timings and the skipped checks.
+/// What happens to the remaining steps after one has failed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OnFailure {
+    Stop,
+    Continue,
+}
+
+/// Runs `phases`, then prints the timings and the skipped checks. The error lists every failure.
 ///
 /// The output of a phase's background steps is printed at the end of that phase.
-pub(crate) fn run_all(phases: &[Phase<'_>], root: &Path) -> (Counts, Result<(), String>) {
+pub(crate) fn run_all(
+    phases: &[Phase<'_>],
+    root: &Path,
+    on_failure: OnFailure,
+) -> (Counts, Result<(), String>) {
+    // A step may rebuild this program.
+    LazyLock::force(&EXECUTABLE);
     let mut counts = Counts::default();
-    let mut times = Vec::new();
-    let result = phases.iter().try_for_each(|phase| {
-        let background = (!phase.background.is_empty()).then(|| spawn_background(&phase.background));
-        let result = phase.steps.iter().try_for_each(|step| run_step(step, root, &mut counts, &mut times));
-        let background_result = background.map_or(Ok(()), |handle| join_background(handle, &mut counts));
-        result.and(background_result)
-    });
-    println!("── timings\n{}", times.join("\n"));
-    let skipped = SKIPPED.lock().expect("the lock is not poisoned");
-    if !skipped.is_empty() {
-        println!("── skipped checks ({})\n   {}", skipped.len(), skipped.join("\n   "));
+    let (mut times, mut errors) = (Vec::new(), Vec::new());
+    let may_continue = |errors: &[String]| errors.is_empty() || on_failure == OnFailure::Continue;
+    for phase in phases {
+        let has_background = !phase.background.is_empty() && may_continue(&errors);
+        let background = has_background.then(|| spawn_background(&phase.background));
+        for step in &phase.steps {
+            if may_continue(&errors) {
+                errors.extend(run_step(step, root, &mut counts, &mut times).err());
+            }
+        }
+        errors.extend(background.and_then(|handle| join_background(handle, &mut counts).err()));
     }
-    (counts, result)
+    println!("── timings\n{}", times.join("\n"));
+    errors.extend(skips::summarize().err());
+    (counts, if errors.is_empty() { Ok(()) } else { Err(errors.join("\nerror: ")) })
 }
 
 fn run_step(step: &Step, root: &Path, counts: &mut Counts, times: &mut Vec<String>) -> Result<(), String> {
@@ -123,8 +128,7 @@ fn join_background(
     let stdout = String::from_utf8_lossy(&output.stdout);
     print!("{stdout}");
     *counts += parse_totals(&stdout);
-    let skips = stdout.lines().filter_map(|line| line.strip_prefix("   skipped: "));
-    SKIPPED.lock().expect("the lock is not poisoned").extend(skips.map(str::to_owned));
+    skips::record_from_child(&stdout);
     if output.status.success() {
         Ok(())
     } else {

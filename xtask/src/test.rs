@@ -1,19 +1,20 @@
-//! `cargo xtask test`: the checks that a change must pass, in two tiers.
+//! `cargo xtask test`: the project's checks, in three tiers.
 //!
-//! The quick tier needs only Rust and Python, and must stay under ten minutes on two cores from a cold start.
-//! CI runs both tiers. To add a check, add a [`Step`] to one of the lists below.
+//! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which shares its build; together they
+//! must stay under 45 minutes on two cores from a cold start. The release tier has the checks that need further builds.
+//! To add a check, add a [`Step`] to one of the lists below.
 
 use std::path::Path;
 use std::process::ExitCode;
 
-use crate::step::{Counts, Phase, Step, run_all, run_command};
+use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::tools::{Tool, succeeds};
 use crate::{
     cargo, cargo_tests, compatibility, dependencies, determinism_rules, fingerprints, installation, page,
-    portability, python, tools,
+    portability, python, semver, tools,
 };
 
-/// The first step of both tiers.
+/// The first step of every tier.
 const TOOLS_STEP: Step =
     Step { name: "tools", hint: "install the missing tool and try again", run: check_tools };
 
@@ -60,56 +61,26 @@ const BUILD_STEPS: &[Step] = &[
     Step {
         name: "documentation",
         hint: "run `cargo doc --workspace --no-deps --document-private-items` and fix the warnings",
-        run: |root, _| {
-            let mut command = cargo(root);
-            command.args([
-                "doc",
-                "--workspace",
-                "--no-deps",
-                "--document-private-items",
-                "--locked",
-                "--quiet",
-            ]);
-            run_command(command.env("RUSTDOCFLAGS", "-D warnings"))
-        },
+        run: semver::check_documentation,
+    },
+    Step {
+        name: "changed workspaces",
+        hint: SEPARATE_WORKSPACES_HINT,
+        run: compatibility::lint_changed_workspaces,
     },
     Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
-    Step {
-        name: "archive and wheel",
-        hint: "run `cargo xtask dist` and inspect target/distrib",
-        run: installation::check_archive_and_wheel,
-    },
-    Step {
-        name: "fingerprints",
-        hint: "a run must not depend on the profile or the platform; see crates/experiment/tests/it/determinism.rs",
-        run: fingerprints::check,
-    },
 ];
+
+const SEPARATE_WORKSPACES_HINT: &str =
+    "each separate workspace has its own Cargo.lock, which `cargo check` updates";
 
 /// Steps that have their own target directories. They run alongside [`BUILD_STEPS`], because a single build often
 /// leaves a core idle.
-const COMPATIBILITY_STEPS: &[Step] = &[
-    Step {
-        name: "portability",
-        hint: "put platform-specific code behind `#[cfg]`, with a fallback for the other platforms",
-        run: portability::check,
-    },
-    Step {
-        name: "separate workspaces",
-        hint: "comparisons/, fuzz/ and wasm/ have their own Cargo.lock, which `cargo check` updates",
-        run: compatibility::check_separate_workspaces,
-    },
-    Step {
-        name: "semver",
-        hint: "keep each released item as a deprecated alias in its crate's renamed.rs",
-        run: compatibility::check_semver,
-    },
-    Step {
-        name: "dependent programs",
-        hint: "the library must build with any of its features, and programs written for a release must still compile",
-        run: compatibility::check_dependents,
-    },
-];
+const COMPATIBILITY_STEPS: &[Step] = &[Step {
+    name: "semver",
+    hint: "keep each released item as a deprecated alias in its crate's renamed.rs",
+    run: semver::check,
+}];
 
 /// The second phase of the slow tier. Nothing runs alongside it, because some tests have time limits.
 const SLOW_TEST_STEPS: &[Step] = &[Step {
@@ -132,22 +103,59 @@ const PYTHON_STEPS: &[Step] = &[Step {
     run: python::run,
 }];
 
-/// Steps that belong to neither tier and run only by name. The CI workflow runs them in separate jobs.
-const EXTRA_STEPS: &[Step] = &[
+/// The release tier. The steps after the first test the binary from the archive.
+const RELEASE_STEPS: &[Step] = &[
+    Step {
+        name: "archive and wheel",
+        hint: "run `cargo xtask dist` and inspect target/distrib",
+        run: installation::check_archive_and_wheel,
+    },
+    Step {
+        name: "optimized fingerprints",
+        hint: "a run must not depend on the profile or the platform; see crates/experiment/tests/it/determinism.rs",
+        run: fingerprints::check,
+    },
+    Step {
+        name: "all tests with the optimized binary",
+        hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
+        run: cargo_tests::run_release,
+    },
+    Step {
+        name: "portability",
+        hint: "put platform-specific code behind `#[cfg]`, with a fallback for the other platforms",
+        run: portability::check,
+    },
+    Step {
+        name: "separate workspaces",
+        hint: SEPARATE_WORKSPACES_HINT,
+        run: compatibility::lint_all_workspaces,
+    },
+    Step {
+        name: "dependent programs",
+        hint: "the library must build with any of its features, and programs written for a release must still compile",
+        run: compatibility::check_dependents,
+    },
     Step {
         name: "crate packages",
         hint: "a crate may use only the files that `include` lists in its manifest",
         run: installation::check_crates,
     },
     Step {
-        name: "portable crates",
-        hint: "rerun one test with `cargo test -p <CRATE> <NAME>`",
-        run: cargo_tests::run_portable,
+        name: "installation from Git",
+        hint: "this step builds the last commit, without any uncommitted changes",
+        run: installation::check_git_installs,
     },
 ];
 
-/// Runs the quick tier, the slow tier (`--slow`), or the steps whose names contain one of `arguments`. Stops at
-/// the first step that fails.
+/// Steps that belong to no tier and run only by name. The CI workflow runs them on each platform.
+const EXTRA_STEPS: &[Step] = &[Step {
+    name: "portable crates",
+    hint: "rerun one test with `cargo test -p <CRATE> <NAME>`",
+    run: cargo_tests::run_portable,
+}];
+
+/// Runs the quick tier, the slow tier (`--slow`), the release tier (`--release`), or the steps whose names contain one
+/// of `arguments`. Only the quick tier stops at the first step that fails.
 ///
 /// The last line of output gives the numbers of passed, failed and skipped tests.
 pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
@@ -158,6 +166,7 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
         SLOW_TEST_STEPS,
         BROWSER_STEPS,
         PYTHON_STEPS,
+        RELEASE_STEPS,
         EXTRA_STEPS,
     ];
     let all_steps = || groups.into_iter().flatten();
@@ -169,6 +178,7 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
             Phase::new(SLOW_TEST_STEPS),
             Phase::new(BROWSER_STEPS).with_background(PYTHON_STEPS),
         ],
+        ["--release"] => vec![Phase::new([&TOOLS_STEP]), Phase::new(RELEASE_STEPS)],
         filters => {
             let is_unknown = |filter: &&&str| !all_steps().any(|step| step.name.contains(**filter));
             if let Some(filter) = filters.iter().find(is_unknown) {
@@ -183,7 +193,8 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
             vec![Phase::new(all_steps().filter(is_selected))]
         }
     };
-    let (counts, result) = run_all(&phases, root);
+    let on_failure = if arguments.is_empty() { OnFailure::Stop } else { OnFailure::Continue };
+    let (counts, result) = run_all(&phases, root, on_failure);
     match &result {
         Err(error) => println!("\nerror: {error}"),
         Ok(()) if arguments.is_empty() => {

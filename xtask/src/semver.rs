@@ -1,0 +1,136 @@
+//! Compares the public API of every crate with the releases, using `cargo semver-checks`.
+//!
+//! By default, that tool rebuilds the dependencies for each crate, so this module generates the rustdoc JSON for it,
+//! once per revision. For the current revision, the same pass reports rustdoc's warnings.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::step::{Counts, run_command};
+use crate::{cargo, target_dir, tools};
+
+/// The commit of the last release.
+pub(crate) const LAST_RELEASE: &str = "a9be2f9b";
+
+/// The commits whose API must keep working.
+const RELEASES: [&str; 2] = ["8f4f13f", LAST_RELEASE];
+
+/// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
+const SEMVER_CHECKS_VERSION: &str = "0.51.0";
+
+/// Fails if rustdoc warns about any item of a library, including the private ones.
+pub(crate) fn check_documentation(root: &Path, _: &mut Counts) -> Result<(), String> {
+    current_json(root).map(|_| ())
+}
+
+/// Fails if the public API of any crate has a breaking change since one of the releases.
+pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    let work_dir = target_dir(root).join("semver");
+    let Some(tool) = find_semver_checks(root, &work_dir)? else {
+        counts.skip("API compatibility: run `cargo install --locked cargo-semver-checks`");
+        return Ok(());
+    };
+    let current = current_json(root)?;
+    let mut broken = Vec::new();
+    for commit in RELEASES {
+        let Some(release) = export_release(root, commit, &work_dir)? else {
+            counts.skip(&format!("API compatibility: this checkout does not contain commit {commit}"));
+            continue;
+        };
+        let baseline = rustdoc_json(&release, &release.join("target"), "--cap-lints=allow")?;
+        for name in libraries(&release)? {
+            let file = format!("{name}.json");
+            let mut command = Command::new(&tool);
+            command.args(["semver-checks", "--quiet", "--release-type", "minor"]);
+            command.arg("--baseline-rustdoc").arg(baseline.join(&file));
+            match run_command(command.arg("--current-rustdoc").arg(current.join(&file))) {
+                Ok(()) => counts.passed += 1,
+                Err(_) => broken.push(format!("{name} (since {commit})")),
+            }
+        }
+    }
+    counts.failed += broken.len() as u64;
+    if broken.is_empty() { Ok(()) } else { Err(format!("breaking changes in {}", broken.join(", "))) }
+}
+
+/// Finds `cargo-semver-checks`, or builds it if `ANACHRON_INSTALL=1`.
+fn find_semver_checks(root: &Path, work_dir: &Path) -> Result<Option<PathBuf>, String> {
+    let name = PathBuf::from("cargo-semver-checks");
+    let local = work_dir.join("bin").join(&name);
+    let is_installed = |tool: &PathBuf| Command::new(tool).arg("--version").output().is_ok();
+    if let Some(tool) = [name, local.clone()].into_iter().find(is_installed) {
+        return Ok(Some(tool));
+    }
+    if !tools::may_install() {
+        return Ok(None);
+    }
+    // Build without optimizations, which would cost more compile time than they save at run time.
+    let mut install = cargo(root);
+    install.args([
+        "install",
+        "--quiet",
+        "--locked",
+        "--debug",
+        "cargo-semver-checks",
+        "--version",
+        SEMVER_CHECKS_VERSION,
+    ]);
+    install.args(["--config", r#"profile.dev.package."*".opt-level=0"#]);
+    run_command(install.arg("--root").arg(work_dir).env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
+    Ok(Some(local))
+}
+
+/// Extracts the files of `commit` into `work_dir`. Returns `None` if the git history is not
+/// available.
+fn export_release(root: &Path, commit: &str, work_dir: &Path) -> Result<Option<PathBuf>, String> {
+    let release = work_dir.join(commit);
+    if release.join("Cargo.toml").exists() {
+        return Ok(Some(release));
+    }
+    fs::create_dir_all(&release)
+        .map_err(|error| format!("cannot create `{}`: {error}", release.display()))?;
+    let archive = work_dir.join("release.tar");
+    let mut git = Command::new("git");
+    git.current_dir(root).args(["archive", commit, "--output"]).arg(&archive).stderr(Stdio::null());
+    if run_command(&mut git).is_err() {
+        return Ok(None);
+    }
+    run_command(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(&release))?;
+    Ok(Some(release))
+}
+
+fn current_json(root: &Path) -> Result<PathBuf, String> {
+    rustdoc_json(root, &target_dir(root).join("semver/current"), "--deny=warnings")
+}
+
+/// Generates rustdoc JSON for a workspace's libraries, and returns its directory.
+fn rustdoc_json(workspace: &Path, target: &Path, lint_flag: &str) -> Result<PathBuf, String> {
+    let mut command = cargo(workspace);
+    command
+        .args(["doc", "--workspace", "--lib", "--no-deps", "--locked", "--quiet", "--target-dir"])
+        .arg(target);
+    // The same flags that `cargo semver-checks` uses.
+    command.env("RUSTC_BOOTSTRAP", "1").env(
+        "RUSTDOCFLAGS",
+        format!("-Z unstable-options --output-format=json --document-private-items --document-hidden-items {lint_flag}"),
+    );
+    run_command(&mut command)?;
+    Ok(target.join("doc"))
+}
+
+/// Returns the names of the public library crates in a workspace's `crates/`.
+fn libraries(workspace: &Path) -> Result<Vec<String>, String> {
+    let entries =
+        fs::read_dir(workspace.join("crates")).map_err(|error| format!("cannot list the crates: {error}"))?;
+    let libraries = entries.flatten().filter(|entry| entry.path().join("src/lib.rs").exists());
+    let mut names: Vec<String> = libraries
+        .filter(|entry| entry.file_name() != "test-support")
+        .map(|entry| match entry.file_name().to_string_lossy().as_ref() {
+            "anachron" => "anachron".to_owned(),
+            name => format!("anachron_{name}"),
+        })
+        .collect();
+    names.sort();
+    Ok(names)
+}
