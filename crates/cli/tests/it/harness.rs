@@ -241,13 +241,13 @@ impl TestOutput {
 
 /// Returns whether a line of stderr is a progress message. These appear only on slow machines.
 pub(crate) fn is_progress(line: &str) -> bool {
-    let is_sweep_progress = line.contains(" of ") && line.contains(" seeds, ") && line.contains(" s");
-    is_sweep_progress
-        || ["checking ", "finding ", "reading ", "running ", "verifying "]
-            .iter()
-            .any(|prefix| line.starts_with(prefix))
-            && line.ends_with(" s")
-        || ["testing: ", "running seed ", "saving "].iter().any(|prefix| line.starts_with(prefix))
+    // The format is `TASK: [DONE of TOTAL UNITS, ]SECONDS s[, MESSAGE]`, and the task may contain colons.
+    let is_elapsed = |part: &str| part.strip_suffix(" s").is_some_and(|number| number.parse::<u64>().is_ok());
+    line.match_indices(": ").any(|(at, _)| {
+        let mut parts = line[at + 2..].split(", ");
+        let first = parts.next().unwrap_or_default();
+        is_elapsed(first) || first.contains(" of ") && parts.next().is_some_and(is_elapsed)
+    })
 }
 
 /// Compares `outputs` with the golden file `tests/golden/{name}.txt`.
