@@ -31,10 +31,14 @@
 //!
 //! The first 8 MiB are buffered, or 64 MiB for queues, stacks and priority queues. Violations are reported in the meantime, and a
 //! final one ends the check. Otherwise, a stream that ends within the buffer is checked like a file, so it may be in any order and
-//! gets a full [`Report`](crate::check::Report). Beyond the buffer, memory stays flat, a line that is out of order is an
-//! [`Error`], and a pass has no certificate.
+//! gets a full [`Report`](crate::check::Report). Beyond the buffer, a line that is out of order is an [`Error`],
+//! and a pass has no certificate.
 //!
 //! Other formats, transactions, and settings that need the entire history, such as [`Checker::certify`], are buffered to the end.
+//!
+//! [`Checker::memory`] limits the buffer and all retained state. Near the limit, new keys are skipped and the largest objects
+//! are abandoned. The other keys are still checked, so the verdict is a violation or undecided. An input that has to be
+//! buffered and does not fit is an [`Error`].
 //!
 //! A stream is checked whenever its writer pauses, and otherwise at least about once per second. [`Checker::budget`] limits the
 //! total time spent checking, not the time spent waiting.
@@ -45,8 +49,10 @@ mod excerpt;
 mod failed;
 mod input;
 mod journal;
+mod keys;
 mod large_file;
 mod lines;
+pub(crate) mod memory;
 mod provisional;
 mod results;
 mod session;

@@ -23,7 +23,7 @@ fn sequential(values: std::ops::Range<i64>) -> String {
         .collect()
 }
 
-/// Returns a checker whose stream buffer holds 1 MiB, a quarter of its memory limit.
+/// Returns a checker whose stream buffer holds less than 1 MiB.
 fn small_buffer() -> Checker {
     Checker::new().memory(4 << 20)
 }
@@ -194,4 +194,78 @@ fn a_report_does_not_blame_an_acquire_that_returns_after_the_watermark() {
     ];
     let report = check_with_pause(Model::Mutex, lines, 5).report.unwrap();
     assert_eq!(report.counterexample(), Some([2, 3].map(OperationId).to_vec()), "{report}");
+}
+
+/// Checks sequential operations, given without their client and times, with little memory. With `is_split`, calls and returns
+/// are on separate lines.
+fn check_crowded(
+    model: Model,
+    is_split: bool,
+    operations: impl Iterator<Item = (String, &'static str)>,
+) -> Summary {
+    let lines = operations.zip((0..).step_by(2)).map(|((fields, result), time)| {
+        let (call, end) = (
+            format!(r#""client":0,{fields},"call":{time}"#),
+            format!(r#""ret":{result},"return":{}"#, time + 1),
+        );
+        if is_split {
+            format!("{{\"event\":\"call\",{call}}}\n{{\"event\":\"return\",\"client\":0,{end}}}")
+        } else {
+            format!("{{{call},{end}}}")
+        }
+    });
+    small_buffer().model(model).check_lines(lines.collect::<Vec<_>>()).lag(10).finish().unwrap()
+}
+
+/// Writes 1 to each of `keys` registers, and then reads one of them.
+fn read_among(keys: usize, is_split: bool, key: usize, result: &'static str) -> Summary {
+    let writes = (0..keys).map(|key| (format!(r#""key":{key},"f":"write","arg":1"#), "null"));
+    check_crowded(Model::Register, is_split, writes.chain([(format!(r#""key":{key},"f":"read""#), result)]))
+}
+
+#[test]
+fn keys_beyond_the_memory_limit_are_undecided_and_the_others_are_checked() {
+    for is_split in [false, true] {
+        assert_eq!(read_among(12_000, is_split, 0, "null").verdict, Verdict::Violation);
+        // The write was skipped, so neither result can be judged.
+        for result in ["1", "null"] {
+            let summary = read_among(12_000, is_split, 11_000, result);
+            assert_eq!((summary.verdict, summary.progress.operations), (Verdict::Undecided, 12_001));
+            assert!(summary.undecided.last().unwrap().contains("all keys that are new after"), "{summary}");
+        }
+    }
+}
+
+#[test]
+fn a_violation_that_the_prefilter_finds_is_not_skipped() {
+    read_among(5_000, false, 4_900, "1").assert();
+    assert_eq!(read_among(5_000, false, 4_900, "null").verdict, Verdict::Violation);
+}
+
+#[test]
+fn a_set_that_outgrows_the_memory_limit_does_not_affect_another() {
+    for (key, result, verdict) in [
+        ("large", "true", Verdict::Undecided),
+        ("small", "false", Verdict::Undecided),
+        ("small", "true", Verdict::Violation),
+    ] {
+        let adds = (0..8_000).map(|element| (format!(r#""key":"large","f":"add","arg":{element}"#), "null"));
+        let contains = (format!(r#""key":"{key}","f":"contains","arg":5"#), result);
+        assert_eq!(
+            check_crowded(Model::Set, true, adds.chain([contains])).verdict,
+            verdict,
+            "{key} {result}"
+        );
+    }
+}
+
+#[test]
+fn endless_input_that_cannot_be_discarded_is_refused() {
+    let calls =
+        (0..u64::MAX).map(|n| format!(r#"{{"event":"call","client":{n},"f":"write","arg":{n},"call":{n}}}"#));
+    let value = Cursor::new(r#"{"client":0,"f":"write","arg":""#).chain(io::repeat(b'x'));
+    let error = small_buffer().model(Model::Register).check_lines(calls).finish().unwrap_err();
+    assert!(matches!(error, Error::Check(anachron::check::Error::TooLarge)), "{error}");
+    let error = small_buffer().check_stream(value).finish().unwrap_err();
+    assert!(error.to_string().starts_with("line 1, column 1: line is longer than"), "{error}");
 }

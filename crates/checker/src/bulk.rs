@@ -89,6 +89,15 @@ impl BulkChecker {
         self.summary.is_some()
     }
 
+    /// Counts `bytes` that the caller has allocated against the memory limit.
+    #[doc(hidden)]
+    pub fn charge(&mut self, bytes: usize) {
+        self.summary.take_if(|summary| match summary {
+            Summary::Registers(registers) => !registers.clusters.memory.charge(bytes),
+            Summary::Queues(queues) => !queues.elements.memory.charge(bytes),
+        });
+    }
+
     /// Returns the verdict on all operations that were added.
     pub fn finish(self) -> BulkVerdict {
         let Some(mut summary) = self.summary else { return BulkVerdict::Unsaid };

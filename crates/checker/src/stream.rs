@@ -47,9 +47,12 @@ mod clusters;
 mod discarded;
 mod elements;
 mod frontier;
+mod limit;
 mod object;
 mod pruning;
 pub(crate) mod retention;
+#[doc(hidden)]
+pub mod size;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -63,12 +66,12 @@ use std::sync::Arc;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use crate::decide::locality;
-use crate::memory::ALLOCATION_OVERHEAD;
 pub use crate::renamed::stream::*;
 use crate::subhistory::find_problem;
 use crate::{Budget, CheckOptions, Limit, Model, ObjectState, Problem, Specification};
 use discarded::DiscardedClusters;
 use frontier::Frontier;
+use limit::{OBJECT_OVERHEAD, OPERATION_OVERHEAD};
 use object::ObjectChecker;
 
 /// The minimum number of operations between two passes over all objects, unless the caller forces a pass.
@@ -92,20 +95,14 @@ pub struct StreamOperation {
 
 impl StreamOperation {
     /// Returns the approximate memory use in bytes.
-    fn bytes(&self) -> usize {
-        let reply = match &self.answer {
-            Some((_, Reply::Value(value))) => heap_bytes(value),
-            _ => 0,
-        };
-        let argument = match &self.operation {
-            Operation::Write(value)
-            | Operation::Append(value)
-            | Operation::Enqueue(value)
-            | Operation::Push(value)
-            | Operation::Insert(value) => heap_bytes(value),
-            _ => 0,
-        };
-        size_of::<Self>() + ARC_OVERHEAD + self.client.len() + argument + reply
+    #[doc(hidden)]
+    pub fn bytes(&self) -> usize {
+        size_of::<Self>() + self.heap_bytes()
+    }
+
+    fn heap_bytes(&self) -> usize {
+        let reply = self.answer.as_ref().map_or(0, |(_, reply)| size::reply(reply));
+        size::text(&self.client) + size::operation(&self.operation) + reply
     }
 
     /// Applies the outcome of an open operation. Returns `None` if it failed.
@@ -203,21 +200,6 @@ impl fmt::Display for InputError {
 
 impl std::error::Error for InputError {}
 
-/// The overhead of an `Arc` allocation in bytes, including its reference counts.
-const ARC_OVERHEAD: usize = ALLOCATION_OVERHEAD + 2 * size_of::<usize>();
-
-/// Returns the heap memory used by a value, in bytes.
-fn heap_bytes(value: &Value) -> usize {
-    match value {
-        Value::Text(text) | Value::Literal(text) => ARC_OVERHEAD + text.len(),
-        Value::List(values) => {
-            let elements = values.iter().map(|value| size_of::<Value>() + heap_bytes(value));
-            ARC_OVERHEAD + elements.sum::<usize>()
-        }
-        Value::Null | Value::Integer(_) => 0,
-    }
-}
-
 /// Returns whether `time` is before the watermark. Once the stream has ended, every time is.
 #[inline]
 pub(crate) fn is_before(time: i64, watermark: i64) -> bool {
@@ -245,6 +227,10 @@ pub struct OnlineChecker {
     options: CheckOptions,
     /// The memory limit in bytes, for the objects and their queued events.
     memory_limit: usize,
+    /// The size of the state when it was last measured, adjusted for the searches since then.
+    measured: usize,
+    /// The most that the operations since that measurement have added.
+    unmeasured: usize,
     objects: BTreeMap<ObjectId, ObjectChecker>,
     /// The sets that are checked as one object, because the entire set was read.
     merged_sets: BTreeSet<Key>,
@@ -265,8 +251,8 @@ pub struct OnlineChecker {
 }
 
 impl OnlineChecker {
-    /// Creates a checker with a limit of `memory` bytes. If a pass over the objects finds that the limit is
-    /// exceeded, the largest object is reported as undecided.
+    /// Creates a checker with a limit of `memory` bytes. When the state approaches the limit, the largest
+    /// objects are reported as undecided. A few hundred bytes remain of each, as do its open operations.
     ///
     /// [`CheckOptions::any_initial`] applies only to transactions. Other objects start with their initial value
     /// in `options`, because finding the candidate values takes the entire history.
@@ -274,13 +260,15 @@ impl OnlineChecker {
         Self {
             options: options.clone(),
             memory_limit: memory,
+            measured: 0,
+            unmeasured: 0,
             objects: BTreeMap::new(),
             merged_sets: BTreeSet::new(),
             discarded_at: BTreeMap::new(),
             open_elements: BTreeMap::new(),
             findings: Vec::new(),
             events: BinaryHeap::new(),
-            discarded: DiscardedClusters::new(true),
+            discarded: DiscardedClusters::new(memory / 16),
             watermark: i64::MIN,
             unchecked: 0,
         }
@@ -289,7 +277,7 @@ impl OnlineChecker {
     /// Creates a checker whose violations identify the final operation, but may omit other witnesses. It is
     /// cheaper to clone.
     pub(crate) fn without_witnesses(options: &CheckOptions, memory: usize) -> Self {
-        Self { discarded: DiscardedClusters::new(false), ..Self::new(options, memory) }
+        Self { discarded: DiscardedClusters::new(0), ..Self::new(options, memory) }
     }
 
     /// Returns the object to which an operation belongs. The first operation on an entire set merges the
@@ -302,9 +290,19 @@ impl OnlineChecker {
         if let Some(element) = locality::element(operation) {
             return (key, Some(element.clone()));
         }
-        self.merged_sets.insert(key);
-        let mut merged =
+        let empty =
             Frontier::starting_at(self.options.object().initial(), self.discarded_at.get(&key).copied());
+        if let Some(limit) = self.merge_elements(key, empty) {
+            self.findings.push(Finding::Undecided(key, UndecidedReason::Spent(limit)));
+        }
+        (key, None)
+    }
+
+    /// Replaces the elements of a set with one object that starts as `merged`. If that object is abandoned,
+    /// returns the reason.
+    fn merge_elements(&mut self, key: Key, mut merged: Frontier) -> Option<Limit> {
+        self.merged_sets.insert(key);
+        let mut limit = None;
         let elements: Vec<ObjectId> = self
             .objects
             .range((key, None)..)
@@ -315,13 +313,11 @@ impl OnlineChecker {
             let Some(ObjectChecker::Frontier(frontier)) = self.objects.remove(&object_id) else {
                 unreachable!("set elements always use the search");
             };
-            merged.merge(frontier);
+            limit = limit.or(merged.merge(frontier, self.free_bytes()).err());
         }
-        if merged.is_abandoned() {
-            self.findings.push(Finding::Undecided(key, UndecidedReason::Spent(Limit::Configurations)));
-        }
+        self.unmeasured = self.unmeasured.saturating_add(OBJECT_OVERHEAD + merged.entries_bytes());
         self.objects.insert((key, None), ObjectChecker::Frontier(merged));
-        (key, None)
+        limit
     }
 
     /// Returns the checker of an object, creating it if necessary.
@@ -329,7 +325,10 @@ impl OnlineChecker {
         let (options, discarded_at) = (&self.options, &self.discarded_at);
         let since = object_id.1.as_ref().and_then(|_| discarded_at.get(&object_id.0).copied());
         let key = object_id.0;
-        self.objects.entry(object_id).or_insert_with(|| ObjectChecker::new(&options.for_key(key), since))
+        self.objects.entry(object_id).or_insert_with(|| {
+            self.unmeasured = self.unmeasured.saturating_add(OBJECT_OVERHEAD);
+            ObjectChecker::new(&options.for_key(key), since)
+        })
     }
 
     /// Queues a call or end event if the object uses the zone test.
@@ -358,6 +357,7 @@ impl OnlineChecker {
         if let Some(element) = &object_id.1 {
             self.open_elements.insert(op.mark, element.clone());
         }
+        self.unmeasured = self.unmeasured.saturating_add(OPERATION_OVERHEAD + op.bytes());
         self.object(object_id).open(op);
         Ok(())
     }
@@ -381,6 +381,9 @@ impl OnlineChecker {
         );
         self.open_elements.remove(&id);
         self.schedule_event(&object_id, id, end, true);
+        if let Outcome::Ok(reply) = &outcome {
+            self.unmeasured = self.unmeasured.saturating_add(size::reply(reply));
+        }
         self.object(object_id).close(id, end, outcome);
         self.unchecked += 1;
         Ok(())
@@ -407,6 +410,7 @@ impl OnlineChecker {
             self.schedule_event(&object_id, op.mark, end, true);
         }
         self.schedule_event(&object_id, op.mark, op.call, false);
+        self.unmeasured = self.unmeasured.saturating_add(OPERATION_OVERHEAD + op.bytes());
         self.object(object_id).add(op, is_late);
         self.unchecked += 1;
         Ok(())
@@ -446,8 +450,10 @@ impl OnlineChecker {
         findings.extend(self.deliver_events());
         // Waiting for at least one operation per object keeps the amortized cost of a pass constant.
         if eager || self.unchecked >= CHECK_INTERVAL.max(self.objects.len()) {
-            self.unchecked = 0;
             self.check_objects(eager, budget, &mut findings);
+        }
+        if self.watermark != END {
+            self.enforce_limit(budget, &mut findings);
         }
         findings
     }
@@ -469,16 +475,20 @@ impl OnlineChecker {
         findings
     }
 
-    /// Advances every object, discards idle set elements and enforces the memory limit.
+    /// Advances every object and discards idle set elements.
     fn check_objects(&mut self, eager: bool, budget: &mut Budget<'_>, findings: &mut Vec<Finding>) {
-        // A check may use only the memory that the retained state leaves free.
-        let original_limit = budget.memory;
-        budget.memory = original_limit.min(self.memory_limit.saturating_sub(self.bytes()));
+        self.unchecked = 0;
+        let (original_limit, earlier_findings) = (budget.memory, findings.len());
+        let unclaimed = self.memory_limit.saturating_sub(self.unmeasured);
         let (options, watermark) = (&self.options, self.watermark);
         for ((key, element), object) in &mut self.objects {
             // A set element has too few operations to fill a batch.
             let eager = eager || element.is_some();
+            // A check may use only the memory that the retained state leaves free.
+            budget.memory = original_limit.min(unclaimed.saturating_sub(self.measured));
+            let before = object.frontier_bytes();
             findings.extend(object.advance(*key, &options.for_key(*key), watermark, eager, budget));
+            self.measured = (self.measured + object.frontier_bytes()).saturating_sub(before);
         }
         budget.memory = original_limit;
         let discarded_at = &mut self.discarded_at;
@@ -490,22 +500,21 @@ impl OnlineChecker {
             }
             !is_discarded
         });
-        if self.bytes() > self.memory_limit {
-            // Abandon only the largest object, so that the others can still be decided.
-            let largest = self.objects.iter_mut().max_by_key(|(_, object)| object.bytes());
-            if let Some((&(key, _), object)) = largest {
-                object.abandon();
-                findings.push(Finding::Undecided(key, UndecidedReason::Spent(Limit::Memory)));
-            }
+        if findings.len() > earlier_findings {
+            self.measure();
         }
     }
 
     /// Returns a violation that is certain regardless of the open operations, each of which may return any
     /// result or never take effect. Does not check transactions, and does not change the checker's state.
     pub fn look_ahead(&self, budget: &mut Budget<'_>) -> Option<Violation> {
-        self.objects.iter().find_map(|(&(key, _), object)| {
+        let original_limit = budget.memory;
+        budget.memory = original_limit.min(self.free_bytes());
+        let violation = self.objects.iter().find_map(|(&(key, _), object)| {
             object.look_ahead(key, &self.options.for_key(key), self.watermark, budget)
-        })
+        });
+        budget.memory = original_limit;
+        violation
     }
 
     /// Ends the stream and returns the remaining findings. Operations that are still open have an unknown
@@ -532,12 +541,6 @@ impl OnlineChecker {
     /// search counts as one.
     pub fn configurations(&self) -> usize {
         self.objects.values().map(ObjectChecker::configurations).sum()
-    }
-
-    /// Returns the memory used by the objects and their queued events, in bytes.
-    pub fn bytes(&self) -> usize {
-        let objects: usize = self.objects.values().map(ObjectChecker::bytes).sum();
-        objects + self.events.len() * size_of::<Event>()
     }
 
     /// Returns the number of objects that are checked with the zone test.

@@ -149,16 +149,19 @@ fn read_all(
     mut reader: CompactReader,
     interrupted: &AtomicBool,
 ) -> io::Result<Option<(BulkChecker, CompactReader)>> {
-    let (sender, chunks) = sync_channel::<Vec<CompactOperation>>(2);
+    let (sender, chunks) = sync_channel::<(Vec<CompactOperation>, usize)>(2);
     thread::scope(|scope| {
         let parser_thread = thread::Builder::new().spawn_scoped(scope, move || {
-            let is_supported = for_each_chunk(input, |lines| match reader.read(lines) {
-                Some(operations) => sender.send(operations.to_vec()).is_ok(),
-                None => false,
+            let is_supported = for_each_chunk(input, |lines| {
+                let before = reader.interned_bytes();
+                let Some(operations) = reader.read(lines).map(<[_]>::to_vec) else { return false };
+                sender.send((operations, reader.interned_bytes() - before)).is_ok()
             })?;
             Ok::<_, io::Error>(is_supported.then_some(reader))
         })?;
-        for chunk in &chunks {
+        for (chunk, interned_bytes) in &chunks {
+            // The reader copies its tables when they grow.
+            bulk.charge(interned_bytes + interned_bytes / 2);
             if !bulk.add(&chunk) || interrupted.load(Ordering::Relaxed) {
                 break;
             }

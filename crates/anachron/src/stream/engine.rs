@@ -9,14 +9,16 @@ use anachron_checker::stream::{
     self as online, Finding, InputError, OnlineChecker, StreamOperation, UndecidedReason,
 };
 use anachron_checker::{Budget, CheckOptions};
-use anachron_history::{LineReader, Names, ParsedLine};
+use anachron_history::{LineReader, ParsedLine};
 use anachron_report::number::count;
 use anachron_vocabulary::{Key, Operation, Outcome};
 
 use super::LineError;
 use super::failed::{FailedOperation, RecentFailures};
 use super::journal::{Journal, Record};
+use super::keys::Keys;
 use super::lines::syntax_error;
+use super::memory::Shares;
 use super::provisional::Provisional;
 use crate::check::{Checker, Limits, Setting, Syntax};
 
@@ -24,6 +26,8 @@ use crate::check::{Checker, Limits, Setting, Syntax};
 const SPECULATIVE_BASE_TIME: Duration = Duration::from_millis(500);
 /// In addition to its base time, a speculative check may use the elapsed time divided by this.
 const SPECULATIVE_TIME_DIVISOR: u32 = 4;
+/// The memory that the parser, the engine and the online checker need for a pending call, apart from its contents.
+const PENDING_CALL_BYTES: usize = 640;
 
 /// Tracks the time spent checking a stream against its time limit.
 #[derive(Clone, Copy)]
@@ -75,6 +79,8 @@ pub(super) enum EngineError {
     OutOfOrder(LineError),
     /// The model cannot be determined, or the check needs the entire history.
     NotIncremental(LineError),
+    /// State that cannot be discarded has outgrown the memory limit.
+    OutOfMemory(LineError),
 }
 
 impl EngineError {
@@ -82,7 +88,8 @@ impl EngineError {
         let (Self::Syntax(error)
         | Self::Unsupported(error)
         | Self::OutOfOrder(error)
-        | Self::NotIncremental(error)) = self;
+        | Self::NotIncremental(error)
+        | Self::OutOfMemory(error)) = self;
         error
     }
 }
@@ -104,7 +111,11 @@ pub(super) struct Engine {
     pub(super) syntax: Syntax,
     pub(super) time_budget: TimeBudget,
     pub(super) online: OnlineChecker,
-    pub(super) keys: Names,
+    pub(super) keys: Keys,
+    pub(super) shares: Shares,
+    /// The operations that were called and have not returned, by the line number of their call.
+    pending: BTreeMap<u64, StreamOperation>,
+    pending_bytes: usize,
     /// The value of `latest_call` after each of the last `lag` records passed to the online checker.
     recent_calls: VecDeque<i64>,
     latest_call: i64,
@@ -129,13 +140,17 @@ pub(super) struct Engine {
 
 impl Engine {
     pub(super) fn new(checker: &Checker, options: CheckOptions, lag: usize, time_budget: TimeBudget) -> Self {
+        let shares = Shares::of(checker.limits.memory);
         Self {
-            online: OnlineChecker::new(&options, checker.limits.memory),
+            online: OnlineChecker::new(&options, shares.online),
             options,
             lag,
             syntax: checker.syntax,
             time_budget,
-            keys: Names::default(),
+            keys: Keys::new(shares.keys),
+            shares,
+            pending: BTreeMap::new(),
+            pending_bytes: 0,
             recent_calls: VecDeque::new(),
             latest_call: i64::MIN,
             latest_event: i64::MIN,
@@ -145,8 +160,8 @@ impl Engine {
             line: 0,
             final_violation: None,
             provisional: Provisional::default(),
-            journal: Journal::new(checker.limits.memory),
-            failures: RecentFailures::default(),
+            journal: Journal::new(shares.journal),
+            failures: RecentFailures::new(shares.failures),
             undecided: BTreeMap::new(),
             reported_undecided: BTreeSet::new(),
         }
@@ -155,10 +170,16 @@ impl Engine {
     /// Restores a new engine from a prefilter checkpoint, as if it had checked all the lines before that checkpoint.
     pub(super) fn restore(&mut self, checkpoint: &Checkpoint) -> Result<(), EngineError> {
         self.has_combined_lines = true;
+        // The checkpoint stays in memory while the objects are built, and the allocator rarely returns it afterwards.
+        let text_bytes = checkpoint.shown.text.len() + checkpoint.text.text.len();
+        self.shares.online -= (text_bytes + text_bytes / 2).min(self.shares.online / 2);
+        self.clear_objects();
         let mut reader = LineReader::default();
         for (&number, line) in checkpoint.numbers.iter().zip(checkpoint.shown.iter()) {
             let record = reader.read(line.trim_ascii_end());
             self.add(number, record.map_err(|error| EngineError::Syntax(syntax_error(number, &error)))?)?;
+            // This checks nothing, but enforces the memory limit.
+            self.advance(i64::MIN);
         }
         if let Some(time) = checkpoint.forgotten_before {
             self.online.forget_before(time);
@@ -180,7 +201,26 @@ impl Engine {
         let expired = if self.recent_calls.len() > self.lag { self.recent_calls.pop_front() } else { None };
         self.advance(if self.has_combined_lines { expired.unwrap_or(i64::MIN) } else { self.latest_event });
         self.update_checkpoints();
+        if self.pending_bytes + self.recent_calls.len() * size_of::<i64>() > self.shares.pending {
+            let message = "the operations in progress exceed the memory limit".to_owned();
+            return Err(EngineError::OutOfMemory(LineError::new(line, message)));
+        }
         Ok(())
+    }
+
+    /// Returns the approximate memory of the objects and the pending calls.
+    pub(super) fn bytes(&self) -> usize {
+        self.online.measured_bytes() + self.pending_bytes
+    }
+
+    /// Frees the state of every object.
+    pub(super) fn clear_objects(&mut self) {
+        self.online = OnlineChecker::new(&self.options, self.shares.online);
+    }
+
+    /// Returns whether an object has been abandoned without a verdict, or skipped.
+    pub(super) fn has_undecided(&self) -> bool {
+        !self.undecided.is_empty() || self.keys.skipped.is_some()
     }
 
     fn advance(&mut self, watermark: i64) {
@@ -219,14 +259,17 @@ impl Engine {
                     self.journal.restart(&self.online);
                 }
                 self.operations += 1;
-                let key = Key(self.keys.intern(&key));
+                let key = self.keys.admit(&key, line, &self.online);
                 let request =
                     StreamOperation { mark: line, client: client.into(), operation, call, answer: None };
+                if key.is_none() || outcome == Outcome::Failed {
+                    self.validate(line, &request, &outcome)?;
+                }
                 let response = match outcome {
                     Outcome::Failed => {
-                        let validation = self.online.validate(&request.operation, &outcome);
-                        validation.map_err(|reason| self.rejection(line, call, &reason))?;
-                        self.failures.push(FailedOperation { key, request, end });
+                        if let Some(key) = key {
+                            self.failures.push(FailedOperation { key, request, end });
+                        }
                         return Ok(());
                     }
                     // An operation of unknown outcome may be logged at any time, so it does not advance
@@ -238,18 +281,22 @@ impl Engine {
                         Some((end.unwrap_or(call), reply))
                     }
                 };
-                (Record::Combined(key, StreamOperation { answer: response, ..request }), call)
+                (key.map(|key| Record::Combined(key, StreamOperation { answer: response, ..request })), call)
             }
             ParsedLine::Called { mark, client, key, operation, call } => {
                 let request = StreamOperation { mark, client: client.into(), operation, call, answer: None };
-                self.failures.record_call(&request);
+                self.validate(line, &request, &Outcome::Unknown)?;
+                self.pending_bytes += pending_bytes(&key, &request);
+                self.pending.insert(mark, request.clone());
                 self.latest_event = self.latest_event.max(call);
                 self.latest_call = self.latest_call.max(call);
-                (Record::Called(Key(self.keys.intern(&key)), request), call)
+                (self.keys.admit(&key, line, &self.online).map(|key| Record::Called(key, request)), call)
             }
             ParsedLine::Ended { mark, key, end, outcome } => {
                 self.operations += 1;
-                let key = Key(self.keys.intern(&key));
+                let request = self.pending.remove(&mark).expect("the parser pairs each return with a call");
+                self.pending_bytes -= pending_bytes(&key, &request);
+                let key = self.keys.find(&key);
                 if let (Outcome::Ok(_), Some(end)) = (&outcome, end) {
                     if end < watermark {
                         let message = format!(
@@ -259,20 +306,33 @@ impl Engine {
                     }
                     self.has_success = true;
                 }
-                self.failures.record_return(key, mark, end, &outcome);
+                match key {
+                    None => self.validate(line, &request, &outcome)?,
+                    Some(key) if outcome == Outcome::Failed => {
+                        self.failures.push(FailedOperation { key, request, end })
+                    }
+                    Some(_) => {}
+                }
                 // Unlike the watermark, `latest_event` is never before the operation's call.
                 let end = end.unwrap_or(self.latest_event).max(watermark);
                 self.latest_event = self.latest_event.max(end);
-                (Record::Returned { key, call_line: mark, end, outcome }, end)
+                (key.map(|key| Record::Returned { key, call_line: mark, end, outcome }), end)
             }
         };
+        self.recent_calls.push_back(self.latest_call);
+        let Some(record) = record else { return Ok(()) };
         record.clone().apply(&mut self.online).map_err(|reason| self.rejection(line, time, &reason))?;
         if let Some((key, late)) = record.as_late(watermark) {
             self.handle_late_line(key, late);
         }
         self.journal.push(watermark, record);
-        self.recent_calls.push_back(self.latest_call);
         Ok(())
+    }
+
+    fn validate(&self, line: u64, request: &StreamOperation, outcome: &Outcome) -> Result<(), EngineError> {
+        self.online
+            .validate(&request.operation, outcome)
+            .map_err(|reason| self.rejection(line, request.call, &reason))
     }
 
     /// Converts the online checker's rejection of a line into an error with a hint.
@@ -292,4 +352,8 @@ impl Engine {
             }
         }
     }
+}
+
+fn pending_bytes(key: &str, request: &StreamOperation) -> usize {
+    PENDING_CALL_BYTES + key.len() + request.client.len() + request.bytes()
 }

@@ -6,10 +6,11 @@ use anachron_checker::stream::{self as online, StreamOperation, UndecidedReason,
 use anachron_checker::{CheckOptions, Limit};
 use anachron_experiment::check::check_history;
 use anachron_history::{Parsed, Record, Timestamp, parse_with};
-use anachron_report::number::thousands;
+use anachron_report::number::{count, thousands};
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply};
 
 use super::engine::{Engine, FoundViolation};
+use super::keys::Skipped;
 use super::{Progress, Summary, Violation, json_lines_options};
 use crate::check::{Checker, Error, History, Input, Limits, Setting, Value, VerdictKind};
 
@@ -137,11 +138,31 @@ impl Engine {
 
     pub(super) fn undecided_objects(&self) -> Vec<String> {
         let listed = self.undecided.iter().take(MAX_LISTED);
+        let unlisted = (self.undecided.len() > MAX_LISTED).then(|| {
+            format!(
+                "{} objects are undecided; only the first {MAX_LISTED} are listed",
+                thousands(self.undecided.len() as u64)
+            )
+        });
+        let skipped = self.keys.skipped.as_ref().map(|skipped| {
+            format!("{}; skipped {}", self.describe_skipped(skipped), count(skipped.operations, "operation"))
+        });
         listed
             .map(|(&key, &reason)| {
                 format!("{} is undecided: {}", self.object_name(key), self.describe_undecided(reason))
             })
+            .chain(unlisted)
+            .chain(skipped)
             .collect()
+    }
+
+    pub(super) fn describe_skipped(&self, skipped: &Skipped) -> String {
+        format!(
+            "{:?} and all keys that are new after line {} are undecided: {}",
+            skipped.first_key,
+            thousands(skipped.first_line),
+            self.describe_undecided(UndecidedReason::Spent(Limit::Memory))
+        )
     }
 
     /// Explains why an object is undecided.

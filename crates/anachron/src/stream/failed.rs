@@ -2,10 +2,10 @@
 //!
 //! The checker ignores failed writes. It detects a read of such a write's value, but cannot say where the value came from.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use anachron_checker::stream::{StreamOperation, Violation};
-use anachron_vocabulary::{Key, Outcome, Reply};
+use anachron_vocabulary::{Key, Reply};
 
 /// Number of failed operations to remember. It exceeds the default `--lag`.
 const CAPACITY: usize = 1 << 14;
@@ -19,35 +19,27 @@ pub(super) struct FailedOperation {
 }
 
 /// The most recent failed operations, other than reads.
-#[derive(Default)]
 pub(super) struct RecentFailures {
     failed: VecDeque<FailedOperation>,
-    /// Operations that were called and may still fail, by the line number of their call.
-    pending: BTreeMap<u64, StreamOperation>,
+    bytes: usize,
+    max_bytes: usize,
 }
 
 impl RecentFailures {
+    pub(super) fn new(max_bytes: usize) -> Self {
+        Self { failed: VecDeque::new(), bytes: 0, max_bytes }
+    }
+
     pub(super) fn push(&mut self, failed: FailedOperation) {
         if failed.request.operation.is_read() {
             return;
         }
-        if self.failed.len() == CAPACITY {
-            self.failed.pop_front();
-        }
+        self.bytes += failed.request.bytes();
         self.failed.push_back(failed);
-    }
-
-    pub(super) fn record_call(&mut self, request: &StreamOperation) {
-        if !request.operation.is_read() {
-            self.pending.insert(request.mark, request.clone());
-        }
-    }
-
-    pub(super) fn record_return(&mut self, key: Key, call_line: u64, end: Option<i64>, outcome: &Outcome) {
-        if let Some(request) = self.pending.remove(&call_line)
-            && *outcome == Outcome::Failed
+        while (self.failed.len() > CAPACITY || self.bytes > self.max_bytes)
+            && let Some(oldest) = self.failed.pop_front()
         {
-            self.push(FailedOperation { key, request, end });
+            self.bytes -= oldest.request.bytes();
         }
     }
 

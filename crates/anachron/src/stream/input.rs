@@ -14,6 +14,16 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// have arrived.
 const POLLS_UNTIL_IDLE: u64 = 2;
 
+/// Returns whether an input that starts with these bytes may be compressed with gzip.
+pub(super) fn is_compressed(start: &[u8]) -> bool {
+    start.first() == Some(&0x1f)
+}
+
+/// Returns the number of bytes to decode at a time. Compressed data can expand a thousandfold.
+pub(super) fn piece_bytes(is_compressed: bool) -> usize {
+    if is_compressed { 512 } else { CHUNK_BYTES }
+}
+
 /// The result of waiting for input.
 pub(super) enum InputEvent {
     Chunk(Vec<u8>),

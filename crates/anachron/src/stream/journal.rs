@@ -6,14 +6,14 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use anachron_checker::Budget;
-use anachron_checker::stream::{Finding, InputError, OnlineChecker, StreamOperation};
+use anachron_checker::stream::{Finding, InputError, OnlineChecker, StreamOperation, size};
 use anachron_vocabulary::{Key, Outcome};
 
 /// Minimum number of records between two checkpoints.
 const MIN_INTERVAL: usize = 1 << 13;
 /// Bytes of checker state that may be copied per record, which keeps the amortized cost of checkpoints constant.
 const COPIED_BYTES_PER_RECORD: usize = 128;
-/// Maximum total size of the records, and maximum size of a checkpoint.
+/// Maximum total size of the records. A checkpoint may be half as large.
 const MAX_BYTES: usize = 256 << 20;
 
 /// One input to the online checker, in a form that can be replayed.
@@ -32,6 +32,17 @@ pub(super) enum Record {
 }
 
 impl Record {
+    fn bytes(&self) -> usize {
+        size_of::<(i64, Self)>()
+            + match self {
+                Self::Combined(_, operation) | Self::Called(_, operation) => {
+                    operation.bytes() - size_of::<StreamOperation>()
+                }
+                Self::Returned { outcome: Outcome::Ok(reply), .. } => size::reply(reply),
+                Self::Returned { .. } => 0,
+            }
+    }
+
     pub(super) fn apply(self, online: &mut OnlineChecker) -> Result<(), InputError> {
         match self {
             Self::Combined(key, operation) => online.record_operation(key, operation),
@@ -73,16 +84,16 @@ pub(super) struct ReplayResult {
 /// The recent checkpoints and records of a stream.
 pub(super) struct Journal {
     checkpoints: VecDeque<Checkpoint>,
-    /// Size limit for the records, and for each checkpoint.
+    /// Size limit for the records, and for the two checkpoints together.
     max_bytes: usize,
     /// Number of records until the next checkpoint is due.
     countdown: usize,
 }
 
 impl Journal {
-    /// Creates an empty journal that uses a fraction of `memory`.
+    /// Creates an empty journal whose records take at most `memory` bytes.
     pub(super) fn new(memory: usize) -> Self {
-        Self { checkpoints: VecDeque::new(), max_bytes: MAX_BYTES.min(memory / 8), countdown: MIN_INTERVAL }
+        Self { checkpoints: VecDeque::new(), max_bytes: MAX_BYTES.min(memory), countdown: MIN_INTERVAL }
     }
 
     /// Returns whether there is no checkpoint to replay from.
@@ -117,7 +128,7 @@ impl Journal {
     pub(super) fn checkpoint(&mut self, online: &OnlineChecker) {
         let bytes = online.bytes();
         self.countdown = MIN_INTERVAL.max(bytes / COPIED_BYTES_PER_RECORD);
-        if bytes > self.max_bytes {
+        if bytes > self.max_bytes / 2 {
             return self.clear();
         }
         if self.checkpoints.len() > 1 {
@@ -129,15 +140,8 @@ impl Journal {
     pub(super) fn push(&mut self, watermark: i64, record: Record) {
         self.countdown = self.countdown.saturating_sub(1);
         if let Some(checkpoint) = self.checkpoints.back_mut() {
-            checkpoint.bytes += size_of::<(i64, Record)>();
+            checkpoint.bytes += record.bytes();
             checkpoint.records.push((watermark, record));
-        }
-    }
-
-    /// Accounts for input text, whose length approximates the heap memory of the records parsed from it.
-    pub(super) fn add_text_bytes(&mut self, bytes: usize) {
-        if let Some(checkpoint) = self.checkpoints.back_mut() {
-            checkpoint.bytes += bytes;
         }
     }
 

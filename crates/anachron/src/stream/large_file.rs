@@ -1,6 +1,6 @@
 //! Checks a large file of register or queue operations without holding it in memory.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -9,6 +9,7 @@ use anachron_experiment::large_file::{HistorySize, LargeFileVerdict, check_large
 use anachron_history::parse_with;
 
 use super::excerpt::confirm_violation;
+use super::memory::{SMALL_HISTORY_BYTES, Shares};
 use super::{
     INFERENCE_BYTES, has_default_field_names, infer_options, json_lines_options, needs_entire_history,
     size_threshold,
@@ -17,6 +18,8 @@ use crate::check::{Checker, Model, Phase, Report};
 
 /// Smaller files are read in full, so that a pass has a certificate.
 const LARGE_FILE_BYTES: usize = 64 << 20;
+/// Loading and checking a file of short lines takes up to this many times its size.
+const LOAD_FACTOR: usize = 10;
 /// The divisor that converts the size threshold to a number of operations. A file with a violation and at most
 /// that many operations is read in full, so that the explanation uses the entire history.
 const BYTES_PER_OPERATION: u64 = 256;
@@ -53,15 +56,16 @@ pub(crate) struct FileLocation {
 
 impl Checker {
     /// Checks a JSON Lines file of at least 64 MiB with about 25 bytes of memory per register operation, or 40 per queue operation.
+    /// A smaller file also counts as large if it exceeds a tenth of the [memory limit](Self::memory).
     ///
     /// Returns `None` if the file has to be read in full: it is small, unreadable or in another format, its model is not a register or
     /// queue with unique values, it uses custom field names, or a setting needs the entire history. An interrupt also gives `None`,
     /// as does a violation that an excerpt cannot confirm or whose history has few enough operations to be explained in full.
     pub fn check_large_file(&self, path: impl AsRef<Path>) -> Option<LargeFile> {
-        let (path, threshold) = (path.as_ref(), size_threshold(LARGE_FILE_BYTES) as u64);
-        let is_large =
-            path.metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() >= threshold);
-        if !is_large || needs_entire_history(self) || !has_default_field_names(self) {
+        let loadable = self.limits.memory.max(SMALL_HISTORY_BYTES) / LOAD_FACTOR;
+        let (path, threshold) = (path.as_ref(), size_threshold(LARGE_FILE_BYTES).min(loadable) as u64);
+        let len = path.metadata().ok().filter(Metadata::is_file)?.len();
+        if len < threshold || needs_entire_history(self) || !has_default_field_names(self) {
             return None;
         }
         let start = Instant::now();
@@ -69,14 +73,12 @@ impl Checker {
         let mut prefix = Vec::new();
         File::open(path).ok()?.take(INFERENCE_BYTES as u64).read_to_end(&mut prefix).ok()?;
         let options = infer_options(self, &prefix).ok()?;
-        let model = options.model;
+        let (model, memory) = (options.model, Shares::of(self.limits.memory).total);
         let (counts, violation) =
-            match check_large_file(|| File::open(path), &options, self.limits.memory, self.interrupt)
-                .ok()??
-            {
+            match check_large_file(|| File::open(path), &options, memory, self.interrupt).ok()?? {
                 LargeFileVerdict::Linearizable(counts) => (counts, None),
                 LargeFileVerdict::Shown(counts, _)
-                    if counts.operations <= threshold / BYTES_PER_OPERATION =>
+                    if counts.operations <= threshold / BYTES_PER_OPERATION && len <= loadable as u64 =>
                 {
                     return None;
                 }

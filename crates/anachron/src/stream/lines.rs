@@ -5,8 +5,9 @@ use std::io::BufRead as _;
 
 use anachron_history::{LineReader, ParseError, ParsedLine};
 
+use super::memory::Footprint;
 use super::{LineError, json_lines_options};
-use crate::check::{Checker, Setting};
+use crate::check::{Checker, Setting, Syntax};
 
 pub(super) struct LineParser {
     pub(super) reader: LineReader,
@@ -14,6 +15,10 @@ pub(super) struct LineParser {
     pub(super) partial: Vec<u8>,
     /// The records that have not been checked yet, with their line numbers.
     pub(super) parsed: VecDeque<(u64, ParsedLine)>,
+    /// The error for a line that was too large for the memory limit.
+    pub(super) oversized: Option<LineError>,
+    memory: usize,
+    syntax: Syntax,
 }
 
 impl LineParser {
@@ -21,7 +26,14 @@ impl LineParser {
     pub(super) fn after(line: u64, checker: &Checker) -> Self {
         let mut reader = LineReader::with_options(&json_lines_options(checker));
         reader.resume_after(line);
-        Self { reader, partial: Vec::new(), parsed: VecDeque::new() }
+        Self {
+            reader,
+            partial: Vec::new(),
+            parsed: VecDeque::new(),
+            oversized: None,
+            memory: checker.limits.memory,
+            syntax: checker.syntax,
+        }
     }
 
     /// Parses the lines that `chunk` completes.
@@ -31,13 +43,14 @@ impl LineParser {
             let (before, length) = (chunk, chunk.skip_until(b'\n').unwrap_or_default());
             let Some(line) = before[..length].strip_suffix(b"\n") else {
                 self.partial.extend_from_slice(before);
-                return Ok(());
+                return self.check_line_length();
             };
             let record = if self.partial.is_empty() {
                 self.reader.read(line)
             } else {
                 self.partial.extend_from_slice(line);
-                self.reader.read(&std::mem::take(&mut self.partial))
+                let line = self.take_line()?;
+                self.reader.read(&line)
             };
             self.enqueue(record)?;
         }
@@ -48,7 +61,8 @@ impl LineParser {
         if self.partial.is_empty() {
             return Ok(());
         }
-        let record = self.reader.end(&std::mem::take(&mut self.partial));
+        let line = self.take_line()?;
+        let record = self.reader.end(&line);
         self.enqueue(record)
     }
 
@@ -62,15 +76,33 @@ impl LineParser {
     }
 
     /// Fails if the incomplete line takes too large a share of the memory limit.
-    pub(super) fn check_line_length(&self, checker: &Checker) -> Result<(), LineError> {
-        let limit = checker.limits.memory / 8;
+    fn check_line_length(&mut self) -> Result<(), LineError> {
+        let limit = self.memory / 8;
         if self.partial.len() <= limit {
             return Ok(());
         }
-        let memory = checker.syntax.quote(Setting::Memory, "");
-        let message =
-            format!("line is longer than {} MiB\nhint: a larger {memory} allows longer lines", limit >> 20);
-        Err(LineError::new(self.reader.lines() + 1, message))
+        self.partial = Vec::new();
+        let limit = if limit < 1 << 20 { format!("{limit} bytes") } else { format!("{} MiB", limit >> 20) };
+        Err(self.refuse(&format!("line is longer than {limit}")))
+    }
+
+    /// Takes the line that has been assembled from several chunks, unless it would be too large once parsed.
+    fn take_line(&mut self) -> Result<Vec<u8>, LineError> {
+        let (line, limit) = (std::mem::take(&mut self.partial), self.memory / 3);
+        if Footprint::worst_case(line.len()).parse_bytes() > limit {
+            let mut footprint = Footprint::default();
+            footprint.scan(&line);
+            if footprint.parse_bytes() > limit {
+                return Err(self.refuse("line has too many values for the memory limit"));
+            }
+        }
+        Ok(line)
+    }
+
+    fn refuse(&mut self, problem: &str) -> LineError {
+        let memory = self.syntax.quote(Setting::Memory, "");
+        let message = format!("{problem}\nhint: a larger {memory} allows longer lines");
+        self.oversized.insert(LineError::new(self.reader.lines() + 1, message)).clone()
     }
 
     /// Converts a decompression or decoding error into a [`LineError`] for the next line.

@@ -20,8 +20,8 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use anachron_checker::Model;
 use anachron_checker::stream::{Finding, StreamOperation, UndecidedReason, Violation, ViolationKind};
+use anachron_checker::{Limit, Model};
 use anachron_vocabulary::{Key, Operation, Reply, Step, Value};
 
 use super::engine::{Engine, FoundViolation};
@@ -39,10 +39,21 @@ struct Entry {
     is_replayable: bool,
 }
 
+impl Entry {
+    fn bytes(&self) -> usize {
+        let FoundViolation { violation, failed, .. } = &self.found;
+        let operations = violation.window.iter().chain(failed.iter().map(|failed| &failed.request));
+        // Announcing the violation copies it as text.
+        2 * (size_of::<Self>() + operations.map(StreamOperation::bytes).sum::<usize>())
+    }
+}
+
 /// The provisional violations of a stream, at most one per object.
 #[derive(Default)]
 pub(super) struct Provisional {
     entries: BTreeMap<Key, Entry>,
+    /// The memory of the entries, including any that were removed since the last replay.
+    bytes: usize,
     /// The object and line of each announced violation that has been retracted, until the retraction is reported.
     retractions: Vec<(Key, u64)>,
     has_late_lines: bool,
@@ -107,11 +118,18 @@ impl Engine {
                     let found = FoundViolation { violation, line: self.line, watermark, failed };
                     if is_final {
                         self.final_violation.get_or_insert(found);
+                    } else if self.provisional.bytes > self.shares.provisional && !self.provisional.is_empty()
+                    {
+                        // This matters only if all the stored violations are retracted.
+                        self.undecided.entry(key).or_insert(UndecidedReason::Spent(Limit::Memory));
                     } else {
                         let is_replayable = !self.journal.is_empty();
                         let entry =
                             Entry { found, found_at: Instant::now(), is_announced: false, is_replayable };
-                        self.provisional.entries.entry(key).or_insert(entry);
+                        self.provisional.entries.entry(key).or_insert_with(|| {
+                            self.provisional.bytes += entry.bytes();
+                            entry
+                        });
                     }
                 }
                 Finding::Undecided(key, reason) => {
@@ -213,19 +231,20 @@ impl Engine {
     /// Replaces the online checker and the findings since the checkpoint with those of a replay, if one is needed and possible.
     /// Returns whether a replay ran.
     fn replay_to(&mut self, watermark: i64) -> bool {
-        if !std::mem::take(&mut self.provisional.needs_replay) {
+        if !std::mem::take(&mut self.provisional.needs_replay) || self.journal.is_empty() {
             return false;
         }
         let start = Instant::now();
-        let Some(replayed) = self.time_budget.run(|budget| self.journal.replay(watermark, budget)) else {
-            return false;
-        };
+        self.clear_objects();
+        let replayed = self.time_budget.run(|budget| self.journal.replay(watermark, budget));
+        let replayed = replayed.expect("the journal has a checkpoint");
         self.online = replayed.online;
         // An object that the checker had stopped checking before the checkpoint is not checked again, so it keeps its result.
         let entries = std::mem::take(&mut self.provisional.entries);
         let (replayable, kept): (BTreeMap<Key, Entry>, _) =
             entries.into_iter().partition(|(_, entry)| entry.is_replayable);
         self.provisional.entries = kept;
+        self.provisional.bytes = self.provisional.entries.values().map(Entry::bytes).sum();
         self.undecided.retain(|key, _| replayed.abandoned.contains(key));
         for (finding, watermark) in replayed.findings {
             self.record_findings(vec![finding], watermark);

@@ -26,6 +26,8 @@ pub enum Event {
     /// A violation that no further input can explain. This is the last event.
     Violation(Violation),
     /// The checker gave up on one object, and continues with the other objects.
+    ///
+    /// If there is no memory for more keys, one event for the first new key also stands for all later ones.
     #[non_exhaustive]
     Undecided {
         /// The key of the undecided object.
@@ -87,7 +89,7 @@ pub struct Summary {
     pub report: Option<Report>,
     /// The violation, unless `report` covers the input from its first line.
     pub violation: Option<Violation>,
-    /// One sentence for each of the first 40 undecided objects.
+    /// One sentence for each of the first 40 undecided objects, followed by a summary of any others.
     pub undecided: Vec<String>,
     /// Whether the incremental check was interrupted.
     pub interrupted: bool,

@@ -20,8 +20,9 @@ use anachron_history::Decoder;
 
 use super::buffer::Buffer;
 use super::engine::{Engine, EngineError, FoundViolation, TimeBudget};
-use super::input::{CHUNK_BYTES, InputEvent};
+use super::input::{CHUNK_BYTES, InputEvent, is_compressed, piece_bytes};
 use super::lines::LineParser;
+use super::memory::{Footprint, SMALL_HISTORY_BYTES, Shares};
 use super::{
     Error, Event, INFERENCE_BYTES, LineError, Stream, has_default_field_names, infer_options, is_interrupted,
     needs_entire_history, size_threshold,
@@ -57,12 +58,18 @@ pub(super) struct Session {
     pub(super) lag: usize,
     pub(super) events: VecDeque<Event>,
     decoder: Decoder,
+    /// Whether the input is compressed, once its first byte has arrived.
+    is_compressed: Option<bool>,
     /// All text received so far, until it becomes too large.
     buffer: Option<Buffer>,
     /// Whether the input is a regular file, which ends without waiting for a writer.
     is_file: bool,
     /// The length of the buffer when free memory was last queried.
     memory_checked_at: usize,
+    /// The footprint of the buffer. It is empty until the buffer is long enough to approach the memory limit.
+    footprint: Footprint,
+    /// The most memory that an engine has used. Freeing it does not make it available to other threads.
+    engine_bytes: usize,
     /// Number of buffered bytes that have been parsed. The rest is kept as text, which takes less memory.
     parsed_bytes: usize,
     parser: LineParser,
@@ -73,6 +80,8 @@ pub(super) struct Session {
     /// At most one of the engine and the prefilter is active.
     engine: Option<Engine>,
     prefilter: Option<Prefilter>,
+    /// The key in which the prefilter found a violation. An engine checks it even if it has to skip other keys.
+    suspect: Option<String>,
     engine_error: Option<EngineError>,
     has_reported_error: bool,
     /// Whether the input has been checked as far as possible since the last chunk arrived.
@@ -90,6 +99,9 @@ impl Session {
             is_file: matches!(buffer, Buffer::File { .. }),
             buffer: Some(buffer),
             memory_checked_at: 0,
+            is_compressed: None,
+            footprint: Footprint::default(),
+            engine_bytes: 0,
             parsed_bytes: 0,
             parser: LineParser::after(0, &checker),
             options: None,
@@ -97,6 +109,7 @@ impl Session {
             time_budget: TimeBudget::start(&checker),
             engine: None,
             prefilter: None,
+            suspect: None,
             engine_error: None,
             has_reported_error: false,
             is_flushed: true,
@@ -116,10 +129,17 @@ impl Session {
             InputEvent::Failed(error) => return Err(error.into()),
             InputEvent::End => return self.finish().map(Some),
             InputEvent::Chunk(bytes) => {
-                self.decode(Some(&bytes))?;
-                if !is_incremental || self.can_postpone() {
-                    return Ok(None);
+                let is_compressed = *self.is_compressed.get_or_insert_with(|| is_compressed(&bytes));
+                for piece in bytes.chunks(piece_bytes(is_compressed)) {
+                    self.decode(Some(piece))?;
+                    if is_incremental
+                        && !self.can_postpone()
+                        && let Some(end) = self.check_and_poll()?
+                    {
+                        return Ok(Some(end));
+                    }
                 }
+                return Ok(None);
             }
             _ if !is_incremental => return Ok(None),
             InputEvent::Paused => self.flush()?,
@@ -129,6 +149,10 @@ impl Session {
             }
             InputEvent::StillPaused => {}
         }
+        self.check_and_poll()
+    }
+
+    fn check_and_poll(&mut self) -> Result<Option<End>, Error> {
         self.check()?;
         if let Some(engine) = &mut self.engine {
             // A regular file is read to its end, in case it is not in call order after all.
@@ -149,6 +173,15 @@ impl Session {
         self.is_flushed = false;
         if let Some(buffer) = &mut self.buffer {
             buffer.push(bytes.unwrap_or_default(), text)?;
+            let limit = self.checker.limits.memory;
+            if Footprint::worst_case(buffer.len()).check_bytes() > limit / 2 {
+                while self.footprint.len < buffer.len() {
+                    self.footprint.scan(&buffer.read(self.footprint.len, CHUNK_BYTES)?);
+                }
+            }
+            if self.footprint.parse_bytes() > limit.max(SMALL_HISTORY_BYTES) {
+                return Err(self.parser.oversized.take().map_or(check::Error::TooLarge.into(), Error::Line));
+            }
             if buffer.len() >= self.memory_checked_at + MEMORY_CHECK_BYTES {
                 self.memory_checked_at = buffer.len();
                 if !can_read_history(buffer.len()) {
@@ -185,8 +218,9 @@ impl Session {
             _ if self.has_provisional_violation() => LARGE_BUFFER_BYTES,
             _ => BUFFER_BYTES,
         });
-        // Checking a file takes several times its size in memory.
-        self.buffer.as_ref().is_none_or(|buffer| buffer.len() > limit.min(self.checker.limits.memory / 4))
+        let memory = self.checker.limits.memory;
+        self.buffer.as_ref().is_none_or(|buffer| buffer.len() > limit.min(memory / 4))
+            || self.footprint.check_bytes().saturating_add(self.engine_bytes) > Shares::of(memory).total
     }
 
     fn has_provisional_violation(&self) -> bool {
@@ -207,6 +241,7 @@ impl Session {
 
     /// Checks the text that has arrived.
     fn check(&mut self) -> Result<(), Error> {
+        self.engine_bytes = self.engine_bytes.max(self.engine.as_ref().map_or(0, Engine::bytes));
         if self.start_prefilter() { Ok(()) } else { self.parse_buffered(false) }
     }
 
@@ -230,9 +265,7 @@ impl Session {
 
     /// Replaces a full buffer with the prefilter, if the prefilter accepts all of its text. Returns whether it did.
     fn start_prefilter(&mut self) -> bool {
-        let has_findings = self.has_final_violation()
-            || self.has_provisional_violation()
-            || self.engine.as_ref().is_some_and(|engine| !engine.undecided.is_empty());
+        let has_findings = self.has_final_violation() || self.has_provisional_violation();
         if has_findings
             || self.engine_error.is_some()
             || !self.is_large()
@@ -241,12 +274,20 @@ impl Session {
             return false;
         }
         self.infer_from_prefix();
-        let (Some(buffer), Some(options)) = (&self.buffer, &self.options) else { return false };
-        let Some(mut prefilter) = Prefilter::new(options, self.lag, self.checker.limits.memory) else {
-            return false;
-        };
+        let (Some(_), Some(options)) = (&self.buffer, &self.options) else { return false };
+        let memory = Shares::of(self.checker.limits.memory).total;
+        let Some(mut prefilter) = Prefilter::new(options, self.lag, memory) else { return false };
+        if self.engine.as_ref().is_some_and(|engine| engine.bytes() > memory / 8) {
+            // There is no room for both. If the prefilter rejects the text, the engine starts over.
+            self.restart_engine();
+        }
+        let Some(buffer) = &self.buffer else { return false };
         let mut offsets = (0..buffer.len()).step_by(CHUNK_BYTES);
         if !offsets.all(|offset| buffer.read(offset, CHUNK_BYTES).is_ok_and(|chunk| prefilter.feed(&chunk))) {
+            self.suspect = prefilter.suspect().map(str::to_owned);
+            if let (Some(engine), Some(key)) = (&mut self.engine, &self.suspect) {
+                engine.keys.reserve(key);
+            }
             return false;
         }
         self.discard_engine();
@@ -258,12 +299,29 @@ impl Session {
     fn stop_prefilter(&mut self) {
         let Some(prefilter) = self.prefilter.take() else { return };
         let options = self.options.clone().expect("the prefilter has a model");
-        let engine = self.engine.insert(Engine::new(&self.checker, options, self.lag, self.time_budget));
+        self.suspect = prefilter.suspect().map(str::to_owned);
+        let engine = self.new_engine(options);
         engine.has_success = prefilter.has_success();
         let checkpoint = prefilter.into_checkpoint();
         self.engine_error = engine.restore(&checkpoint).err();
         self.parser = LineParser::after(checkpoint.line, &self.checker);
+        drop((checkpoint.shown, checkpoint.numbers));
         checkpoint.text.text.chunks(CHUNK_BYTES).for_each(|chunk| self.parse(chunk));
+    }
+
+    fn new_engine(&mut self, options: CheckOptions) -> &mut Engine {
+        let engine = self.engine.insert(Engine::new(&self.checker, options, self.lag, self.time_budget));
+        if let Some(key) = &self.suspect {
+            engine.keys.reserve(key);
+        }
+        engine
+    }
+
+    /// Replaces the speculative engine with one that starts at the beginning of the buffer.
+    fn restart_engine(&mut self) {
+        let Some(options) = self.engine.as_ref().map(|engine| engine.options.clone()) else { return };
+        self.discard_engine();
+        self.new_engine(options);
     }
 
     /// Discards the speculative engine and its unchecked lines. The time that it used still counts against the budget.
@@ -280,9 +338,7 @@ impl Session {
         let (Some(engine), Some(_)) = (&mut self.engine, &self.buffer) else { return Ok(()) };
         engine.time_budget.is_speculative = false;
         if !engine.undecided.is_empty() {
-            let options = engine.options.clone();
-            self.discard_engine();
-            self.engine = Some(Engine::new(&self.checker, options, self.lag, self.time_budget));
+            self.restart_engine();
             self.parse_buffered(false)?;
         }
         self.buffer = None;
@@ -317,18 +373,16 @@ impl Session {
         if self.engine_error.is_some() {
             return;
         }
-        let mut parsed = self.parser.push(chunk);
-        if self.buffer.is_none() {
-            parsed = parsed.and_then(|()| self.parser.check_line_length(&self.checker));
-        }
-        let can_infer =
-            self.checker.model.is_some() || is_idle || self.parser.reader.lines() >= INFERENCE_LINES;
+        let parsed = self.parser.push(chunk);
+        let can_infer = self.checker.model.is_some()
+            || is_idle
+            || self.parser.reader.lines() >= INFERENCE_LINES
+            || self.parsed_bytes > self.checker.limits.memory / 128 && self.parsed_bytes > CHUNK_BYTES;
         if self.engine.is_none() && can_infer && !self.parser.parsed.is_empty() {
             self.start_engine();
         }
         // The lines before an invalid one are checked first, because they may already contain a violation.
         if let Some(engine) = &mut self.engine {
-            engine.journal.add_text_bytes(chunk.len());
             while engine.final_violation.is_none()
                 && self.engine_error.is_none()
                 && !is_interrupted(&self.checker)
@@ -345,7 +399,7 @@ impl Session {
         let prefix = buffer.read(0, self.parsed_bytes).map_err(|error| error.to_string());
         match prefix.and_then(|prefix| infer_options(&self.checker, &prefix)) {
             Ok(options) => {
-                self.engine = Some(Engine::new(&self.checker, options.clone(), self.lag, self.time_budget));
+                self.new_engine(options.clone());
                 self.options = Some(options);
             }
             Err(message) => self.engine_error = Some(EngineError::NotIncremental(LineError::new(1, message))),
@@ -356,6 +410,7 @@ impl Session {
     fn finish(&mut self) -> Result<End, Error> {
         self.decode(None)?;
         if let Some(buffer) = self.buffer.take() {
+            self.engine = None;
             return Ok(End::Buffered(buffer.into_text()?));
         }
         if !self.prefilter.as_mut().is_some_and(Prefilter::passes_at_end) {

@@ -10,6 +10,9 @@
 //! or an unsupported line. [`Prefilter::into_checkpoint`] returns what the full checker needs to continue as if
 //! it had read everything: the text since the second-to-last checkpoint, and the earlier lines from which the
 //! summary at that checkpoint can be rebuilt. A false alarm only costs time.
+//!
+//! The summary and the text may each take a third of the memory limit, and the interned strings a quarter. The
+//! full checker also takes over when one of them outgrows its share.
 
 use std::collections::VecDeque;
 use std::io::BufRead as _;
@@ -25,6 +28,8 @@ use crate::{CheckOptions, Model};
 const CHUNK_BYTES: usize = 1 << 16;
 /// Longer lines are left to the general reader.
 const MAX_LINE_BYTES: usize = 1 << 16;
+/// The temporary memory per queue that it takes to discard elements.
+const QUEUE_BYTES: usize = 200;
 
 /// A fast checker for a stream of register or queue operations that has had no violation so far.
 #[derive(Debug)]
@@ -45,6 +50,8 @@ pub struct Prefilter {
     current: Checkpoint,
     /// The number of lines and the watermark at the last check that passed.
     checked: (u64, i64),
+    /// The name of the object in which the summary found a violation.
+    suspect: Option<String>,
 }
 
 /// Tracks the watermark of a stream in which no operation is logged more than a fixed number of lines late.
@@ -129,6 +136,12 @@ impl Checkpoint {
         Self { line, numbers, shown: Lines::default(), forgotten_before, progress, text: Lines::default() }
     }
 
+    fn bytes(&self) -> usize {
+        let lines = |lines: &Lines| lines.text.len() + size_of_val(&lines.ends[..]);
+        // The retained lines are copied at the next checkpoint.
+        2 * lines(&self.shown) + lines(&self.text) + size_of_val(&self.numbers[..])
+    }
+
     /// Returns the number of the last complete line.
     fn last_line(&self) -> u64 {
         self.line + self.text.ends.len() as u64
@@ -197,6 +210,7 @@ impl Prefilter {
             current: Checkpoint::new(0, Vec::new(), None, progress.clone()),
             progress,
             checked: (0, i64::MIN),
+            suspect: None,
         })
     }
 
@@ -223,10 +237,19 @@ impl Prefilter {
             .zip(operations)
             .all(|(line, operation)| self.progress.advance(operation) && self.summary.add(line, operation));
         let length = text.text.len();
-        if !is_supported || length - text.complete_len() > MAX_LINE_BYTES || length > self.memory / 8 {
+        if !is_supported || length - text.complete_len() > MAX_LINE_BYTES {
             return false;
         }
-        length < self.interval || text.ends.len() <= self.progress.lag || self.checkpoint()
+        let is_due = length >= self.interval && text.ends.len() > self.progress.lag;
+        let text_bytes = self.current.bytes() + self.previous.as_ref().map_or(0, Checkpoint::bytes);
+        let queues = if self.model == Model::Queue { self.reader.keys().len() } else { 0 };
+        let name_bytes = self.reader.interned_bytes() + queues * QUEUE_BYTES;
+        if text_bytes > self.memory / 3 || name_bytes > self.memory / 4 {
+            // Look for a suspect, because the full checker may not have room for every object.
+            self.passes_so_far();
+            return false;
+        }
+        !is_due || self.checkpoint()
     }
 
     /// Returns whether the summary rules out a violation so far. If not, the stream needs a full check.
@@ -252,8 +275,18 @@ impl Prefilter {
         self.progress.latest_call > i64::MIN
     }
 
+    /// Returns the name of an object that appears to have a violation, if the last check found one.
+    #[doc(hidden)]
+    pub fn suspect(&self) -> Option<&str> {
+        self.suspect.as_deref()
+    }
+
     fn check(&mut self, watermark: i64) -> bool {
-        let passes = self.summary.check(watermark) == BulkVerdict::Linearizable;
+        let verdict = self.summary.check(watermark);
+        if let BulkVerdict::Clash { object, .. } = verdict {
+            self.suspect = Some(self.reader.keys().name(object).to_owned());
+        }
+        let passes = verdict == BulkVerdict::Linearizable;
         if passes {
             self.checked = (self.current.last_line(), watermark);
         }
@@ -272,7 +305,8 @@ impl Prefilter {
             self.current.shown = previous.select(&self.current.numbers).collect();
         }
         let numbers = self.summary.lines();
-        if self.reader.interned_count() > 4 * numbers.len() + self.max_unused_names
+        let has_unused_names = self.reader.interned_count() > 4 * numbers.len() + self.max_unused_names;
+        if (has_unused_names || self.reader.interned_bytes() > self.memory / 8)
             && self.rebuild(&numbers).is_none()
         {
             return false;
@@ -293,17 +327,21 @@ impl Prefilter {
     /// Rebuilds the reader and the summary from the retained lines, which frees the interned strings that only
     /// other lines used.
     fn rebuild(&mut self, numbers: &[u64]) -> Option<()> {
-        let (mut reader, mut summary) = empty_state(self.model, &self.initial, self.memory)?;
+        (self.reader, self.summary) = empty_state(self.model, &self.initial, self.memory)?;
         for (&number, line) in numbers.iter().zip(self.current.select(numbers)) {
-            reader.read(line)?.iter().all(|operation| summary.add(number, operation)).then_some(())?;
+            self.reader
+                .read(line)?
+                .iter()
+                .all(|operation| self.summary.add(number, operation))
+                .then_some(())?;
         }
-        (self.reader, self.summary) = (reader, summary);
         Some(())
     }
 
     /// Returns the checkpoint from which [`OnlineChecker`](crate::stream::OnlineChecker) can continue, with
     /// all text since then.
     pub fn into_checkpoint(self) -> Checkpoint {
+        drop((self.reader, self.summary));
         let Some(mut checkpoint) = self.previous else { return self.current };
         checkpoint.text.text.extend(self.current.text.text);
         checkpoint
@@ -312,6 +350,6 @@ impl Prefilter {
 
 fn empty_state(model: Model, initial: &Value, memory: usize) -> Option<(CompactReader, Summary<u64>)> {
     let mut reader = CompactReader::default();
-    let summary = Summary::new(model, reader.encode_value(initial)?, memory)?;
+    let summary = Summary::new(model, reader.encode_value(initial)?, memory / 3)?;
     Some((reader, summary))
 }

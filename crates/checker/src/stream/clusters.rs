@@ -42,9 +42,10 @@ use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use super::discarded::DiscardedClusters;
 use super::frontier::Frontier;
-use super::{StreamOperation, ViolationKind};
+use super::{StreamOperation, ViolationKind, size};
 use crate::ObjectState;
 use crate::decide::zones::Zone;
+use crate::memory::{ALLOCATION_OVERHEAD, bytes};
 
 /// The minimum number of new clusters between two attempts to discard overwritten ones.
 const DISCARD_THRESHOLD: usize = 4;
@@ -140,9 +141,11 @@ impl Cluster {
         witnesses
     }
 
-    fn bytes(&self) -> usize {
-        let text = if let Value::Text(text) = &self.value { text.len() } else { 0 };
-        size_of::<Self>() + text
+    /// Returns the heap memory of the witnesses. The cluster shares its value with the write.
+    pub(super) fn heap_bytes(&self) -> usize {
+        let others = [&self.first_returned, &self.last_called].into_iter().flatten();
+        let reads = others.filter(|op| !self.is_written_by(op.mark));
+        self.write.iter().chain(reads).map(StreamOperation::heap_bytes).sum()
     }
 }
 
@@ -173,8 +176,8 @@ pub(super) type Contradiction = (Vec<StreamOperation>, ViolationKind);
 /// A register whose values are unique.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UniqueRegister {
-    /// The operations whose end has not been processed, by ID.
-    in_flight: BTreeMap<u64, InFlight>,
+    /// The operations whose end has not been processed, by ID. Boxing them keeps a map with one entry small.
+    in_flight: BTreeMap<u64, Box<InFlight>>,
     /// The call time and ID of each read that has been called and has not returned.
     open_reads: BTreeSet<(i64, u64)>,
     clusters: Vec<Cluster>,
@@ -232,7 +235,7 @@ impl UniqueRegister {
     }
 
     fn insert(&mut self, entry: InFlight) {
-        let previous = self.in_flight.insert(entry.op.mark, entry);
+        let previous = self.in_flight.insert(entry.op.mark, Box::new(entry));
         assert!(previous.is_none(), "operation IDs are unique");
     }
 
@@ -286,6 +289,10 @@ impl UniqueRegister {
             Some(&index) => self.clusters[index] = cluster,
             None => {
                 self.values.insert(value, self.clusters.len());
+                if self.clusters.len() == self.clusters.capacity() {
+                    // Clusters are large, and most keys need only a few.
+                    self.clusters.reserve_exact(1 + self.clusters.len() / 2);
+                }
                 self.clusters.push(cluster);
             }
         }
@@ -305,7 +312,7 @@ impl UniqueRegister {
         discarded: &mut DiscardedClusters,
     ) -> Option<Contradiction> {
         // An operation of unknown outcome may already have been removed at its call.
-        let InFlight { op, status, .. } = self.in_flight.remove(&id)?;
+        let InFlight { op, status, .. } = *self.in_flight.remove(&id)?;
         let contradiction = match written_value(&op.operation) {
             None => {
                 self.open_reads.remove(&(op.call, id));
@@ -436,8 +443,8 @@ impl UniqueRegister {
         };
         let overwritten: Vec<bool> = self.clusters.iter().enumerate().map(is_newly_overwritten).collect();
         let mut new_indices = Vec::with_capacity(self.clusters.len());
-        let mut retained: Vec<Cluster> = Vec::new();
-        for (mut cluster, is_overwritten) in std::mem::take(&mut self.clusters).into_iter().zip(overwritten) {
+        let mut retained = 0;
+        for (cluster, is_overwritten) in self.clusters.iter_mut().zip(overwritten) {
             if is_overwritten {
                 self.discard_horizon = Some(horizon);
                 discarded.push(key, cluster.clone());
@@ -453,12 +460,10 @@ impl UniqueRegister {
                     cluster.vacate();
                 }
             }
-            new_indices.push((!cluster.is_vacant()).then_some(retained.len()));
-            if !cluster.is_vacant() {
-                retained.push(cluster);
-            }
+            new_indices.push((!cluster.is_vacant()).then_some(retained));
+            retained += usize::from(!cluster.is_vacant());
         }
-        self.clusters = retained;
+        self.clusters.retain(|cluster| !cluster.is_vacant());
         self.values.retain(|_, index| new_indices[*index].inspect(|&new| *index = new).is_some());
         self.by_return.retain_mut(|(_, index)| match new_indices[*index] {
             Some(new) => {
@@ -481,7 +486,8 @@ impl UniqueRegister {
                 }
             }
         }
-        for (id, InFlight { op, status, is_called, is_late }) in self.in_flight {
+        for (id, entry) in self.in_flight {
+            let InFlight { op, status, is_called, is_late } = *entry;
             // An overwritten write has already taken effect, and must not be linearized again.
             let is_consumed = is_called && op.operation != Operation::Read && !writes.contains(&id);
             match status {
@@ -494,10 +500,31 @@ impl UniqueRegister {
         frontier
     }
 
+    pub(super) fn shrink(&mut self) {
+        self.clusters.shrink_to(2 * self.clusters.len());
+        if self.in_flight.is_empty() {
+            self.in_flight = BTreeMap::new();
+        }
+        if self.open_reads.is_empty() {
+            self.open_reads = BTreeSet::new();
+        }
+    }
+
     pub(super) fn bytes(&self) -> usize {
-        let clusters: usize = self.clusters.iter().map(Cluster::bytes).sum();
-        let indices = self.values.len() * size_of::<(Value, usize)>() + self.by_return.capacity() * 16;
-        clusters + indices + self.in_flight.len() * size_of::<InFlight>() + self.open_reads.len() * 16
+        let boxed = size_of::<InFlight>() + ALLOCATION_OVERHEAD;
+        // Each timed-out write becomes a cluster that is never discarded, and many may do so at one watermark.
+        let timed_out = self.in_flight.values().filter(|entry| entry.status == Status::Unknown).count();
+        // Growing the vector of clusters copies it.
+        let future_clusters = 2 * timed_out + self.clusters.len().saturating_sub(DISCARD_THRESHOLD);
+        self.clusters.iter().map(Cluster::heap_bytes).sum::<usize>()
+            + self.in_flight.values().map(|entry| boxed + entry.op.heap_bytes()).sum::<usize>()
+            + bytes(&self.clusters)
+            + future_clusters * size_of::<Cluster>()
+            + bytes(&self.by_return)
+            + size::value(&self.base_value)
+            + size::tree::<(Value, usize)>(self.values.len())
+            + size::tree::<(u64, Box<InFlight>)>(self.in_flight.len())
+            + size::tree::<(i64, u64)>(self.open_reads.len())
     }
 }
 

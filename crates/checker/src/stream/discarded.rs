@@ -9,26 +9,30 @@ use anachron_vocabulary::{Key, Value};
 
 use super::clusters::Cluster;
 
-/// The number of clusters to retain if the buffer is enabled.
+/// The maximum number of clusters to retain.
 const CAPACITY: usize = 1024;
 
 /// The most recently discarded clusters, oldest first.
 #[derive(Clone, Debug)]
 pub(super) struct DiscardedClusters {
-    capacity: usize,
+    bytes: usize,
+    max_bytes: usize,
     entries: VecDeque<(Key, Cluster)>,
 }
 
 impl DiscardedClusters {
-    /// Creates a buffer, which retains nothing unless `enabled` is set.
-    pub(super) fn new(enabled: bool) -> Self {
-        Self { capacity: if enabled { CAPACITY } else { 0 }, entries: VecDeque::new() }
+    pub(super) fn new(max_bytes: usize) -> Self {
+        Self { bytes: 0, max_bytes, entries: VecDeque::new() }
     }
 
     pub(super) fn push(&mut self, key: Key, cluster: Cluster) {
+        let bytes = |cluster: &Cluster| size_of::<Cluster>() + cluster.heap_bytes();
+        self.bytes += bytes(&cluster);
         self.entries.push_back((key, cluster));
-        if self.entries.len() > self.capacity {
-            self.entries.pop_front();
+        while (self.entries.len() > CAPACITY || self.bytes > self.max_bytes)
+            && let Some((_, oldest)) = self.entries.pop_front()
+        {
+            self.bytes -= bytes(&oldest);
         }
     }
 

@@ -30,7 +30,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::frontier::Frontier;
 use super::retention::{self, Lifetime, NEVER, Removal};
-use super::{END, StreamOperation, Violation, ViolationKind, is_before, transactions};
+use super::{END, StreamOperation, Violation, ViolationKind, is_before, size, transactions};
 use crate::collections::{self, Action, BuildError, Collection, CollectionVerdict, Event};
 use crate::table::{Interner, to_u32};
 use crate::{Budget, CheckOptions, Limit, Model, Specification};
@@ -140,11 +140,19 @@ impl Elements {
         self.open
     }
 
+    pub(super) fn shrink(&mut self) {
+        self.ops.shrink_to(2 * self.ops.len());
+        if self.open.is_empty() {
+            self.open = BTreeMap::new();
+        }
+    }
+
     pub(super) fn bytes(&self) -> usize {
         let spare = self.ops.capacity() - self.ops.len();
         self.ops_bytes
             + spare * size_of::<StreamOperation>()
-            + self.open.values().map(StreamOperation::bytes).sum::<usize>()
+            + size::tree::<(u64, StreamOperation)>(self.open.len())
+            + self.open.values().map(StreamOperation::heap_bytes).sum::<usize>()
     }
 
     /// Converts this collection into a search frontier.
@@ -171,7 +179,9 @@ impl Elements {
         if self.ops.len() < threshold && watermark != END {
             return CheckResult::Passed;
         }
-        if self.ops.len() * CHECK_BYTES_PER_OP > budget.memory {
+        // The dependency graph grows with the steps of the transactions.
+        let graph_bytes = if options.model == Model::Transactions { 2 * self.ops_bytes } else { 0 };
+        if self.ops.len() * CHECK_BYTES_PER_OP + graph_bytes > budget.memory {
             return CheckResult::LimitReached(Limit::Memory);
         }
         if options.model == Model::Transactions {
@@ -192,18 +202,25 @@ impl Elements {
 
     /// Returns a violation before the watermark that is certain regardless of the open operations. Always
     /// returns `None` for transactions.
-    pub(super) fn look_ahead(&self, key: Key, options: &CheckOptions, watermark: i64) -> Option<Violation> {
+    pub(super) fn look_ahead(
+        &self,
+        key: Key,
+        options: &CheckOptions,
+        watermark: i64,
+        memory: usize,
+    ) -> Option<Violation> {
         if options.model == Model::Transactions {
             // Checking all transactions at every return would be too slow.
             return None;
         }
+        let memory = memory.checked_sub(self.ops.len() * CHECK_BYTES_PER_OP)?;
         let open: Vec<&StreamOperation> =
             self.open.values().filter(|op| is_before(op.call, watermark)).collect();
         match self.check(key, options, watermark, open) {
             CheckResult::Violated(violation) => Some(violation),
             CheckResult::Passed => None,
             CheckResult::Inconclusive | CheckResult::Unsupported | CheckResult::LimitReached(_) => {
-                let budget = &mut Budget::default().configurations(LOOK_AHEAD_CONFIGURATIONS);
+                let budget = &mut Budget::default().configurations(LOOK_AHEAD_CONFIGURATIONS).memory(memory);
                 self.clone().into_frontier(options).look_ahead(key, options, watermark, budget)
             }
         }

@@ -9,15 +9,19 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{Key, Outcome};
 
 use super::window::{FrontierEntry, UnknownGroup, Window, WindowVerdict};
-use super::{Finding, StreamOperation, UndecidedReason, Violation, ViolationKind, is_before};
+use super::{Finding, StreamOperation, UndecidedReason, Violation, ViolationKind, is_before, size};
+use crate::memory::bytes;
 use crate::table::to_u32;
-use crate::{Budget, CheckOptions, ObjectState};
+use crate::{Budget, CheckOptions, Limit, ObjectState};
 
 /// The minimum number of returns in a window, unless the check is eager.
 const MIN_BATCH_SIZE: usize = 256;
 
 /// The maximum number of configurations that merging the elements of a set may produce.
 const MAX_MERGED_CONFIGURATIONS: usize = 1 << 16;
+
+/// The memory that setting up a search needs per operation, in bytes.
+const SETUP_BYTES_PER_OP: usize = 200;
 
 /// The search state of one object.
 #[derive(Clone, Debug)]
@@ -49,6 +53,7 @@ impl Frontier {
             entries: vec![FrontierEntry::new(state)],
             since,
             is_abandoned: false,
+            entries_bytes: size_of::<FrontierEntry>(),
             ..Self::abandoned(BTreeMap::new())
         }
     }
@@ -79,25 +84,28 @@ impl Frontier {
     /// Merges the frontier of an independent element of the same set. The result is the product of the two
     /// sets of configurations. The set is abandoned if that product is too large or either frontier has
     /// already been abandoned.
-    pub(super) fn merge(&mut self, other: Self) {
+    pub(super) fn merge(&mut self, other: Self, memory: usize) -> Result<(), Limit> {
         self.open.extend(other.open);
-        if self.is_abandoned
-            || other.is_abandoned
-            || self.entries.len() * other.entries.len() > MAX_MERGED_CONFIGURATIONS
-        {
-            return self.abandon();
+        let product_bytes = self.entries_bytes.saturating_mul(other.entries.len());
+        let is_too_large = self.entries.len() * other.entries.len() > MAX_MERGED_CONFIGURATIONS;
+        if self.is_abandoned || other.is_abandoned || is_too_large || product_bytes > memory {
+            self.abandon();
+            return Err(if product_bytes > memory { Limit::Memory } else { Limit::Configurations });
         }
         let offsets = (to_u32(self.spanning.len()), to_u32(self.unknown.len()));
-        let product = |left: &FrontierEntry| {
-            other.entries.iter().map(move |right| left.combine(right, offsets)).collect::<Vec<_>>()
+        // `repeat_n` moves its last item, so an element with one configuration does not copy the set.
+        let product = |left: FrontierEntry| {
+            let copies = std::iter::repeat_n(left, other.entries.len());
+            copies.zip(&other.entries).map(|(left, right)| left.combine(right, offsets))
         };
-        self.entries = self.entries.iter().flat_map(product).collect();
+        self.entries = std::mem::take(&mut self.entries).into_iter().flat_map(product).collect();
         self.spanning.extend(other.spanning);
         self.waiting.extend(other.waiting);
         self.unknown.extend(other.unknown);
         self.late_id = self.late_id.or(other.late_id);
         self.since = self.since.max(other.since);
         self.entries_bytes = self.entries.iter().map(FrontierEntry::bytes).sum();
+        Ok(())
     }
 
     pub(super) fn open(&mut self, op: StreamOperation) {
@@ -149,16 +157,27 @@ impl Frontier {
         self.entries.len()
     }
 
+    pub(super) fn shrink(&mut self) {
+        self.waiting.shrink_to(2 * self.waiting.len());
+        if self.open.is_empty() {
+            self.open = BTreeMap::new();
+        }
+    }
+
+    pub(super) fn entries_bytes(&self) -> usize {
+        self.entries_bytes
+    }
+
     pub(super) fn bytes(&self) -> usize {
-        let ops: usize = self
-            .spanning
-            .iter()
-            .chain(&self.waiting)
-            .chain(self.open.values())
-            .map(StreamOperation::bytes)
-            .sum();
-        let unknown: usize = self.unknown.iter().map(UnknownGroup::bytes).sum();
-        ops + unknown + self.entries_bytes
+        let ops = self.spanning.iter().chain(&self.waiting).chain(self.open.values());
+        ops.map(StreamOperation::heap_bytes).sum::<usize>()
+            + bytes(&self.spanning)
+            + bytes(&self.waiting)
+            + size::tree::<(u64, StreamOperation)>(self.open.len())
+            + bytes(&self.unknown)
+            + self.unknown.iter().map(UnknownGroup::heap_bytes).sum::<usize>()
+            + self.entries.first().map_or(0, |entry| size::contents(&entry.state))
+            + self.entries_bytes
     }
 
     /// Advances the frontier to the last return before both the watermark and the earliest open call. Unless
@@ -184,6 +203,10 @@ impl Frontier {
             if eager { 1 } else { MIN_BATCH_SIZE.max((self.spanning.len() + self.waiting.len()) / 4) };
         if ready < threshold {
             return None;
+        }
+        if (ready + self.unknown.len()) * SETUP_BYTES_PER_OP > budget.memory {
+            self.abandon();
+            return Some(Finding::Undecided(key, UndecidedReason::Spent(Limit::Memory)));
         }
         // Operations that are called later cannot affect anything before the watermark.
         let mut window = std::mem::take(&mut self.spanning);
@@ -228,7 +251,8 @@ impl Frontier {
         watermark: i64,
         budget: &mut Budget<'_>,
     ) -> Option<Violation> {
-        if self.is_abandoned || self.late_id.is_some() {
+        let setup_bytes = (self.waiting.len() + self.unknown.len()) * SETUP_BYTES_PER_OP;
+        if self.is_abandoned || self.late_id.is_some() || setup_bytes > budget.memory {
             return None;
         }
         let called = |op: &&StreamOperation| is_before(op.call, watermark);

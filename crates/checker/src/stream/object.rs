@@ -157,7 +157,7 @@ impl ObjectChecker {
     ) -> Option<Violation> {
         match self {
             Self::Clusters(_) => None,
-            Self::Elements(elements) => elements.look_ahead(key, options, watermark),
+            Self::Elements(elements) => elements.look_ahead(key, options, watermark, budget.memory),
             Self::Frontier(frontier) => frontier.look_ahead(key, options, watermark, budget),
         }
     }
@@ -193,12 +193,26 @@ impl ObjectChecker {
         }
     }
 
+    /// Frees the capacity that an object without outstanding operations does not need.
+    pub(super) fn shrink(&mut self) {
+        match self {
+            Self::Clusters(clusters) => clusters.shrink(),
+            Self::Elements(elements) => elements.shrink(),
+            Self::Frontier(frontier) => frontier.shrink(),
+        }
+    }
+
+    /// Returns the part of [`bytes`](Self::bytes) that a search can increase.
+    pub(super) fn frontier_bytes(&self) -> usize {
+        if let Self::Frontier(frontier) = self { frontier.entries_bytes() } else { 0 }
+    }
+
+    /// Returns the heap memory of the object.
     pub(super) fn bytes(&self) -> usize {
-        size_of::<Self>()
-            + match self {
-                Self::Clusters(clusters) => clusters.bytes(),
-                Self::Elements(elements) => elements.bytes(),
-                Self::Frontier(frontier) => frontier.bytes(),
-            }
+        match self {
+            Self::Clusters(clusters) => clusters.bytes(),
+            Self::Elements(elements) => elements.bytes(),
+            Self::Frontier(frontier) => frontier.bytes(),
+        }
     }
 }

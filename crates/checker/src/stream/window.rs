@@ -7,7 +7,7 @@ use std::sync::Arc;
 use anachron_vocabulary::{Operation, OperationId, Reply, Value};
 
 use super::pruning::PrunedObject;
-use super::{StreamOperation, is_before};
+use super::{StreamOperation, is_before, size};
 use crate::machine::{Class, GenericMachine, ILLEGAL, Machine, RegisterMachine, TextClass, TextMachine};
 use crate::memory::bytes;
 use crate::search::instance::{Instance, TimedOperation};
@@ -34,8 +34,8 @@ impl FrontierEntry {
 
     /// Combines this entry with one for another element of the same set. The two `offsets` are added to the
     /// operation indices and the group indices of `other`, respectively.
-    pub(super) fn combine(&self, other: &Self, offsets: (u32, u32)) -> Self {
-        let mut combined = Self { before_unknown: None, ..self.clone() };
+    pub(super) fn combine(self, other: &Self, offsets: (u32, u32)) -> Self {
+        let mut combined = Self { before_unknown: None, ..self };
         let (ObjectState::Bag(elements), ObjectState::Bag(more)) = (&mut combined.state, &other.state) else {
             unreachable!("only sets are split into elements");
         };
@@ -112,8 +112,9 @@ impl UnknownGroup {
         })
     }
 
-    pub(super) fn bytes(&self) -> usize {
-        size_of::<Self>() + bytes(&self.calls)
+    pub(super) fn heap_bytes(&self) -> usize {
+        let clients: usize = self.calls.iter().map(|(.., client)| size::text(client)).sum();
+        size::operation(&self.operation) + bytes(&self.calls) + clients
     }
 }
 

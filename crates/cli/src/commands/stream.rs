@@ -9,9 +9,13 @@ use serde_json::{Value, json};
 use crate::exit::CliError;
 use crate::output::{Output, note};
 
+/// The number of undecided objects that are announced while the stream is being read.
+const MAX_UNDECIDED_NOTES: usize = 40;
+
 /// Checks standard input incrementally, printing violations, retractions and notes as they occur.
 pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Result<Stream, CliError> {
     let mut stream = checker.check_stdin().lag(lag);
+    let mut undecided = 0;
     for event in &mut stream {
         match event {
             Event::Provisional(violation) => {
@@ -38,7 +42,15 @@ pub(super) fn follow(checker: &Checker, lag: usize, output: &mut Output) -> Resu
                 let problem = error.message.lines().next().unwrap_or_default();
                 note(&format!("-:{}: {problem}; reading the entire input before checking it", error.line));
             }
-            Event::Undecided { message, .. } | Event::Note(message) => note(&format!("-: {message}")),
+            Event::Undecided { message, .. } => {
+                undecided += 1;
+                if undecided <= MAX_UNDECIDED_NOTES {
+                    note(&format!("-: {message}"));
+                } else if undecided == MAX_UNDECIDED_NOTES + 1 {
+                    note("-: more objects are undecided; checking continues");
+                }
+            }
+            Event::Note(message) => note(&format!("-: {message}")),
             _ => {}
         }
     }
@@ -59,7 +71,9 @@ pub(super) fn print_summary(
         }
         Err(Error::Read(error)) => return Err(CliError::unreadable("-".as_ref(), &error)),
         Err(Error::Check(check::Error::TooLarge)) => {
-            return Err(CliError::internal("not enough memory to read standard input"));
+            return Err(CliError::internal("not enough memory to read standard input").with_hint(
+                "this input cannot be checked without keeping more of it in memory; raise `--memory`",
+            ));
         }
         Err(error) => return Err(CliError::usage(format!("-: {error}"))),
     };

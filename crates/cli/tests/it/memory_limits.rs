@@ -305,7 +305,7 @@ fn redirected_file_is_not_buffered() {
 fn file_too_large_for_memory_is_rejected() {
     let dir = TestDir::new();
     dir.write("long.jsonl", register_history(300_000));
-    let args = "check long.jsonl --model register --initial 0";
+    let args = "check long.jsonl --model register --initial 0 --verify";
     let Measurement { code, printed, .. } = measure(with_ulimit(110_000, &dir, args));
     assert_eq!(code, Some(70), "{printed}");
     assert!(printed.contains("not enough memory to read long.jsonl"), "{printed}");
@@ -333,4 +333,36 @@ fn large_file_is_checked_incrementally() {
         "{printed}"
     );
     assert!(peak <= text.len(), "{} MB", peak / MEGABYTE);
+}
+
+/// Each history is linearizable, and has state that grows with every line.
+#[test]
+fn growing_state_respects_memory_limit() {
+    let dir = TestDir::new();
+    let wide = format!(r#""key":N,"f":"write","arg":"N{}""#, "y".repeat(3_000));
+    dir.write("small.jsonl", register_history(10));
+    let base = measure(dir.anachron("check small.jsonl").into_command()).peak.max(BASE_MEMORY / 2);
+    for (fields, lines) in [
+        (r#""key":"kN","f":"write","arg":1"#, 70_000),
+        (r#""key":N,"f":"cas","arg":[null,2],"ret":true"#, 50_000),
+        (r#""f":"add","arg":"eN""#, 50_000),
+        (r#""f":"push","arg":"eN""#, 70_000),
+        (r#""f":"txn","arg":[["w","aN",1],["w","bN",1]],"ret":[null,null]"#, 30_000),
+        (&wide, 8_000),
+    ] {
+        let mut text = String::new();
+        for line in 0..lines {
+            let (fields, call, end) = (fields.replace('N', &line.to_string()), 3 * line, 3 * line + 1);
+            writeln!(text, r#"{{"client":1,{fields},"call":{call},"return":{end}}}"#)
+                .expect("writing to memory");
+        }
+        dir.write("long.jsonl", text);
+        for (input, at_limit) in [("-", 3), ("long.jsonl", 70)] {
+            let mut command = dir.anachron(&format!("check {input} --memory 16MB")).into_command();
+            command.stdin(open(&dir, "long.jsonl"));
+            let Measurement { code, peak, printed } = measure(command);
+            assert!(code == Some(0) || code == Some(at_limit) && printed.contains("--memory"), "{printed}");
+            assert!(peak <= base + 20 * MEGABYTE, "{input} {fields:.40}: {} MB", peak / MEGABYTE);
+        }
+    }
 }

@@ -5,7 +5,7 @@ use anachron_history::parse_with;
 use anachron_report::number::thousands;
 
 use super::{End, Session};
-use crate::check::Verdict;
+use crate::check::{self, Verdict};
 use crate::stream::buffer::Buffer;
 use crate::stream::engine::{Engine, EngineError};
 use crate::stream::{Error, Event, Progress, Summary, json_lines_options};
@@ -42,6 +42,17 @@ impl Session {
                 }
             }
         }
+        if let (None, Some(engine)) = (&self.buffer, &mut self.engine)
+            && engine
+                .keys
+                .skipped
+                .as_mut()
+                .is_some_and(|skipped| !std::mem::replace(&mut skipped.is_reported, true))
+            && let Some(skipped) = &engine.keys.skipped
+        {
+            let (key, message) = (skipped.first_key.clone(), engine.describe_skipped(skipped));
+            self.events.push_back(Event::Undecided { key, message });
+        }
         let progress = self.progress();
         if std::mem::replace(&mut self.reported_lines, progress.lines) != progress.lines {
             self.events.push_back(Event::Progress(progress));
@@ -56,7 +67,10 @@ impl Session {
         // A file in another format is buffered regardless of its size.
         let is_other_format = matches!(engine_error, EngineError::Syntax(error) if error.line == 1);
         let Some(buffer) = self.buffer.as_ref().filter(|_| is_other_format || !self.is_large()) else {
-            return Err(engine_error.error().clone().into());
+            return Err(match engine_error {
+                EngineError::OutOfMemory(_) => check::Error::TooLarge.into(),
+                _ => engine_error.error().clone().into(),
+            });
         };
         let is_new = !is_other_format && !self.has_reported_error;
         let fails_as_file = match engine_error {
@@ -71,7 +85,7 @@ impl Session {
                     && self.checker.model.is_some()
                     && self.checker.check_bytes(&buffer.read(0, usize::MAX)?).is_err()
             }
-            EngineError::OutOfOrder(_) => false,
+            EngineError::OutOfOrder(_) | EngineError::OutOfMemory(_) => false,
         };
         if fails_as_file {
             // The file reader gives the better error message.
@@ -111,8 +125,10 @@ impl Session {
         Progress { lines, operations, checked_until: (watermark > i64::MIN).then_some(watermark) }
     }
 
-    pub(in crate::stream) fn summarize(self, end: End) -> Result<Summary, Error> {
+    pub(in crate::stream) fn summarize(mut self, end: End) -> Result<Summary, Error> {
         let progress = self.progress();
+        // Make room for the explanation.
+        self.engine.iter_mut().for_each(Engine::clear_objects);
         let engine = self.engine.as_ref();
         Ok(match end {
             End::Buffered(text) => Summary::from_file_report(self.checker.check_bytes(&text)?, &text),
@@ -141,7 +157,7 @@ impl Session {
                     _ if self.has_provisional_violation() => {
                         "a provisional violation has not been retracted".to_owned()
                     }
-                    _ if engine.is_some_and(|engine| !engine.undecided.is_empty()) => {
+                    _ if engine.is_some_and(Engine::has_undecided) => {
                         "at least one object is undecided".to_owned()
                     }
                     Some(time) => format!("no violation before time {time}"),

@@ -2,18 +2,20 @@
 
 use std::path::Path;
 
-use anachron::check::Report;
+use anachron::check::{History, Report};
+use anachron::memory::{can_check_history, can_parse_file};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
-use super::{Tally, checker_with_progress, tally_and_print};
+use super::{Tally, checker_with_progress, is_stdin, tally_and_print};
 use crate::args::CheckArgs;
 use crate::exit::CliError;
+use crate::interrupt::{exit_on_signal, interrupted};
 use crate::output::Output;
 use crate::source::quote_path;
 
 /// Checks a large file and prints the result. Returns `false` if the file is small, or must be loaded into memory
-/// for another reason.
+/// for another reason. Fails if it must be loaded and does not fit.
 pub(super) fn check_if_large(
     path: &Path,
     args: &CheckArgs,
@@ -23,7 +25,11 @@ pub(super) fn check_if_large(
     let (checker, progress) = checker_with_progress(path, args, output);
     // The HTML report of a large file does not show a linearization, so only `--certificate` needs one.
     let checker = checker.certify(args.certificate.is_some());
-    let Some(file) = checker.check_large_file(path) else { return Ok(false) };
+    let Some(file) = checker.check_large_file(path) else {
+        let fits =
+            is_stdin(path) || interrupted() || exit_on_signal(|| can_parse_file(path, args.budget.memory));
+        return if fits { Ok(false) } else { Err(out_of_memory("read", path, args, output)) };
+    };
     drop(progress);
     let Some(report) = file.violation else {
         return tally_and_print(path, Report::from_large_file(&checker, file), args, tally, output)
@@ -38,4 +44,29 @@ pub(super) fn check_if_large(
     );
     output.text(&paragraph("", &message, output.style))?;
     tally_and_print(path, report, args, tally, output).map(|()| true)
+}
+
+/// Fails if a history that has been loaded leaves too little memory to check it.
+pub(super) fn ensure_memory(
+    path: &Path,
+    history: &History,
+    args: &CheckArgs,
+    output: &Output,
+) -> Result<(), CliError> {
+    if can_check_history(history, args.budget.memory) {
+        Ok(())
+    } else {
+        Err(out_of_memory("check", path, args, output))
+    }
+}
+
+fn out_of_memory(action: &str, path: &Path, args: &CheckArgs, output: &Output) -> CliError {
+    let name = quote_path(path, output.style);
+    let remedy = if args.budget.memory.is_some() { "raise `--memory`" } else { "make more memory available" };
+    if is_stdin(path) {
+        return CliError::internal(format!("not enough memory to {action} standard input")).with_hint(remedy);
+    }
+    let hint =
+        format!("{remedy}; JSON Lines in time order can also be streamed: `anachron check - < {name}`");
+    CliError::internal(format!("not enough memory to {action} {name}")).with_hint(hint)
 }
