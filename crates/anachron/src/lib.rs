@@ -114,7 +114,22 @@ pub mod stream;
 pub mod studies;
 #[cfg(feature = "simulation")]
 pub mod sweeps;
+pub mod types;
 
+#[cfg(feature = "simulation")]
+pub use anachron_experiment::{run_failure::RunFailure, strategy::mode::Consistency};
+#[cfg(feature = "simulation")]
+pub use anachron_scenario::{
+    Available, Bounds, Completes, Expectation, ExpectedLevel, InPractice, LinkChange, Network, Occurs,
+    Quantity, Recovery, Regions, SeedRange, SettingLists,
+};
+#[cfg(feature = "simulation")]
+pub use anachron_vocabulary::{Ratio, RatioError};
+#[cfg(feature = "simulation")]
+pub use anachron_world::{
+    AfterTimeout, ClockSettings, DiskSettings, FaultKind, FaultPlan, Generated, Link, OperationKind,
+    OperatorAction, PlannedFault, Retry, UnsyncedTail, Values,
+};
 #[cfg(feature = "simulation")]
 pub use renamed::root::*;
 #[cfg(feature = "simulation")]
@@ -124,4 +139,6 @@ pub use simulation::*;
 #[doc(hidden)]
 pub mod memory {
     pub use anachron_experiment::memory::{ARENA_MAX_VAR, memory_allowance, should_share_arena};
+
+    pub use crate::stream::memory::{can_check_history, can_parse_file};
 }

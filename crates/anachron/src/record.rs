@@ -33,11 +33,16 @@
 //! cores. A recorded interval contains the entire operation, so operations that overlapped are never ordered.
 //! Each thread records into its own buffer, because waiting for another thread could hide a race.
 //! If more than 64 threads in the process have recorded an operation, some may share a buffer.
+//!
+//! A race shows only if operations overlap. The recorder [aligns](Recorder::align) the calls of different threads, and
+//! [`repeat`] runs a test many times. If several clients pass without any overlap, the report has a note, which
+//! [`Report::assert`] prints as a warning.
 
 mod custom;
 mod log;
 mod nondeterministic;
 mod operations;
+mod overlap;
 mod transaction;
 mod value;
 
@@ -49,11 +54,13 @@ pub use anachron_checker::Specification;
 pub use anachron_vocabulary::{End, Operation, Reply, Value};
 pub use log::Pending;
 pub use nondeterministic::{Nondeterministic, NondeterministicSpecification};
+pub use overlap::repeat;
 pub use transaction::Transaction;
 pub use value::{ToReply, ToValue};
 
 use crate::check::{Checker, Error, History, IsolationLevel, Model, Report};
 use log::{Client, Log, Semantics};
+use overlap::Rendezvous;
 
 /// Records a history of operations, and checks it against a model or a specification.
 ///
@@ -64,6 +71,8 @@ pub struct Recorder<S: Semantics = BuiltIn> {
     /// Set by [`Recorder::client`].
     client: Option<Client>,
     budget: Option<Duration>,
+    rendezvous: Arc<Rendezvous>,
+    is_aligned: bool,
 }
 
 /// The type parameter of a [`Recorder`] for a built-in model or an isolation level.
@@ -130,7 +139,14 @@ impl Recorder {
 
 impl<S: Semantics> Recorder<S> {
     fn with_semantics(semantics: S) -> Self {
-        Self { semantics: Arc::new(semantics), log: Arc::new(Log::new()), client: None, budget: None }
+        Self {
+            semantics: Arc::new(semantics),
+            log: Arc::new(Log::new()),
+            client: None,
+            budget: None,
+            rendezvous: Arc::new(Rendezvous::new()),
+            is_aligned: true,
+        }
     }
 
     /// Returns a handle whose operations, and those of its clones, belong to one new client, whichever thread runs them.
@@ -149,6 +165,16 @@ impl<S: Semantics> Recorder<S> {
     #[must_use]
     pub fn budget(&self, time: Duration) -> Self {
         Self { budget: Some(time), ..self.clone() }
+    }
+
+    /// Returns a handle that does or does not align the calls of different threads. The default is to align them.
+    ///
+    /// A method that takes a closure first waits a fraction of a millisecond for another thread to call such a method, so
+    /// that both operations start together. This stops after 10,000 operations, or after 500 waits in vain. The thread that
+    /// created the recorder never waits, and neither does [`begin`](Self::begin).
+    #[must_use]
+    pub fn align(&self, is_aligned: bool) -> Self {
+        Self { is_aligned, ..self.clone() }
     }
 
     fn with_budget(&self, checker: Checker) -> Checker {
@@ -181,13 +207,22 @@ impl<S: Semantics> Recorder<S> {
 
     /// Records the call of an operation that occupies the current thread until it returns.
     fn begin_blocking(&self, key: impl Display, operation: S::Operation) -> Pending<S> {
-        self.log.begin(self.client.unwrap_or_else(Client::current_thread), key.to_string(), operation)
+        let (client, key) = (self.client.unwrap_or_else(Client::current_thread), key.to_string());
+        if self.is_aligned {
+            self.rendezvous.meet();
+        }
+        self.log.begin(client, key, operation)
     }
 }
 
 impl<S: Semantics> Clone for Recorder<S> {
     fn clone(&self) -> Self {
-        Self { semantics: Arc::clone(&self.semantics), log: Arc::clone(&self.log), ..*self }
+        Self {
+            semantics: Arc::clone(&self.semantics),
+            log: Arc::clone(&self.log),
+            rendezvous: Arc::clone(&self.rendezvous),
+            ..*self
+        }
     }
 }
 
@@ -200,7 +235,10 @@ impl<S: Semantics> fmt::Debug for Recorder<S> {
 #[track_caller]
 fn expect_report(result: Result<Report, Error>) -> Report {
     match result {
-        Ok(report) => report,
+        Ok(report) => {
+            let warning = overlap::warning(&report);
+            report.recorded(warning)
+        }
         Err(error @ Error::Malformed(_)) => panic!(
             "cannot check the recorded history: {error}\nhint: give each concurrent task its own `Recorder::client()`"
         ),

@@ -492,3 +492,48 @@ fn an_acquire_that_returns_none_is_rejected() {
         log.check().assert();
     }
 }
+
+/// Records a write of 1 and a read of `result` by two clients.
+fn write_and_read(overlaps: bool, result: i64) -> anachron::check::Report {
+    let log = Recorder::new(Model::Register);
+    let write = log.begin("x", Operation::Write(1.into()));
+    if overlaps {
+        log.read("x", || result);
+        write.complete(());
+    } else {
+        write.complete(());
+        log.read("x", || result);
+    }
+    log.check()
+}
+
+#[test]
+fn a_pass_without_overlap_has_a_warning() {
+    assert!(write_and_read(false, 1).notes()[0].contains("2 clients never overlapped"));
+    let single_client = Recorder::new(Model::Register);
+    single_client.write("x", 1, || ());
+    for report in [write_and_read(true, 1), write_and_read(false, 2), single_client.check()] {
+        assert!(report.notes().is_empty() && !report.to_string().contains("format"), "{report}");
+    }
+}
+
+#[test]
+fn repeat_prefers_a_failure_and_then_a_run_with_overlap() {
+    let repeat = |runs: [(bool, i64); 3]| {
+        let mut reports = runs.into_iter().map(|(overlaps, result)| write_and_read(overlaps, result));
+        let report = anachron::record::repeat(3, || reports.next().unwrap());
+        (report.verdict(), report.notes().len(), reports.len())
+    };
+    assert_eq!(repeat([(true, 1), (false, 2), (true, 1)]), (Verdict::Violation, 0, 1));
+    assert_eq!(repeat([(false, 1), (true, 1), (false, 1)]), (Verdict::Pass, 0, 0));
+    assert_eq!(repeat([(false, 1); 3]), (Verdict::Pass, 1, 0));
+}
+
+#[test]
+fn threads_that_never_meet_finish_and_are_reported() {
+    let log = Recorder::new(Model::Register);
+    for value in 0..2 {
+        std::thread::scope(|scope| _ = scope.spawn(|| log.write("x", value, || ())));
+    }
+    assert!(log.check().notes()[0].contains("never overlapped"));
+}
