@@ -172,6 +172,12 @@ impl CompactReader {
         self.clients.len() + self.keys.len() + self.texts.len()
     }
 
+    /// Returns the approximate memory of the interned clients, objects and strings, in bytes.
+    #[doc(hidden)]
+    pub fn interned_bytes(&self) -> usize {
+        self.clients.bytes() + self.keys.bytes() + self.texts.bytes() + size_of_val(&self.latest[..])
+    }
+
     /// Returns the number that represents `value`, or `None` if no supported line can contain it.
     pub fn encode_value(&mut self, value: &Value) -> Option<u64> {
         self.encode(match value {

@@ -77,6 +77,11 @@ impl Names {
         self.ends.len()
     }
 
+    /// Returns the approximate memory use in bytes.
+    pub(crate) fn bytes(&self) -> usize {
+        self.text.len() + size_of_val(&self.ends[..]) + size_of_val(&self.slots[..])
+    }
+
     /// Returns whether the table is empty.
     pub fn is_empty(&self) -> bool {
         self.ends.is_empty()

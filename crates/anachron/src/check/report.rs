@@ -4,6 +4,7 @@
 mod html;
 mod json;
 mod large;
+mod recorded;
 #[cfg(feature = "html")]
 mod sample;
 mod text;
@@ -74,6 +75,7 @@ pub struct Report {
     #[cfg_attr(not(feature = "html"), allow(dead_code))]
     large_file: Option<FileLocation>,
     interrupted: bool,
+    recorded: Option<recorded::Recorded>,
 }
 
 impl Report {
@@ -89,6 +91,7 @@ impl Report {
             large_file_totals: None,
             large_file: None,
             interrupted,
+            recorded: None,
         }
     }
 
@@ -125,6 +128,7 @@ impl Report {
     #[track_caller]
     pub fn assert(&self) {
         assert!(self.verdict() == Verdict::Pass, "{}", self.failure_message());
+        self.print_warning();
     }
 
     fn failure_message(&self) -> String {

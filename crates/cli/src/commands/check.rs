@@ -252,6 +252,7 @@ fn check_file(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let input = read_history(path, buffered_stdin, &args.input, output)?;
+    large_file::ensure_memory(path, input.history(), args, output)?;
     let printed_notes = input.notes().len();
     // Open the outputs first, so that a bad path does not waste a long check.
     let mut outputs = Outputs::new(&[path]);

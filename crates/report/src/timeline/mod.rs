@@ -151,7 +151,7 @@ fn draw(input: &TimelineInput<'_>, is_detailed: bool) -> String {
     let mut builder = TimelineBuilder { input, marked, scale, is_detailed, rows: Vec::new(), notes };
     let Timestamp(begin) = origin(history, input.nodes);
     let axis = Scale { start: shown.0.saturating_sub(begin), end: shown.1.saturating_sub(begin), ..scale };
-    builder.add(&unit.title(), Ink::Dim, [axis.axis(unit)]);
+    builder.add(&crate::text::sanitize(&unit.title(), input.style), Ink::Dim, [axis.axis(unit)]);
     builder.add_clients(&clients, &client_names);
     builder.add_nodes(&node_names);
     builder.add_faults(node_names.len());

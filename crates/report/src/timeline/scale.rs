@@ -60,7 +60,7 @@ impl Scale {
             TimeUnit::Unstated => AxisUnit { name: "time", scale: 1 },
             TimeUnit::Nanoseconds if self.span() >= 20_000_000_000 => axis_unit("s", 1_000_000_000),
             TimeUnit::Nanoseconds if self.span() >= 500_000 => axis_unit("ms", 1_000_000),
-            TimeUnit::Nanoseconds if self.span() >= 500 => axis_unit("us", 1_000),
+            TimeUnit::Nanoseconds if self.span() >= 500 => axis_unit("µs", 1_000),
             TimeUnit::Nanoseconds => axis_unit("ns", 1),
         }
     }

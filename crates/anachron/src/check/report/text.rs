@@ -28,6 +28,7 @@ impl Report {
         let mut out = summary.unwrap_or_default();
         let clients = count(history.clients.len() as u64, "client");
         let format = format!("format {}", self.task.parsed.format_name());
+        let format = if self.recorded.is_some() { String::new() } else { format };
         let time = format!("checking took {}", format_elapsed(self.elapsed));
         let Some(verdict) = &self.findings.verdict else {
             let transactions = count(history.records.len() as u64, "transaction");
