@@ -1,5 +1,6 @@
 //! The supervisor for Linux on x86-64.
 
+mod arguments;
 mod buffers;
 mod call_counter;
 mod clock;
@@ -15,6 +16,7 @@ mod pipes;
 mod poll;
 mod proc;
 mod prologue;
+mod random_device;
 mod reads;
 mod scheduler;
 mod signals;

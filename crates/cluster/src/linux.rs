@@ -10,7 +10,9 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::rc::Rc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
 
 use anachron_cell::Host;
 use anachron_sim::{Ending, Environment, Stage, simulate_in_stages};
@@ -83,8 +85,9 @@ pub(crate) fn simulate(
     let mut recorder = Recorder { cluster: &cluster, events: Vec::new() };
     let stage = || cluster.progress.borrow().stage();
     let simulated = faults::for_simulator(environment);
-    let run =
-        simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage);
+    let run = with_interrupts(&cluster.hosts, interrupted, || {
+        simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage)
+    });
     // Apply any pending power loss to the disks of hosts that were still down when the run ended.
     for (index, host) in cluster.hosts.iter().enumerate() {
         cluster.faults.borrow_mut().apply_power_loss(index, host, environment.seed)?;
@@ -111,7 +114,23 @@ pub(crate) fn simulate(
         outcome.unsupported.extend(usage.unsupported);
         outcome.outside_writes.extend(usage.outside_writes);
     }
-    Ok((run.ending != Ending::Interrupted).then_some(outcome))
+    Ok((run.ending != Ending::Interrupted && !interrupted.load(Ordering::Relaxed)).then_some(outcome))
+}
+
+/// Calls `run`, and meanwhile passes an interrupt on to the hosts. The simulator checks for one only between events, and a
+/// program that spins never ends its event.
+fn with_interrupts<T>(hosts: &[Host], interrupted: &AtomicBool, run: impl FnOnce() -> T) -> T {
+    std::thread::scope(|scope| {
+        let (_running, finished) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            while finished.recv_timeout(Duration::from_millis(100)) == Err(RecvTimeoutError::Timeout) {
+                if interrupted.load(Ordering::Relaxed) {
+                    hosts.iter().for_each(Host::interrupt);
+                }
+            }
+        });
+        run()
+    })
 }
 
 fn create_hosts(specs: &[HostSpec], directory: &Path) -> io::Result<Vec<Host>> {

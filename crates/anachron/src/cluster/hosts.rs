@@ -1,7 +1,7 @@
 //! Builds the commands and the environment of each host.
 
 use std::env;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -33,16 +33,29 @@ pub(super) fn find_python() -> Result<PathBuf, Error> {
     }
 }
 
-/// Returns `PATH`, padded to a multiple of 2,048 bytes with a directory that does not exist.
+/// Returns `PATH` without its missing and repeated directories, padded to a multiple of 2,048 bytes with one that does not exist.
 ///
 /// The size of the environment shifts a program's memory and with it the times of garbage collections, so a run would otherwise
 /// differ between two shells that find the same programs.
 fn padded_path() -> OsString {
     const UNIT: usize = 2_048;
-    let mut path = env::var_os("PATH").unwrap_or("/usr/local/bin:/usr/bin:/bin".into());
+    let inherited = env::var_os("PATH").unwrap_or("/usr/local/bin:/usr/bin:/bin".into());
+    let mut seen = std::collections::BTreeSet::new();
+    let is_useful = |directory: &PathBuf| {
+        directory.is_relative() || directory.canonicalize().is_ok_and(|real| seen.insert(real))
+    };
+    let mut path = env::join_paths(env::split_paths(&inherited).filter(is_useful)).unwrap_or_default();
     path.push(":/nonexistent");
     path.push("/".repeat(path.len().next_multiple_of(UNIT) - path.len()));
     path
+}
+
+/// Pads an absolute path to a multiple of 256 bytes with at least eight leading slashes, for the same reason as [`padded_path`].
+fn padded(path: impl AsRef<OsStr>) -> OsString {
+    let length = path.as_ref().len();
+    let mut padded = OsString::from("/".repeat((length + 8).next_multiple_of(256) - length));
+    padded.push(path);
+    padded
 }
 
 /// Returns the specification of each server's host, followed by that of the client's host.
@@ -52,13 +65,12 @@ pub(super) fn specs(
     duration: VirtualDuration,
     seed: u64,
 ) -> Vec<HostSpec> {
-    let variable =
-        |name: &str, value: &dyn AsRef<std::ffi::OsStr>| (OsString::from(name), value.as_ref().to_owned());
+    let variable = |name: &str, value: &dyn AsRef<OsStr>| (OsString::from(name), value.as_ref().to_owned());
     let mut common: Vec<_> =
         INHERITED.iter().filter_map(|name| Some(variable(name, &env::var_os(name)?))).collect();
     common.push(variable("PATH", &padded_path()));
     // `HOME` is the host's disk, so Python would not find the packages that the user has installed.
-    common.extend(env::home_dir().map(|home| variable("PYTHONUSERBASE", &home.join(".local"))));
+    common.push(variable("PYTHONUSERBASE", &padded(env::home_dir().unwrap_or_default().join(".local"))));
     common.extend(
         [
             ("LANG", "C.UTF-8"),
@@ -69,7 +81,7 @@ pub(super) fn specs(
         ]
         .map(|(name, value)| variable(name, &value)),
     );
-    common.push(variable("CLUSTER_DIR", &file.directory));
+    common.push(variable("CLUSTER_DIR", &padded(&file.directory)));
     common.extend(file.variables.iter().map(|(name, value)| variable(name, value)));
     let host = |name: &str, run: &str, extra: &[(OsString, OsString)]| {
         let mut spec = HostSpec::default();
@@ -100,8 +112,8 @@ pub(super) fn specs(
         ClientProgram::Shell(command) => host(CLIENT_HOST, command, &client_variables),
         ClientProgram::Python(class) => {
             client_variables.extend([
-                variable("ANACHRON_PYTHON", &python.unwrap_or("python3".as_ref())),
-                variable("ANACHRON_CLASS", class),
+                variable("ANACHRON_PYTHON", &python.map_or("python3".into(), padded)),
+                variable("ANACHRON_CLASS", &padded(class)),
             ]);
             // Python finds the package in the working directory.
             let mut spec = host(

@@ -8,6 +8,8 @@ use toml::{Spanned, Table};
 
 use super::file::{CLIENT_HOST, Diagnostics, Server};
 
+const CRASH_PARAMETERS: [&str; 3] = ["restart", "unsynced", "wipe"];
+
 /// Builds a scenario from a cluster's hosts and the given faults, using the scenario parser to validate them.
 pub(super) fn parse_scenario(
     servers: &[Server],
@@ -37,7 +39,8 @@ pub(super) fn parse(
     let (mut schedule, client) = (Vec::new(), NodeId::from_index(servers.len()));
     for entry in entries {
         let faults =
-            parse_scenario(servers, duration, &[json!(entry.get_ref())]).map(|scenario| scenario.faults);
+            parse_scenario(servers, duration, &[json!(nest_crash_parameters(entry.get_ref().clone()))])
+                .map(|scenario| scenario.faults);
         for message in faults.as_ref().err().into_iter().flatten() {
             errors.add(entry.span(), message);
         }
@@ -52,6 +55,31 @@ pub(super) fn parse(
         }
     }
     schedule
+}
+
+/// Moves the parameters that an entry has beside `crash` into it, where a scenario has them. One that is given in both places
+/// stays, so that it is reported.
+fn nest_crash_parameters(mut entry: Table) -> Table {
+    let mut crash = match entry.remove("crash") {
+        None => return entry,
+        Some(toml::Value::Table(table)) if table.contains_key("nodes") => table,
+        Some(targets) if CRASH_PARAMETERS.iter().any(|name| entry.contains_key(*name)) => {
+            Table::from_iter([("nodes".to_owned(), targets)])
+        }
+        Some(other) => {
+            entry.insert("crash".to_owned(), other);
+            return entry;
+        }
+    };
+    for name in CRASH_PARAMETERS {
+        if !crash.contains_key(name)
+            && let Some(value) = entry.remove(name)
+        {
+            crash.insert(name.to_owned(), value);
+        }
+    }
+    entry.insert("crash".to_owned(), crash.into());
+    entry
 }
 
 fn validate(fault: &Fault, client: NodeId) -> Result<(), String> {

@@ -20,7 +20,15 @@ pub(crate) fn locate(call: &Syscall) -> Result<Buffers, Errno> {
         }
         _ => return Ok(vec![(address, count)]),
     };
-    let mut bytes = vec![0; 16 * count.min(libc::UIO_MAXIOV as u64) as usize];
+    read_list(thread, list, count)
+}
+
+/// Reads an array of `iovec` structures.
+pub(crate) fn read_list(thread: u32, list: u64, count: u64) -> Result<Buffers, Errno> {
+    if count > libc::UIO_MAXIOV as u64 {
+        return Err(Errno::EINVAL);
+    }
+    let mut bytes = vec![0; 16 * count as usize];
     memory::read_into(thread, list, &mut bytes)?;
     let split = |pair: u128| (pair as u64, (pair >> 64) as u64);
     Ok(bytes.as_chunks().0.iter().map(|pair| split(u128::from_ne_bytes(*pair))).collect())
@@ -30,12 +38,15 @@ pub(crate) fn capacity(buffers: &[(u64, u64)]) -> u64 {
     buffers.iter().fold(0, |total, (_, length)| total.saturating_add(*length))
 }
 
-/// Copies as many of `bytes` as fit into the buffers of a call, and returns the number copied.
-pub(crate) fn scatter(call: &Syscall, bytes: &[u8]) -> Result<usize, Errno> {
+/// Copies as many of `bytes` as fit into `buffers`, and returns the number copied.
+pub(crate) fn scatter(thread: u32, buffers: &[(u64, u64)], bytes: &[u8]) -> Result<usize, Errno> {
     let mut rest = bytes;
-    for (address, length) in locate(call)? {
+    for &(address, length) in buffers {
+        if rest.is_empty() {
+            break;
+        }
         let (chunk, tail) = rest.split_at(rest.len().min(length as usize));
-        memory::write(call.thread, address, chunk)?;
+        memory::write(thread, address, chunk)?;
         rest = tail;
     }
     Ok(bytes.len() - rest.len())
@@ -75,4 +86,28 @@ pub(crate) fn peer_address(call: &Syscall) -> Result<(u64, u64), Errno> {
         libc::SYS_recvmsg => (memory::read_u64(thread, args[1])?, args[1] + 8),
         _ => (0, 0),
     })
+}
+
+/// Removes the first `count` bytes from `buffers`.
+pub(crate) fn skip(mut buffers: Buffers, mut count: u64) -> Buffers {
+    for (address, length) in &mut buffers {
+        let skipped = count.min(*length);
+        (*address, *length, count) = (*address + skipped, *length - skipped, count - skipped);
+    }
+    buffers
+}
+
+/// Returns whether a call sends anything but ordinary data: control messages, urgent data or a destination.
+pub(crate) fn has_extras(call: &Syscall) -> Result<bool, Errno> {
+    Ok(message_flags(call) & libc::MSG_OOB != 0
+        || peer_address(call)?.0 != 0
+        || call.number == libc::SYS_sendmsg && memory::read_u64(call.thread, call.args[1] + 40)? != 0)
+}
+
+/// Makes a `recvmsg` report these flags and no control messages. Does nothing for other calls.
+pub(crate) fn set_received_flags(call: &Syscall, flags: i32) -> Result<(), Errno> {
+    if call.number != libc::SYS_recvmsg {
+        return Ok(());
+    }
+    memory::write(call.thread, call.args[1] + 40, &[&[0; 8][..], &flags.to_ne_bytes()].concat())
 }

@@ -22,10 +22,17 @@ const MAX_LEAD_NS: u64 = 1_000_000;
 const MONOTONIC: usize = 0;
 const WALL: usize = 1;
 const READS_LEFT: usize = 2;
+const CPU_TIME: usize = 3;
+/// Holds the index of the word that the CPU-time clocks read.
+const CPU_CLOCK: usize = 4;
 
-/// Returns whether a clock ID names a wall clock. All other clocks follow the monotonic clock.
+/// Returns whether a clock ID names a wall clock.
 pub(crate) fn is_wall_clock(clock: u64) -> bool {
     WALL_CLOCKS.checked_shr(clock as u32).is_some_and(|bits| bits & 1 == 1)
+}
+
+pub(crate) fn is_cpu_clock(clock: u64) -> bool {
+    matches!(clock as i32, ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
 pub(crate) struct Clock {
@@ -42,6 +49,11 @@ impl Clock {
         let mut clock = Self { page: SharedPage::map(file.as_fd())?, file, base: now };
         clock.set(now);
         Ok(clock)
+    }
+
+    /// Makes the CPU-time clocks advance only when they are read. By default, they follow the monotonic clock.
+    pub(crate) fn separate_cpu_time(&self) {
+        self.page.words()[CPU_CLOCK].store(CPU_TIME as u64, Relaxed);
     }
 
     /// Returns the values that the program would read next.
@@ -62,8 +74,16 @@ impl Clock {
     }
 
     /// Reads a clock on behalf of the program. Returns `None` if no reads are left at this instant.
-    pub(crate) fn read(&self, is_wall: bool) -> Option<u64> {
-        let word = &self.page.words()[if is_wall { WALL } else { MONOTONIC }];
+    pub(crate) fn read(&self, clock: u64) -> Option<u64> {
+        let words = self.page.words();
+        let is_cpu_time = is_cpu_clock(clock) && words[CPU_CLOCK].load(Relaxed) != 0;
+        let word = &words[if is_cpu_time {
+            CPU_TIME
+        } else if is_wall_clock(clock) {
+            WALL
+        } else {
+            MONOTONIC
+        }];
         (self.reads_left() > 0).then(|| word.fetch_add(CLOCK_TICK_NS, Relaxed))
     }
 

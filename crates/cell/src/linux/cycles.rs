@@ -14,6 +14,7 @@ use std::os::unix::fs::FileExt as _;
 use memchr::memmem;
 
 use crate::linux::proc::{Mapping, mappings};
+use crate::linux::random_device;
 
 /// The type and name of the ELF note on the first page of every Go executable.
 const GO_NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
@@ -33,7 +34,7 @@ const CONSTANT_PATH: &[u8] = b"/proc/sys/kernel/ngroups_max\0";
 /// The number of bytes that are searched at a time.
 const CHUNK_BYTES: u64 = 1 << 18;
 
-/// Applies the patch for Go or Abseil, if either is needed, to a program that has not started yet.
+/// Applies the patches for Go, Abseil and [`random_device`], as needed, to a program that has not started yet.
 pub(crate) fn hide_counter(process: i32, memory: &File) -> std::io::Result<()> {
     let mappings = mappings(process.cast_unsigned());
     // The executable is mapped below the dynamic loader, and starts with its ELF headers. If it is a static PIE, the vDSO
@@ -44,29 +45,29 @@ pub(crate) fn hide_counter(process: i32, memory: &File) -> std::io::Result<()> {
     let (in_code, pattern, replacement) = if is_go(&page) {
         (true, CPUTICKS_TAIL, RETURN_ZERO)
     } else {
+        for code in mappings.iter().filter(|mapping| mapping.path == headers.path && mapping.is_executable) {
+            random_device::patch(memory, code)?;
+        }
         (false, FREQUENCY_PATH, CONSTANT_PATH)
     };
     let mut segments =
         mappings.iter().filter(|mapping| mapping.path == headers.path && mapping.is_executable == in_code);
-    match segments.find_map(|segment| find(memory, segment, pattern)) {
+    match segments.find_map(|segment| find_all(memory, segment, pattern).next()) {
         Some(address) => memory.write_all_at(replacement, address),
         None => Ok(()),
     }
 }
 
-/// Returns the address of the first occurrence of `pattern` in `mapping`. The search stops at the first unreadable chunk.
-fn find(memory: &File, mapping: &Mapping, pattern: &[u8]) -> Option<u64> {
-    let (mut start, mut chunk) = (mapping.start, Vec::new());
-    while start < mapping.end {
+/// Returns the addresses at which `pattern` occurs in `mapping`. The search stops at the first unreadable chunk.
+pub(crate) fn find_all(memory: &File, mapping: &Mapping, pattern: &[u8]) -> impl Iterator<Item = u64> {
+    let mut chunk = Vec::new();
+    let search = move |start: u64| {
         // Chunks overlap, because the pattern may cross a boundary.
-        chunk.resize((mapping.end - start).min(CHUNK_BYTES + pattern.len() as u64) as usize, 0);
+        chunk.resize((mapping.end - start).min(CHUNK_BYTES + pattern.len() as u64 - 1) as usize, 0);
         memory.read_exact_at(&mut chunk, start).ok()?;
-        if let Some(offset) = memmem::find(&chunk, pattern) {
-            return Some(start + offset as u64);
-        }
-        start += CHUNK_BYTES;
-    }
-    None
+        Some(memmem::find_iter(&chunk, pattern).map(|offset| start + offset as u64).collect::<Vec<_>>())
+    };
+    (mapping.start..mapping.end).step_by(CHUNK_BYTES as usize).map_while(search).flatten()
 }
 
 /// Returns whether `page`, the first page of an executable, belongs to a Go program.

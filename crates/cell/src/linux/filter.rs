@@ -2,20 +2,15 @@
 //! return randomness or process IDs, write output, create or end threads, send signals, reach the network or
 //! leave the process group.
 //!
-//! On a [host](super::host), it also intercepts the calls that use sockets, change or describe files, or describe the machine.
+//! A few unsupported calls fail with `ENOSYS`, and those that would change the machine fail with `EPERM`. All others go directly
+//! to the kernel, at full speed.
 //!
-//! A few unsupported calls fail with `ENOSYS`. All others go directly to the kernel, at full speed.
-
-mod host_calls;
+//! On a [host](super::host), the default is reversed: a call is intercepted unless its [class](Class) says otherwise.
 
 use libc::sock_filter;
 
-use crate::linux::host::{DATA_FD, LIFELINE_FD};
+use crate::linux::host::{CALL_LIMIT, Class, DATA_FD, LIFELINE_FD, classify};
 use crate::linux::kernel::STARTUP_WRITE_MARK;
-use host_calls::OTHER_HOST_CALLS;
-pub(crate) use host_calls::{
-    ENTRY_CALLS, FALLBACK_CALLS, IGNORED_CALLS, SYNC_CALLS, SYSTEM_INFO_CALLS, UNSUPPORTED_CALLS, WRITE_CALLS,
-};
 
 /// The call that a thread makes when its time slice ends. Linux reserves this number but does not implement it.
 pub(crate) const SYS_PREEMPT: i64 = libc::SYS_tuxcall;
@@ -116,17 +111,16 @@ const INTERCEPTED: &[i64] = &[
     libc::SYS_setpgid,
 ];
 
-/// Calls that are intercepted only for some file descriptors: the call, the index of its argument, and the
-/// descriptors.
-const INTERCEPTED_ON_FDS: &[(i64, u32, &[u32])] = &[
+/// Calls that are intercepted only for some file descriptors.
+const INTERCEPTED_ON_FDS: &[(i64, &[Test])] = &[
     // Output is a point at which to switch threads.
-    (libc::SYS_write, 0, &[1, 2]),
-    (libc::SYS_writev, 0, &[1, 2]),
+    (libc::SYS_write, &[(0, -1, &[1, 2])]),
+    (libc::SYS_writev, &[(0, -1, &[1, 2])]),
     // Ways to replace standard input.
-    (libc::SYS_close, 0, &[0]),
-    (libc::SYS_close_range, 0, &[0]),
-    (libc::SYS_dup2, 1, &[0]),
-    (libc::SYS_dup3, 1, &[0]),
+    (libc::SYS_close, &[(0, -1, &[0])]),
+    (libc::SYS_close_range, &[(0, -1, &[0])]),
+    (libc::SYS_dup2, &[(1, -1, &[0])]),
+    (libc::SYS_dup3, &[(1, -1, &[0])]),
 ];
 
 /// System calls that fail with `ENOSYS`. They are newer alternatives to other calls, which programs fall back
@@ -148,78 +142,105 @@ const FIRST_ARGUMENT_OFFSET: u32 = 16;
 /// `AUDIT_ARCH_X86_64`
 const X86_64: u32 = 0xc000_003e;
 
-/// The calls that could close or replace standard input or the file descriptors that a host reserves. On a host, this table is
-/// used instead of [`INTERCEPTED_ON_FDS`].
-const INTERCEPTED_ON_HOST_FDS: &[(i64, u32, &[u32])] = {
-    const RESERVED: &[u32] = &[0, DATA_FD.cast_unsigned(), LIFELINE_FD.cast_unsigned()];
-    &[
-        (libc::SYS_close, 0, RESERVED),
-        (libc::SYS_fcntl, 0, RESERVED),
-        (libc::SYS_dup2, 1, RESERVED),
-        (libc::SYS_dup3, 1, RESERVED),
-    ]
-};
+/// A condition on an argument: its index, a mask, and the values that the masked bits may have.
+type Test = (u32, i32, &'static [i32]);
+
+/// Standard input and the file descriptors that a host reserves.
+const RESERVED_FDS: &[i32] = &[0, DATA_FD, LIFELINE_FD];
+
+/// The simulated calls that a host intercepts only if one of the conditions holds.
+const HOST_INTERCEPTS_IF: &[(i64, &[Test])] = &[
+    (libc::SYS_close, &[(0, -1, RESERVED_FDS)]),
+    (libc::SYS_dup2, &[(1, -1, RESERVED_FDS)]),
+    (libc::SYS_dup3, &[(1, -1, RESERVED_FDS)]),
+    (
+        libc::SYS_fcntl,
+        &[(0, -1, RESERVED_FDS), (1, -1, &[libc::F_GETLK, libc::F_SETLKW, libc::F_OFD_SETLKW])],
+    ),
+    // Only a shared, writable mapping of a file can change the disk.
+    (libc::SYS_mmap, &[(3, libc::MAP_SHARED | libc::MAP_ANONYMOUS, &[libc::MAP_SHARED])]),
+    (libc::SYS_mprotect, &[(2, libc::PROT_WRITE, &[libc::PROT_WRITE])]),
+    (
+        libc::SYS_prctl,
+        &[(
+            0,
+            -1,
+            &[
+                libc::PR_SET_PDEATHSIG,
+                libc::PR_GET_PDEATHSIG,
+                libc::PR_SET_DUMPABLE,
+                libc::PR_SET_CHILD_SUBREAPER,
+            ],
+        )],
+    ),
+];
+
+/// The simulated calls that a host intercepts unless one of the conditions holds.
+const HOST_ALLOWS_IF: &[(i64, &[Test])] = &[
+    // The child process reports with this call that it has installed the filter.
+    (libc::SYS_write, &[(3, -1, &[STARTUP_WRITE_MARK.cast_signed()])]),
+    (
+        libc::SYS_ioctl,
+        &[(1, -1, &[libc::TCGETS as i32, libc::FIONBIO as i32, libc::FIOCLEX as i32, libc::FIONCLEX as i32])],
+    ),
+];
 
 const NOTIFY: u32 = libc::SECCOMP_RET_USER_NOTIF;
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
+const RETURN_ZERO: u32 = libc::SECCOMP_RET_ERRNO;
+const ENOSYS: u32 = libc::SECCOMP_RET_ERRNO | libc::ENOSYS.cast_unsigned();
+const EPERM: u32 = libc::SECCOMP_RET_ERRNO | libc::EPERM.cast_unsigned();
+
+/// Returns whether a call is intercepted for every program, whatever its arguments.
+pub(crate) fn is_always_intercepted(call: i64) -> bool {
+    [READ_CALLS, POLL_CALLS, INTERCEPTED, TIMER_CALLS, SOCKET_CALLS].iter().any(|calls| calls.contains(&call))
+}
 
 /// Builds the filter as a BPF program.
 pub(crate) fn filter(is_on_host: bool) -> Vec<sock_filter> {
-    let enosys = libc::SECCOMP_RET_ERRNO | libc::ENOSYS.cast_unsigned();
     let mut filter =
-        vec![load(ARCH_OFFSET), skip_unless(X86_64, 1), skip(1), ret(enosys), load(NUMBER_OFFSET)];
-    if is_on_host {
-        filter.extend(host_rules());
+        vec![load(ARCH_OFFSET), skip_unless(X86_64, 1), skip(1), ret(ENOSYS), load(NUMBER_OFFSET)];
+    let default = if is_on_host {
+        filter.extend(conditional_rules(HOST_ALLOWS_IF, ALLOW, NOTIFY));
+        filter.extend(conditional_rules(HOST_INTERCEPTS_IF, NOTIFY, ALLOW));
+        NOTIFY
+    } else {
+        filter.extend(conditional_rules(INTERCEPTED_ON_FDS, NOTIFY, ALLOW));
+        ALLOW
+    };
+    for call in 0..CALL_LIMIT {
+        let action = match (is_on_host, classify(call)) {
+            (true, Class::PassThrough) => ALLOW,
+            (true, Class::Ignored) => RETURN_ZERO,
+            (true, Class::HasFallback) => ENOSYS,
+            (false, Class::Privileged(_)) => EPERM,
+            // These can set the clock too.
+            (false, _) if matches!(call, libc::SYS_adjtimex | libc::SYS_clock_adjtime) => EPERM,
+            (false, _) if ENOSYS_CALLS.contains(&call) => ENOSYS,
+            (false, _) if is_always_intercepted(call) => NOTIFY,
+            _ => continue,
+        };
+        filter.extend([skip_unless(number(call), 1), ret(action)]);
     }
-    for &call in ENOSYS_CALLS {
-        filter.extend([skip_unless(number(call), 1), ret(enosys)]);
-    }
-    for call in [READ_CALLS, POLL_CALLS, INTERCEPTED, TIMER_CALLS, SOCKET_CALLS].concat() {
-        filter.extend([skip_unless(number(call), 1), ret(NOTIFY)]);
-    }
-    for &(call, argument, fds) in if is_on_host { INTERCEPTED_ON_HOST_FDS } else { INTERCEPTED_ON_FDS } {
-        filter.push(skip_unless(number(call), 2 * fds.len() as u8 + 2));
-        filter.push(load_argument(argument));
-        filter.extend(fds.iter().flat_map(|&fd| [skip_unless(fd, 1), ret(NOTIFY)]));
-        filter.push(ret(ALLOW));
-    }
-    filter.push(ret(ALLOW));
+    filter.push(ret(default));
     filter
 }
 
-/// Returns the instructions that intercept the additional calls of a program on a host.
-fn host_rules() -> Vec<sock_filter> {
-    let mask = |bits: i32| instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, 0, bits.cast_unsigned());
-    let mut rules = vec![
-        // Intercept every `write` except the one with which the child process reports that it has installed the filter.
-        skip_unless(number(libc::SYS_write), 4),
-        load_argument(3),
-        skip_unless(STARTUP_WRITE_MARK, 1),
-        ret(ALLOW),
-        ret(NOTIFY),
-        // Only a shared, writable mapping of a file can change the disk.
-        skip_unless(number(libc::SYS_mmap), 8),
-        load_argument(2),
-        mask(libc::PROT_WRITE),
-        skip_unless(libc::PROT_WRITE.cast_unsigned(), 4),
-        load_argument(3),
-        mask(libc::MAP_SHARED | libc::MAP_ANONYMOUS),
-        skip_unless(libc::MAP_SHARED.cast_unsigned(), 1),
-        ret(NOTIFY),
-        ret(ALLOW),
-    ];
-    let calls = [
-        WRITE_CALLS,
-        OTHER_HOST_CALLS,
-        SYNC_CALLS,
-        ENTRY_CALLS,
-        SYSTEM_INFO_CALLS,
-        IGNORED_CALLS,
-        FALLBACK_CALLS,
-    ]
-    .concat();
-    for call in calls.into_iter().chain(UNSUPPORTED_CALLS.iter().map(|(call, _)| *call)) {
-        rules.extend([skip_unless(number(call), 1), ret(NOTIFY)]);
+/// Returns the instructions that choose between two actions for each of `calls`.
+fn conditional_rules(calls: &[(i64, &[Test])], if_any: u32, otherwise: u32) -> Vec<sock_filter> {
+    let mut rules = Vec::new();
+    for &(call, tests) in calls {
+        let mut body = Vec::new();
+        for &(argument, mask, values) in tests {
+            body.extend([
+                load_argument(argument),
+                instruction(libc::BPF_ALU | libc::BPF_AND | libc::BPF_K, 0, mask.cast_unsigned()),
+            ]);
+            body.extend(values.iter().flat_map(|value| [skip_unless(value.cast_unsigned(), 1), ret(if_any)]));
+        }
+        body.push(ret(otherwise));
+        rules.push(skip_unless(number(call), body.len() as u8));
+        rules.extend(body);
     }
     rules
 }
@@ -255,4 +276,50 @@ fn skip(count: u32) -> sock_filter {
 
 fn ret(action: u32) -> sock_filter {
     instruction(libc::BPF_RET | libc::BPF_K, 0, action)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Interprets the filter for a call whose arguments are zero. No call is made.
+    fn action(is_on_host: bool, call: i64) -> u32 {
+        let (program, mut next, mut word) = (filter(is_on_host), 0, 0);
+        loop {
+            let sock_filter { code, jf, k, .. } = program[next];
+            next += 1;
+            match u32::from(code) & 7 {
+                libc::BPF_LD => word = [number(call), X86_64].get(k as usize / 4).copied().unwrap_or(0),
+                libc::BPF_ALU => word &= k,
+                libc::BPF_RET => return k,
+                _ if u32::from(code) & libc::BPF_JEQ == 0 => next += k as usize,
+                _ => next += usize::from(if word == k { 0 } else { jf }),
+            }
+        }
+    }
+
+    #[test]
+    fn calls_that_change_the_machine_never_reach_the_kernel() {
+        for call in [
+            libc::SYS_clock_settime,
+            libc::SYS_settimeofday,
+            libc::SYS_sethostname,
+            libc::SYS_reboot,
+            libc::SYS_mount,
+            libc::SYS_init_module,
+        ] {
+            assert!(matches!(classify(call), Class::Privileged(_)), "{call}");
+            assert_eq!([action(true, call), action(false, call)], [NOTIFY, EPERM], "{call}");
+        }
+        assert_eq!([action(true, libc::SYS_adjtimex), action(false, libc::SYS_adjtimex)], [NOTIFY, EPERM]);
+        assert_eq!([action(true, libc::SYS_brk), action(false, libc::SYS_brk)], [ALLOW, ALLOW]);
+    }
+
+    #[test]
+    fn a_host_reports_unknown_calls() {
+        for call in [400, CALL_LIMIT, 1 << 30 | libc::SYS_brk] {
+            assert!(matches!(classify(call), Class::Unsupported(_)), "{call}");
+            assert_eq!(action(true, call), NOTIFY);
+        }
+    }
 }

@@ -5,38 +5,53 @@
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | Routing system calls | `dispatch.rs` |
-//! | TCP and UDP | `socket_calls.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
-//! | Unix sockets | `unix_sockets.rs` |
-//! | Files and power loss | `file_calls.rs` and `entry_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
-//! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs` |
-//! | Processes, signals and shared memory | `processes.rs`, `shared_memory.rs` |
-//! | Host names, `/proc` and the user | `system.rs` |
+//! | The class and handler of each system call | `table.rs`, `dispatch.rs` |
+//! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs` and `socket_options.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
+//! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
+//! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
+//! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
+//! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
+//! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
+//! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
+mod addresses;
+mod aio;
 mod channel;
 mod directory_log;
 mod disk;
 mod dispatch;
 mod entry_calls;
 mod file_calls;
+mod identity;
+mod interfaces;
+mod listing;
+mod locks;
 mod metadata_calls;
 mod network;
 mod paths;
 mod processes;
+mod real_files;
 mod shared_memory;
+mod signal_calls;
 mod socket;
 mod socket_calls;
+mod socket_options;
+mod socket_transfers;
+mod sync_calls;
 mod system;
+mod table;
 mod tcp;
+mod transfer_calls;
 mod unix_sockets;
 mod unsynced;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder};
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
@@ -45,8 +60,12 @@ use crate::Clocks;
 use disk::Disk;
 pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
+pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
 use network::Network;
 pub use network::Packet;
+pub(crate) use sync_calls::PendingSync;
+pub(crate) use table::{CALL_LIMIT, Class, classify};
+use unix_sockets::UnixNames;
 
 /// The path at which every program sees its host's disk.
 pub const DATA_DIRECTORY: &str = "/proc/self/fd/1000";
@@ -55,9 +74,15 @@ pub(crate) const DATA_FD: i32 = 1_000;
 /// The file descriptor of the pipe whose closure kills the program.
 pub(crate) const LIFELINE_FD: i32 = 1_001;
 
+/// The virtual inode of the first simulated socket. Other files without a name have lower ones.
+const FIRST_SOCKET_INODE: u64 = 1 << 30;
+
 /// A handle to a simulated machine.
 #[derive(Clone)]
-pub struct Host(Arc<Mutex<HostState>>);
+pub struct Host {
+    state: Arc<Mutex<HostState>>,
+    is_interrupted: Arc<AtomicBool>,
+}
 
 /// The external files and unsupported features that a host's programs have used, which may affect a replay.
 #[derive(Clone, Default, Debug)]
@@ -79,8 +104,15 @@ pub(crate) struct HostState {
     hosts: Vec<(String, Ipv4Addr)>,
     network: Network,
     disk: Disk,
-    /// The real directory that stands in for `/dev/shm`.
-    shared_memory: PathBuf,
+    /// The real directory of the files that stand in for `/dev/shm` and for sockets outside the disk.
+    private_files: PathBuf,
+    /// The real directory whose empty subdirectories stand in for those of `/proc` and `/sys`.
+    system_directories: PathBuf,
+    unix_names: UnixNames,
+    /// The virtual inodes of files without a name, by real device and inode.
+    anonymous_inodes: BTreeMap<(u64, u64), u64>,
+    /// Determines the order of directory entries. The first boot sets it.
+    listing_salt: Option<u64>,
     /// Whether a program has created a symbolic link, after which paths take longer to resolve.
     has_symlinks: bool,
     pub(crate) usage: Usage,
@@ -95,25 +127,42 @@ impl Host {
     /// # Errors
     /// Fails if a directory cannot be created.
     pub fn new(hosts: &[(String, Ipv4Addr)], index: usize, disk: &Path, scratch: &Path) -> io::Result<Self> {
-        let (backups, shared_memory) = (scratch.join("backups"), scratch.join("shm"));
-        for directory in [disk, scratch, &backups, &shared_memory] {
+        let (backups, private_files) = (scratch.join("backups"), scratch.join("shm"));
+        for directory in [disk, scratch, &backups, &private_files] {
             create_private_directory(directory)?;
         }
         let (name, address) = hosts[index].clone();
-        Ok(Self(Arc::new(Mutex::new(HostState {
-            name,
-            address,
-            hosts: hosts.to_vec(),
-            network: Network::new(address, BTreeSet::new(), 0)?,
-            disk: Disk::new(disk.canonicalize()?, backups),
-            shared_memory,
-            has_symlinks: false,
-            usage: Usage::default(),
-        }))))
+        Ok(Self {
+            is_interrupted: Arc::default(),
+            state: Arc::new(Mutex::new(HostState {
+                name,
+                address,
+                hosts: hosts.to_vec(),
+                network: Network::new(address, BTreeSet::new(), 0)?,
+                disk: Disk::new(disk.canonicalize()?, backups),
+                private_files: private_files.canonicalize()?,
+                system_directories: scratch.canonicalize()?.join("system"),
+                unix_names: UnixNames::default(),
+                anonymous_inodes: BTreeMap::new(),
+                listing_salt: None,
+                has_symlinks: false,
+                usage: Usage::default(),
+            })),
+        })
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, HostState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Kills the host's program, even if another thread is running it and it never blocks.
+    #[doc(hidden)]
+    pub fn interrupt(&self) {
+        self.is_interrupted.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.is_interrupted.load(Ordering::Relaxed)
     }
 
     /// Boots the host, which clears its connections and shared memory. The seed determines ports and segment boundaries.
@@ -124,8 +173,10 @@ impl Host {
         let host = &mut *self.lock();
         host.network =
             Network::new(host.address, host.hosts.iter().map(|(_, address)| *address).collect(), seed)?;
-        fs::remove_dir_all(&host.shared_memory)?;
-        create_private_directory(&host.shared_memory)
+        host.listing_salt.get_or_insert(seed);
+        (host.unix_names, host.anonymous_inodes) = (UnixNames::default(), BTreeMap::new());
+        fs::remove_dir_all(&host.private_files)?;
+        create_private_directory(&host.private_files)
     }
 
     /// Sets the clocks, and handles the network's timers and any sockets that were closed by killing a program.
@@ -218,6 +269,15 @@ impl HostState {
         self.disk.confirm();
         self.network.update();
         std::mem::take(&mut self.network.has_events)
+    }
+
+    /// Returns the virtual inode of a file without a name.
+    fn anonymous_inode(&mut self, stat: &libc::stat) -> u64 {
+        let next = self.anonymous_inodes.len() as u64 + 1;
+        match self.network.find(stat.st_ino).filter(|_| stat.st_mode & libc::S_IFMT == libc::S_IFSOCK) {
+            Some(id) => FIRST_SOCKET_INODE + id as u64,
+            None => *self.anonymous_inodes.entry((stat.st_dev, stat.st_ino)).or_insert(next),
+        }
     }
 
     /// Records the use of an unsupported feature, and returns `error`.

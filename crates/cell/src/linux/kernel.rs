@@ -5,6 +5,8 @@
 //! | `Command::pre_exec` | Few operations are allowed between `fork` and `exec` |
 //! | `seccomp` and the listener's `ioctl`s | `nix`, `rustix` and `seccompiler` lack user notification, and `libseccomp` needs a C library |
 //! | [`send_signal`] | `nix` and `rustix` cannot send real-time or timer signals, or signal a single thread |
+//! | [`detach_with_signal`] | `nix` cannot pass a real-time signal or build a `siginfo_t` |
+//! | [`reset_inherited_state`], [`set_soft_limit`] | `nix` lacks the capability bounding set and `prlimit` |
 //! | [`socket_option`] | `nix` and `rustix` cannot read an option that is given by its number |
 //! | [`drop_incoming_packets`] | `nix` and `rustix` cannot attach a socket filter |
 //! | [`kill_group_on_hangup`] | `nix` and `rustix` lack `F_SETOWN` and `F_SETSIG` |
@@ -26,6 +28,7 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal};
 
+use crate::linux::host::{Limits, USER_ID};
 use crate::linux::proc::signal_sets;
 
 /// The message that a child sends after installing its filter: its PID, and the listener's file descriptor or
@@ -55,8 +58,11 @@ pub(crate) const STARTUP_WRITE_MARK: u32 = 0x616e_6163;
 /// Makes the child install `filter` before its `exec`, and write an [`InstallReport`] to `report`.
 pub(crate) fn install_filter(command: &mut Command, filter: Vec<libc::sock_filter>, report: PipeWriter) {
     let install = move || {
+        // `STICKY_TIMEOUTS` keeps the kernel from deducting real time from the timeout of `select`.
         // Docker's default seccomp profile denies this, in which case addresses vary between runs.
-        let _ = personality::get().and_then(|persona| personality::set(persona | Persona::ADDR_NO_RANDOMIZE));
+        let _ = personality::get().and_then(|persona| {
+            personality::set(persona | Persona::ADDR_NO_RANDOMIZE | Persona::STICKY_TIMEOUTS)
+        });
         // Clear the signal mask that `unshare_files` has set, which the child inherits.
         SigSet::empty().thread_set_mask()?;
         prctl::set_pdeathsig(Signal::SIGKILL)?;
@@ -70,7 +76,8 @@ pub(crate) fn install_filter(command: &mut Command, filter: Vec<libc::sock_filte
             libc::syscall(
                 libc::SYS_seccomp,
                 libc::SECCOMP_SET_MODE_FILTER,
-                libc::SECCOMP_FILTER_FLAG_NEW_LISTENER,
+                // Before Linux 5.16, a filter enables costly speculation mitigations unless it opts out.
+                libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW,
                 &raw const program,
             )
         };
@@ -94,6 +101,43 @@ pub(crate) fn install_filter(command: &mut Command, filter: Vec<libc::sock_filte
     // SAFETY: the closure only makes system calls. It does not allocate or lock, so it cannot block on a lock
     // that another thread held at the `fork`.
     unsafe { command.pre_exec(install) };
+}
+
+/// Makes the child start with the same umask, limits and signal dispositions for every caller. If the caller is root, the child
+/// keeps only the capability that it needs to read other users' files.
+pub(crate) fn reset_inherited_state(command: &mut Command) {
+    const CAP_DAC_OVERRIDE: u64 = 1;
+    const CAP_DAC_READ_SEARCH: u64 = 2;
+    let reset = || {
+        for (resource, [soft, _]) in (0..).zip(Limits::default().0) {
+            set_soft_limit(0, resource, soft)?;
+        }
+        // SAFETY: the calls take integers. They fail for invalid numbers, and for a user without capabilities.
+        unsafe {
+            libc::umask(0o022);
+            let can_read = libc::prctl(libc::PR_CAPBSET_READ, CAP_DAC_READ_SEARCH) == 1;
+            for number in 0..64_u64 {
+                libc::signal(number as i32 + 1, libc::SIG_DFL);
+                if number != if can_read { CAP_DAC_READ_SEARCH } else { CAP_DAC_OVERRIDE } {
+                    libc::prctl(libc::PR_CAPBSET_DROP, number);
+                }
+            }
+        }
+        Ok(())
+    };
+    // SAFETY: the closure only makes system calls.
+    unsafe { command.pre_exec(reset) };
+}
+
+/// Sets a soft limit of a process, as far as its hard limit allows. Process 0 is the caller.
+pub(crate) fn set_soft_limit(process: u32, resource: u32, soft: u64) -> Result<(), Errno> {
+    let mut limit = [0_u64; 2];
+    // SAFETY: the call writes one `rlimit64`.
+    Errno::result(unsafe { libc::syscall(libc::SYS_prlimit64, process, resource, 0_usize, &raw mut limit) })?;
+    limit[0] = soft.min(limit[1]);
+    // SAFETY: the call reads one `rlimit64`.
+    Errno::result(unsafe { libc::syscall(libc::SYS_prlimit64, process, resource, &raw const limit, 0_usize) })
+        .map(drop)
 }
 
 /// Gives the calling thread its own file descriptor table, which has only the standard streams.
@@ -221,6 +265,7 @@ impl Listener {
             FdSlot::Inherited => (0, 0, 0),
             FdSlot::CloseOnExec => (0, 0, libc::O_CLOEXEC.cast_unsigned()),
             FdSlot::Replace(fd) => (1, fd.cast_unsigned(), 0), // SECCOMP_ADDFD_FLAG_SETFD
+            FdSlot::ReplaceUntilExec(fd) => (1, fd.cast_unsigned(), libc::O_CLOEXEC.cast_unsigned()),
         };
         let request = libc::seccomp_notif_addfd { id: call.id, flags, srcfd, newfd, newfd_flags };
         // SAFETY: the request reads one `seccomp_notif_addfd`.
@@ -249,28 +294,59 @@ pub(crate) enum FdSlot {
     CloseOnExec,
     /// The given one. As with `dup2`, any file that it refers to is closed first.
     Replace(RawFd),
+    /// Like `Replace`, but `exec` closes it.
+    ReplaceUntilExec(RawFd),
 }
 
-/// The `siginfo_t` fields of a signal from a POSIX timer.
+/// The `siginfo_t` fields of a signal.
 #[derive(Clone, Copy)]
-pub(crate) struct TimerInfo {
-    pub(crate) id: u32,
-    pub(crate) overrun: u32,
+pub(crate) struct SignalInfo {
+    pub(crate) code: i32,
+    /// The ID of the sender, the child or the timer.
+    pub(crate) source: u32,
+    /// The user ID, or a timer's overrun count.
+    pub(crate) detail: u32,
+    /// The attached value, or a child's status.
     pub(crate) value: u64,
 }
 
-/// Sends a signal to a process, or to one of its threads.
+impl SignalInfo {
+    pub(crate) const FROM_KERNEL: Self = Self { code: libc::SI_KERNEL, source: 0, detail: 0, value: 0 };
+
+    pub(crate) fn sent_by(virtual_pid: u32, code: i32) -> Self {
+        Self { code, source: virtual_pid, detail: USER_ID, value: 0 }
+    }
+
+    /// Returns the `siginfo_t`.
+    pub(crate) fn encode(self, signal: u64) -> [u64; 16] {
+        let (mut words, ids) = ([0; 16], u64::from(self.source) | u64::from(self.detail) << 32);
+        words[..4].copy_from_slice(&[signal, self.code.cast_unsigned().into(), ids, self.value]);
+        words
+    }
+}
+
+/// Detaches from a thread that has stopped to receive `signal`, and replaces the signal's details if `info` is given.
+pub(crate) fn detach_with_signal(thread: u32, signal: u64, info: Option<SignalInfo>) {
+    let request = |request: u64, data: u64| {
+        // SAFETY: the requests below take an integer or read one `siginfo_t`. They fail only if the thread has been killed.
+        unsafe { libc::syscall(libc::SYS_ptrace, request, u64::from(thread), 0_usize, data) };
+    };
+    if let Some(words) = info.map(|info| info.encode(signal)) {
+        request(0x4203, words.as_ptr().expose_provenance() as u64); // PTRACE_SETSIGINFO
+    }
+    request(17, signal); // PTRACE_DETACH
+}
+
+/// Sends a signal to a process, or to one of its threads. A code that only the kernel may use becomes `SI_QUEUE`.
 pub(crate) fn send_signal(
     process: u32,
     thread: Option<u32>,
     signal: u64,
-    timer: Option<TimerInfo>,
+    info: Option<SignalInfo>,
 ) -> Result<(), Errno> {
-    let info = timer.map(|TimerInfo { id, overrun, value }| {
-        let code = u64::from(libc::SI_TIMER.cast_unsigned());
-        let mut info = [0_u64; 16];
-        info[..4].copy_from_slice(&[signal, code, u64::from(id) | u64::from(overrun) << 32, value]);
-        info
+    let info = info.map(|info| {
+        let code = if info.code == libc::SI_TIMER { info.code } else { libc::SI_QUEUE };
+        SignalInfo { code, ..info }.encode(signal)
     });
     // SAFETY: the calls take integers, and read one `siginfo_t` of 128 bytes.
     let result = unsafe {
@@ -368,8 +444,7 @@ pub(crate) const WALL_CLOCKS: u32 = 1 << libc::CLOCK_REALTIME
     | 1 << libc::CLOCK_REALTIME_ALARM
     | 1 << libc::CLOCK_TAI;
 
-// The page holds three words: the monotonic clock, the wall clock, and the number of reads left before a
-// system call is required.
+// `clock.rs` lists the words of the page.
 global_asm!(
     ".pushsection .rodata",
     ".globl anachron_cell_code, anachron_cell_gettimeofday, anachron_cell_time, anachron_cell_getcpu",
@@ -379,10 +454,16 @@ global_asm!(
     "anachron_cell_code:",
     "xor ecx, ecx",
     "cmp edi, 31",
-    "ja 3f",
+    "ja 7f",
     "mov eax, {wall_clocks}",
     "bt eax, edi",
     "setc cl",
+    "lea eax, [rdi - 2]",
+    "cmp eax, 1",
+    "ja 3f",
+    // A CPU-time clock.
+    "7: movabs rax, {page}",
+    "mov ecx, [rax + 32]",
     "3: mov r8d, 228",
     "call 6f",
     "mov [rsi], rax",

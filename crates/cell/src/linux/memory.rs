@@ -1,7 +1,6 @@
 //! Reads and writes a program's memory at the addresses passed to its system calls.
 //!
-//! An invalid address is an error. The caller then usually passes the system call to the kernel, which
-//! reports the same problem.
+//! An invalid address gives `EFAULT`, as it does in the kernel.
 
 use std::io::{IoSlice, IoSliceMut};
 
@@ -85,6 +84,13 @@ pub(crate) fn read_time(thread: u32, address: u64, resolution: Resolution) -> Re
     let bytes: [u8; 16] = read(thread, address)?;
     let (seconds, rest) = bytes.split_at(8);
     let word = |half: &[u8]| u64::from_ne_bytes(half.try_into().expect("eight bytes"));
+    // Linux accepts more than a million microseconds in some calls.
+    if word(seconds).cast_signed() < 0
+        || word(rest).cast_signed() < 0
+        || matches!(resolution, Resolution::Nanoseconds) && word(rest) >= SECOND
+    {
+        return Err(Errno::EINVAL);
+    }
     Ok(word(seconds)
         .saturating_mul(SECOND)
         .saturating_add(word(rest).saturating_mul(resolution.nanoseconds())))

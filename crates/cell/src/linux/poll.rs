@@ -10,7 +10,8 @@ use crate::Supervisor;
 use crate::linux::kernel::Syscall;
 use crate::linux::memory::{self, Resolution};
 use crate::linux::scheduler::{MIN_SPIN_DELAY_NS, Spin};
-use crate::linux::syscalls::{CONTINUE, Decision};
+use crate::linux::syscalls::Decision;
+use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::wait::{Condition, Deadline, WatchedFile, any_ready};
 
 /// The kernel's default ceiling on the number of open files.
@@ -38,7 +39,11 @@ impl Supervisor {
             _ => vec![(args[0], PollFlags::POLLIN)],
         };
         let watch = |(fd, events)| Ok(WatchedFile { file: self.duplicate_fd(thread, fd)?, events });
-        let files = fds.into_iter().map(watch).collect::<Result<Vec<_>, Errno>>()?;
+        let files = match fds.into_iter().map(watch).collect::<Result<Vec<_>, Errno>>() {
+            // `poll` reports a closed descriptor as an event.
+            Err(Errno::EBADF) => return Ok(PassThrough),
+            files => files?,
+        };
         let now = self.clock.now();
         Ok(match (any_ready(&files), timeout) {
             // V8 collects garbage until a deadline, and meanwhile polls periodically for other work.
@@ -46,7 +51,7 @@ impl Supervisor {
             (false, Some(0)) if self.scheduler.count_spin(Spin::IdlePoll) => {
                 Decision::Wait(Condition::Files(files), Deadline::after(now, MIN_SPIN_DELAY_NS))
             }
-            (true, _) | (false, Some(0)) => CONTINUE,
+            (true, _) | (false, Some(0)) => PassThrough,
             (false, Some(timeout)) => Decision::Wait(Condition::Files(files), Deadline::after(now, timeout)),
             (false, None) => Decision::Wait(Condition::Files(files), Deadline::Never),
         })

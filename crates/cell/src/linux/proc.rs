@@ -63,6 +63,7 @@ pub(crate) struct SignalSets {
     pub(crate) blocked: u64,
     /// Signals that have a handler.
     pub(crate) caught: u64,
+    pub(crate) ignored: u64,
 }
 
 pub(crate) fn signal_sets(thread: u32) -> SignalSets {
@@ -71,7 +72,12 @@ pub(crate) fn signal_sets(thread: u32) -> SignalSets {
         let digits = status.lines().find_map(|line| line.strip_prefix(name));
         digits.and_then(|digits| u64::from_str_radix(digits.trim(), 16).ok()).unwrap_or(0)
     };
-    SignalSets { pending: set("SigPnd:") | set("ShdPnd:"), blocked: set("SigBlk:"), caught: set("SigCgt:") }
+    SignalSets {
+        pending: set("SigPnd:") | set("ShdPnd:"),
+        blocked: set("SigBlk:"),
+        caught: set("SigCgt:"),
+        ignored: set("SigIgn:"),
+    }
 }
 
 /// A range of a process's address space.
@@ -79,6 +85,9 @@ pub(crate) struct Mapping {
     pub(crate) start: u64,
     pub(crate) end: u64,
     pub(crate) is_executable: bool,
+    pub(crate) is_shared: bool,
+    /// The offset of `start` in the mapped file.
+    pub(crate) offset: u64,
     /// The inode of the mapped file.
     pub(crate) inode: u64,
     /// The path of the mapped file. For anonymous memory, it is empty or a label such as `[heap]`.
@@ -91,11 +100,14 @@ pub(crate) fn mappings(process: u32) -> Vec<Mapping> {
     let parse = |line: &str| {
         let mut fields = line.splitn(6, ' ');
         let (start, end) = fields.next()?.split_once('-')?;
+        let permissions = fields.next()?;
         Some(Mapping {
             start: u64::from_str_radix(start, 16).ok()?,
             end: u64::from_str_radix(end, 16).ok()?,
-            is_executable: fields.next()?.contains('x'),
-            inode: fields.nth(2)?.parse().ok()?,
+            is_executable: permissions.contains('x'),
+            is_shared: permissions.contains('s'),
+            offset: u64::from_str_radix(fields.next()?, 16).ok()?,
+            inode: fields.nth(1)?.parse().ok()?,
             path: fields.next().unwrap_or_default().trim().to_owned(),
         })
     };
@@ -107,4 +119,20 @@ pub(crate) fn mappings(process: u32) -> Vec<Mapping> {
 pub(crate) fn has_fixed_addresses(process: u32) -> bool {
     let persona = fs::read_to_string(format!("/proc/{process}/personality")).unwrap_or_default();
     i32::from_str_radix(persona.trim(), 16).is_ok_and(|persona| persona & libc::ADDR_NO_RANDOMIZE != 0)
+}
+
+pub(crate) fn umask(thread: u32) -> u32 {
+    octal_field(&format!("/proc/{thread}/status"), "Umask:").unwrap_or(0o022)
+}
+
+pub(crate) fn closes_on_exec(thread: u32, fd: i32) -> bool {
+    octal_field(&format!("/proc/{thread}/fdinfo/{fd}"), "flags:")
+        .is_some_and(|flags| flags.cast_signed() & libc::O_CLOEXEC != 0)
+}
+
+fn octal_field(path: &str, name: &str) -> Option<u32> {
+    fs::read_to_string(path)
+        .ok()?
+        .lines()
+        .find_map(|line| u32::from_str_radix(line.strip_prefix(name)?.trim(), 8).ok())
 }

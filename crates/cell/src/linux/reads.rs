@@ -14,7 +14,8 @@ use crate::Supervisor;
 use crate::linux::buffers::{self, capacity, message_flags};
 use crate::linux::kernel::{FdSlot, Syscall};
 use crate::linux::scheduler::{MIN_SPIN_DELAY_NS, Spin};
-use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
+use crate::linux::syscalls::Decision::PassThrough;
+use crate::linux::syscalls::{Decision, fail, succeed};
 use crate::linux::wait::{Condition, Deadline, WatchedFile, is_nonblocking, is_ready, socket_deadline};
 
 /// The device numbers of `/dev/random` and `/dev/urandom`.
@@ -46,7 +47,7 @@ impl Supervisor {
         let is_positioned = matches!(number, libc::SYS_pread64 | libc::SYS_preadv);
         let is_stdin = is_stream_read && args[0] as i32 == 0;
         if is_stream_read && args[2] == 0 {
-            return Ok(CONTINUE);
+            return Ok(PassThrough);
         }
         let stat = fstat(&file)?;
         let mut deadline = Deadline::Never;
@@ -58,12 +59,13 @@ impl Supervisor {
             }
             libc::S_IFREG if stat.st_size == 0 && link_target(&file) == "/proc/sys/kernel/random/uuid" => {
                 self.replace_with_uuid(call)?;
-                return Ok(CONTINUE);
+                return Ok(PassThrough);
             }
-            libc::S_IFREG | libc::S_IFDIR => return Ok(CONTINUE),
-            _ if is_positioned => return Ok(CONTINUE),
+            libc::S_IFREG | libc::S_IFDIR => return Ok(PassThrough),
+            _ if is_positioned => return Ok(PassThrough),
+            libc::S_IFSOCK if message_flags(call) & libc::MSG_OOB != 0 => return Ok(PassThrough),
             libc::S_IFSOCK => deadline = socket_deadline(&file, libc::SO_RCVTIMEO, self.clock.now())?,
-            _ if !is_stream_read => return Ok(CONTINUE),
+            _ if !is_stream_read => return Ok(PassThrough),
             libc::S_IFIFO if stat.st_ino == self.stdin.inode() && is_stdin => {
                 self.threads.process_of(thread)?.reads_input_pipe = true;
                 return Ok(self.read_input(call));
@@ -79,11 +81,11 @@ impl Supervisor {
                 }
             }
             // The supervisor cannot poll a signalfd, which reports the signals of whichever process polls it.
-            0 if link_target(&file) == "anon_inode:[signalfd]" => return Ok(CONTINUE),
+            0 if link_target(&file) == "anon_inode:[signalfd]" => return Ok(PassThrough),
             _ => {}
         }
         if is_ready(&file, PollFlags::POLLIN) {
-            return Ok(CONTINUE);
+            return Ok(PassThrough);
         }
         let is_nonblocking = message_flags(call) & libc::MSG_DONTWAIT != 0 || is_nonblocking(&file);
         let condition = Condition::Files(vec![WatchedFile { file, events: PollFlags::POLLIN }]);
@@ -100,7 +102,7 @@ impl Supervisor {
             if call.number == libc::SYS_read {
                 self.stdin.record_read(call.args[2] as usize);
             }
-            CONTINUE
+            PassThrough
         } else if self.stdin.is_nonblocking() {
             self.handle_empty_read(Condition::Input)
         } else {
@@ -110,7 +112,7 @@ impl Supervisor {
 
     /// Handles a non-blocking read that finds no data. It usually fails immediately with `EAGAIN`, but occasionally waits
     /// first, so that virtual time advances while a program retries in a loop.
-    fn handle_empty_read(&mut self, condition: Condition) -> Decision {
+    pub(crate) fn handle_empty_read(&mut self, condition: Condition) -> Decision {
         if self.scheduler.count_spin(Spin::Attempt) {
             Decision::Wait(condition, Deadline::after(self.clock.now(), MIN_SPIN_DELAY_NS))
         } else {
@@ -136,5 +138,5 @@ fn link_target(file: &OwnedFd) -> std::ffi::OsString {
 
 /// Completes a read with `bytes`.
 fn complete_read(call: &Syscall, bytes: &[u8]) -> Result<Decision, Errno> {
-    Ok(succeed(buffers::scatter(call, bytes)? as i64))
+    Ok(succeed(buffers::scatter(call.thread, &buffers::locate(call)?, bytes)? as i64))
 }

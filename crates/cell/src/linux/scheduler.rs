@@ -236,14 +236,24 @@ impl Supervisor {
             }
             State::Blocked(wait) => {
                 let call = wait.call;
+                wait.update_timeout(self.clock.now());
                 let is_ready =
                     is_file_ready || matches!(&wait.condition, Condition::Files(files) if any_ready(files));
-                match wait.condition {
+                match &wait.condition {
                     Condition::Files(_) if is_ready && wait.is_poll() => {
                         self.respond(index, &call, Response::Continue);
                     }
                     Condition::Files(_) | Condition::Input if is_ready => self.handle_syscall(index, call),
-                    _ => self.respond(index, &call, wait.time_out()),
+                    Condition::Aio => self.handle_syscall(index, call),
+                    Condition::Disk(sync) if let Some(host) = &self.host => {
+                        let result = sync.finish(&mut host.lock());
+                        self.respond(index, &call, result.map_or_else(Response::Error, Response::Value));
+                    }
+                    _ => {
+                        let timed_out = wait.time_out();
+                        let response = self.threads.all[index].take_partial_count().unwrap_or(timed_out);
+                        self.respond(index, &call, response);
+                    }
                 }
             }
             State::Running | State::Sleeping | State::InVfork => unreachable!("the thread is runnable"),
@@ -387,7 +397,8 @@ impl Supervisor {
         condition: &Condition,
         deadline: Deadline,
     ) -> Deadline {
-        let is_any_delayed = self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay));
+        let is_any_delayed =
+            self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay | Condition::Disk(_)));
         let (now, thread) = (self.clock.now(), &mut self.threads.all[index]);
         thread.is_idle_monitor = false;
         let count = &mut thread.short_sleeps;

@@ -9,16 +9,23 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 
 use crate::Supervisor;
-use crate::linux::kernel::{Response, Syscall, TimerInfo, send_signal};
+use crate::linux::buffers::message_flags;
+use crate::linux::futex::is_lock_call;
+use crate::linux::kernel::{Response, SignalInfo, Syscall, send_signal};
 use crate::linux::memory::{self, Resolution};
 use crate::linux::proc::signal_sets;
-use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
+use crate::linux::syscalls::Decision::PassThrough;
+use crate::linux::syscalls::{Decision, fail, succeed};
 use crate::linux::threads::State;
 use crate::linux::trace::StoppedThread;
-use crate::linux::wait::{Condition, Wait};
+use crate::linux::wait::{Condition, Wait, any_ready, is_nonblocking};
 
 /// `SIGRTMAX`
 pub(crate) const LAST_SIGNAL: u64 = 64;
+
+/// The signals whose default action is to ignore them.
+const IGNORED_BY_DEFAULT: u64 =
+    1 << (libc::SIGCHLD - 1) | 1 << (libc::SIGCONT - 1) | 1 << (libc::SIGURG - 1) | 1 << (libc::SIGWINCH - 1);
 
 /// A signal and its destination, by the kernel's IDs.
 #[derive(Clone, Copy)]
@@ -27,7 +34,7 @@ pub(crate) struct Signal {
     /// `None` if any thread may receive the signal.
     pub(crate) thread: Option<u32>,
     pub(crate) number: u64,
-    pub(crate) timer: Option<TimerInfo>,
+    pub(crate) info: SignalInfo,
 }
 
 impl Supervisor {
@@ -50,14 +57,19 @@ impl Supervisor {
         };
         if self.threads.process(process).is_none() {
             self.signal_sent = true;
-            return CONTINUE;
+            return PassThrough;
         }
         // Signal 0 only checks that the target exists.
         match (send_signal(process, thread, 0, None), u64::from(number as u32)) {
             (Err(error), _) => fail(error),
             (Ok(()), 0) => succeed(0),
             (Ok(()), number @ ..=LAST_SIGNAL) => {
-                Decision::Signal(Signal { process, thread, number, timer: None })
+                let sender = self.threads.process_of(call.thread).map_or(0, |process| process.virtual_pid);
+                let info = SignalInfo::sent_by(
+                    sender,
+                    if thread.is_some() { libc::SI_TKILL } else { libc::SI_USER },
+                );
+                Decision::Signal(Signal { process, thread, number, info })
             }
             (Ok(()), _) => fail(Errno::EINVAL),
         }
@@ -67,7 +79,7 @@ impl Supervisor {
     /// the oldest thread that does not block it. On a host, a blocked signal goes to the process's `signalfd`, if
     /// it has one for that signal.
     pub(crate) fn deliver_signal(&mut self, signal: Signal) {
-        let Signal { process, thread, number, timer } = signal;
+        let Signal { process, thread, number, info } = signal;
         let bit = 1 << (number - 1);
         let receiver = (self.threads.all.iter().enumerate())
             .filter(|(_, candidate)| {
@@ -75,29 +87,53 @@ impl Supervisor {
             })
             .map(|(index, candidate)| (index, candidate.id, signal_sets(candidate.id)))
             .find(|(.., sets)| sets.blocked & bit == 0);
-        if receiver.is_none() && self.write_signal_pipe(process, number) {
+        if receiver.is_none() && self.write_signal_pipe(signal) {
+            return;
+        }
+        if receiver
+            .as_ref()
+            .is_some_and(|(.., sets)| (sets.ignored | IGNORED_BY_DEFAULT) & !sets.caught & bit != 0)
+            && self.host.is_some()
+        {
             return;
         }
         // Errors mean that the receiver has exited.
         let Some((index, id, _)) = receiver.filter(|(.., sets)| sets.caught & bit != 0) else {
             // The signal stays pending, is ignored, or kills the process.
-            let _ = send_signal(process, thread, number, timer);
+            let _ = send_signal(process, thread, number, Some(info));
             self.signal_sent = true;
             return;
         };
+        let partial_count = self.threads.all[index].take_partial_count();
         let outcome = match &self.threads.all[index].state {
             State::InSyscall(call) => Some((*call, Response::Continue)),
             State::Ready { call, response } => Some((*call, *response)),
-            State::Blocked(wait) => self.interrupt_wait(wait).map(|response| (wait.call, response)),
-            State::Running | State::Sleeping | State::InVfork => None,
+            State::Blocked(Wait { condition: Condition::Disk(_), .. }) => {
+                let deferred = &mut self.threads.all[index].deferred_signals;
+                // Only real-time signals are queued more than once.
+                if number >= 32 || deferred.iter().all(|other| other.number != number) {
+                    deferred.push(signal);
+                }
+                return;
+            }
+            State::Blocked(wait) => {
+                partial_count.or_else(|| self.interrupt_wait(wait)).map(|response| (wait.call, response))
+            }
+            State::Running | State::Sleeping => None,
+            State::InVfork => {
+                let _ = send_signal(process, Some(id), number, Some(info));
+                return;
+            }
         };
-        if !matches!(self.threads.all[index].state, State::InVfork) {
-            self.threads.all[index].state = State::Running;
-            self.prepare_to_resume(id);
-        }
-        let stopped = outcome.map(|(call, response)| StoppedThread::new(&call, response));
-        let _ = send_signal(process, Some(id), number, timer);
-        drop(stopped);
+        self.threads.all[index].state = State::Running;
+        self.prepare_to_resume(id);
+        let stopped = outcome.map_or_else(
+            || StoppedThread::interrupt(id),
+            |(call, response)| StoppedThread::new(&call, response),
+        );
+        let _ = send_signal(process, Some(id), number, None)
+            .and(stopped)
+            .and_then(|thread| thread.deliver(number, info));
     }
 
     /// Returns the outcome of a blocked call that a signal handler interrupts, or `None` if it depends on
@@ -105,23 +141,31 @@ impl Supervisor {
     fn interrupt_wait(&self, wait: &Wait) -> Option<Response> {
         let Syscall { thread, number, args, .. } = wait.call;
         let remaining = wait.deadline.remaining(self.clock.now());
-        let (address, resolution) = match number {
-            libc::SYS_nanosleep => (args[1], Resolution::Nanoseconds),
-            libc::SYS_clock_nanosleep if args[1] & 1 == 0 => (args[3], Resolution::Nanoseconds),
-            libc::SYS_select => (args[4], Resolution::Microseconds),
-            libc::SYS_pselect6 => (args[4], Resolution::Nanoseconds),
-            libc::SYS_ppoll => (args[2], Resolution::Nanoseconds),
-            _ => (0, Resolution::Nanoseconds),
+        let address = match number {
+            libc::SYS_nanosleep => args[1],
+            libc::SYS_clock_nanosleep if args[1] & 1 == 0 => args[3],
+            _ => 0,
         };
-        match wait.condition {
+        wait.update_timeout(self.clock.now());
+        match &wait.condition {
             Condition::Delay => return Some(Response::Continue),
-            Condition::Time => {}
-            Condition::Futex { .. } if remaining.is_some() => {}
+            Condition::Futex { .. } if is_lock_call(&wait.call) => return Some(Response::Continue),
+            // On Linux, these calls would have returned already.
+            Condition::Files(files)
+                if !wait.is_poll()
+                    && (any_ready(files)
+                        || message_flags(&wait.call) & libc::MSG_DONTWAIT != 0
+                        || files.iter().all(|watched| is_nonblocking(&watched.file))) =>
+            {
+                return Some(Response::Continue);
+            }
+            Condition::Time | Condition::Aio => {}
+            Condition::Futex { .. } | Condition::Files(_) if remaining.is_some() => {}
             _ if wait.is_poll() => {}
             _ => return None,
         }
         if let (1.., Some(remaining)) = (address, remaining) {
-            let _ = memory::write_time(thread, address, remaining, resolution);
+            let _ = memory::write_time(thread, address, remaining, Resolution::Nanoseconds);
         }
         Some(Response::Error(Errno::EINTR))
     }
@@ -146,6 +190,9 @@ impl Supervisor {
             if !self.listener.is_pending(&call) {
                 self.threads.all[index].state = State::Running;
             } else if has_awaited_signal(&call) {
+                if let State::Blocked(wait) = &self.threads.all[index].state {
+                    wait.update_timeout(self.clock.now());
+                }
                 self.make_ready(index, Response::Continue);
             }
         }

@@ -17,7 +17,8 @@ use nix::sys::stat::fstat;
 
 use crate::linux::kernel::{Syscall, drop_incoming_packets, socket_option};
 use crate::linux::memory;
-use crate::linux::syscalls::{CONTINUE, Decision, succeed};
+use crate::linux::syscalls::Decision::PassThrough;
+use crate::linux::syscalls::{Decision, succeed};
 use crate::{PolicyViolation, Supervisor};
 
 const DNS_PORT: u16 = 53;
@@ -48,14 +49,14 @@ impl Supervisor {
         let Syscall { thread, number, args, .. } = *call;
         match number {
             libc::SYS_socket => return check_socket_type(args),
-            libc::SYS_sendto if args[4] == 0 => return Ok(CONTINUE),
-            libc::SYS_setsockopt if !joins_group(args[1] as i32, args[2] as i32) => return Ok(CONTINUE),
+            libc::SYS_sendto if args[4] == 0 => return Ok(PassThrough),
+            libc::SYS_setsockopt if !joins_group(args[1] as i32, args[2] as i32) => return Ok(PassThrough),
             _ => {}
         }
         let socket = self.duplicate_fd(thread, args[0])?;
         let family = socket_option(socket.as_fd(), libc::SO_DOMAIN)?[0] as i32;
         if !matches!(family, libc::AF_INET | libc::AF_INET6) {
-            return Ok(CONTINUE);
+            return Ok(PassThrough);
         }
         let inode = fstat(&socket)?.st_ino;
         let is_datagram = socket_option(socket.as_fd(), libc::SO_TYPE)?[0] as i32 == libc::SOCK_DGRAM;
@@ -71,10 +72,10 @@ impl Supervisor {
             libc::SYS_listen => {
                 drop_incoming_packets(socket.as_fd())?;
                 self.sockets.bind(inode, address);
-                return Ok(CONTINUE);
+                return Ok(PassThrough);
             }
             libc::SYS_getsockname => {
-                let Some(address) = self.sockets.addresses.get(&inode) else { return Ok(CONTINUE) };
+                let Some(address) = self.sockets.addresses.get(&inode) else { return Ok(PassThrough) };
                 memory::write_sized(thread, args[1], args[2], address)?;
             }
             libc::SYS_connect => return Err(self.deny(thread, args[1])),
@@ -105,7 +106,7 @@ fn check_socket_type([family, kind, protocol, ..]: [u64; 6]) -> Result<Decision,
     match (family as i32, kind as i32 & 0xf, protocol as i32) {
         (libc::AF_UNIX | libc::AF_NETLINK, ..)
         | (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP)
-        | (libc::AF_INET | libc::AF_INET6, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(CONTINUE),
+        | (libc::AF_INET | libc::AF_INET6, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(PassThrough),
         (libc::AF_INET | libc::AF_INET6, ..) => Err(Errno::EPROTONOSUPPORT),
         _ => Err(Errno::EAFNOSUPPORT),
     }

@@ -20,8 +20,8 @@ use rand_core::{Rng as _, SeedableRng as _};
 use crate::linux::call_counter::CallCounter;
 use crate::linux::clock::Clock;
 use crate::linux::exec::{ExecResult, exec};
-use crate::linux::host::{Guest, Host};
-use crate::linux::kernel::{Listener, ListenerEvent, Response, Syscall, send_signal};
+use crate::linux::host::{Guest, Host, MAX_OPEN_FILES};
+use crate::linux::kernel::{Listener, ListenerEvent, Response, Syscall, reset_inherited_state, send_signal};
 use crate::linux::launcher::Launcher;
 use crate::linux::pipes::{Input, Output, enlarge};
 use crate::linux::proc::{Activity, activity, process_and_parent, threads_and_children};
@@ -29,7 +29,7 @@ use crate::linux::scheduler::Scheduler;
 use crate::linux::signals::has_awaited_signal;
 use crate::linux::sockets::Sockets;
 use crate::linux::startup::spawn;
-use crate::linux::syscalls::Decision;
+use crate::linux::syscalls::{Decision, fail};
 use crate::linux::threads::{Process, State, Thread, Threads};
 use crate::linux::timers::Timers;
 use crate::linux::trace::is_stopped_by_trace;
@@ -45,9 +45,6 @@ const POLL_INTERVAL_MS: u8 = 2;
 
 /// The lowest virtual PID. Real PIDs are at most 2^22, so the two never collide.
 const MIN_VIRTUAL_PID: u32 = 5_000_000;
-
-/// The limit on open files of a process that supervises hosts, and of its programs.
-const MAX_OPEN_FILES: u64 = 1 << 16;
 
 /// The factor by which a program on a host may exceed [`MAX_SYSCALLS`], because its file accesses are intercepted too.
 const HOST_SYSCALL_FACTOR: u64 = 10;
@@ -107,6 +104,7 @@ impl Supervisor {
             let _ = setrlimit(Resource::RLIMIT_NOFILE, hard.min(MAX_OPEN_FILES), hard);
         }
         command.current_dir(host.lock().root());
+        reset_inherited_state(&mut command);
         Self::launch(Some(host.clone()), command, seed, now)
     }
 
@@ -122,6 +120,8 @@ impl Supervisor {
         // are drained between writes instead.
         if host.is_none() {
             [stdin.as_fd(), stdout.as_fd(), stderr.as_fd()].into_iter().for_each(enlarge);
+        } else {
+            clock.separate_cpu_time();
         }
         let stdin = Input::new(stdin, child_stdin.try_clone().map_err(unavailable)?);
         let streams = [child_stdin.into(), child_stdout.into(), child_stderr.into()];
@@ -194,7 +194,10 @@ impl Supervisor {
             }
             if self.syscall_count > max_count {
                 self.terminate(KillReason::Calls);
-            } else if self.final_status.is_none() && self.watchdog.has_expired(&self.threads.processes, now) {
+            } else if self.final_status.is_none()
+                && (self.watchdog.has_expired(&self.threads.processes, now)
+                    || self.host.as_ref().is_some_and(Host::is_interrupted))
+            {
                 self.terminate(KillReason::Computes);
             }
         }
@@ -215,7 +218,7 @@ impl Supervisor {
             return None;
         }
         let deadlines = self.threads.waits().map(|wait| wait.deadline).chain(self.timers.deadlines());
-        deadlines.filter_map(|deadline| deadline.expiry(now)).min()
+        deadlines.chain(self.guest.aio.deadlines()).filter_map(|deadline| deadline.expiry(now)).min()
     }
 
     /// Returns the lines written to standard output since the last call.
@@ -280,6 +283,9 @@ impl Supervisor {
             state,
             short_sleeps: 0,
             is_idle_monitor: false,
+            transferred: 0,
+            deferred_signals: Vec::new(),
+            has_exited: false,
         });
     }
 
@@ -298,8 +304,10 @@ impl Supervisor {
             }
         }
         self.fire_timer()
-            || self.schedule()
+            || self.complete_aio()
             || self.deliver_queued_signal()
+            || self.schedule()
+            || self.retry_blocked_calls(|condition| matches!(condition, Condition::Lock { .. }))
             || self.detect_woken_threads()
             || self.host.as_ref().is_some_and(|host| host.lock().after_run())
     }
@@ -307,10 +315,12 @@ impl Supervisor {
     /// Handles the system call at which a thread has stopped.
     pub(crate) fn handle_syscall(&mut self, index: usize, call: Syscall) {
         let decision = match self.host.clone() {
-            Some(host) => self.decide_on_host(&mut host.lock(), &call),
+            Some(host) => self.decide_on_host(&mut host.lock(), index, call),
             None => self.decide(&call),
         };
-        match decision.unwrap_or(Decision::Respond(Response::Continue)) {
+        match decision.unwrap_or_else(fail) {
+            Decision::PassThrough => self.respond(index, &call, Response::Continue),
+            Decision::Complete(response) => self.threads.all[index].state = State::Ready { call, response },
             Decision::Respond(response) => self.respond(index, &call, response),
             Decision::Yield => {
                 self.threads.all[index].state = State::Ready { call, response: Response::Value(0) };
@@ -328,7 +338,7 @@ impl Supervisor {
                 self.deliver_signal(signal);
             }
             Decision::Restarted => self.threads.all[index].state = State::Running,
-            Decision::Suspended => self.threads.start_vfork(index),
+            Decision::Suspended => self.threads.all[index].state = State::InVfork,
             Decision::Spawn { is_vfork } => {
                 self.resume_spawning_thread(index, &call);
                 self.threads.unregistered += 1;
@@ -341,6 +351,13 @@ impl Supervisor {
                 let process = self.threads.all.remove(index).process;
                 wait_for_exit(process, call.thread);
                 self.wake_changed_futexes();
+                for main in
+                    self.threads.all.iter_mut().filter(|thread| thread.id == process && thread.has_exited)
+                {
+                    if let Some(exit) = main.state.call() {
+                        main.state = State::InSyscall(exit);
+                    }
+                }
                 if !self.threads.all.iter().any(|thread| thread.process == process) {
                     self.on_process_exit(process);
                 }
@@ -357,6 +374,14 @@ impl Supervisor {
 
     /// Resumes a thread.
     pub(crate) fn respond(&mut self, index: usize, call: &Syscall, response: Response) {
+        let thread = &mut self.threads.all[index];
+        thread.transferred = 0;
+        if !thread.deferred_signals.is_empty() {
+            thread.state = State::Ready { call: *call, response };
+            let signal = thread.deferred_signals.remove(0);
+            self.guest.signals.extend(thread.deferred_signals.drain(..));
+            return self.deliver_signal(signal);
+        }
         // This closes the supervisor's copies of any watched files, which the thread may be about to close.
         self.threads.all[index].state = State::Running;
         self.prepare_to_resume(call.thread);
@@ -393,7 +418,9 @@ impl Supervisor {
                     (process.reads_input_pipe, process.call_counter) = (false, CallCounter::default());
                 }
                 if let Some(survivor) = self.threads.position(call.thread) {
-                    self.threads.all[survivor].state = State::Running;
+                    let pid = self.threads.process(process).map_or(0, |process| process.virtual_pid);
+                    let thread = &mut self.threads.all[survivor];
+                    (thread.state, thread.id, thread.virtual_id) = (State::Running, process, pid);
                 }
             }
             Ok(ExecResult::Failed) => self.threads.all[index].state = State::Running,
@@ -528,24 +555,21 @@ impl Supervisor {
     fn on_process_exit(&mut self, id: u32) {
         let process = self.threads.remove_process(id);
         let parent = process.as_ref().map(|process| process.parent);
-        if let Some(process) = process.filter(|_| self.host.is_some()) {
-            process.wait_for_exit();
+        if let Some(process) = process.filter(|_| self.host.is_some() && id != self.child.id()) {
             self.record_exit(&process);
             self.finish_vforks();
         }
         self.timers.on_exit(id);
         self.wake_changed_futexes();
-        for thread in self.threads.all.iter_mut().filter(|thread| Some(thread.process) == parent) {
-            if let State::Blocked(Wait { call, condition: Condition::Child, .. }) = thread.state {
-                thread.state = State::InSyscall(call);
-            }
+        if let Some(parent) = parent.filter(|_| self.host.is_none()) {
+            self.threads.wake_parent(parent);
         }
         // The kernel marks a process as exited and then wakes its waiters, both under one lock. `waitid`
         // takes that lock too, so it returns only after both steps.
         let root = Id::Pid(Pid::from_raw(self.child.id().cast_signed()));
         let _ = waitid(root, WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT);
-        // The parent receives `SIGCHLD`.
-        self.signal_sent = true;
+        // Unless it is on a host, the parent receives `SIGCHLD` from the kernel.
+        self.signal_sent |= self.host.is_none();
         if id == self.child.id() {
             self.finish();
         }
@@ -553,6 +577,7 @@ impl Supervisor {
 
     /// Finishes the run after all processes have exited.
     fn on_all_exited(&mut self) {
+        self.wait_for_processes();
         self.threads = Threads::default();
         self.finish();
     }
@@ -589,6 +614,17 @@ impl Supervisor {
         total > before
     }
 
+    /// Waits until all processes, which must be exiting, have terminated.
+    fn wait_for_processes(&self) {
+        for process in &self.threads.processes {
+            if self.host.is_some() && process.id != self.child.id() {
+                process.reap();
+            } else {
+                process.wait_for_exit();
+            }
+        }
+    }
+
     /// Kills the process group. Call this before reaping the root process, after which its PID may be reused.
     fn kill(&self) {
         let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
@@ -601,7 +637,7 @@ impl Drop for Supervisor {
             self.kill();
             let _ = self.child.wait();
         }
-        self.threads.processes.iter().for_each(Process::wait_for_exit);
+        self.wait_for_processes();
     }
 }
 

@@ -11,7 +11,6 @@ use std::os::fd::OwnedFd;
 use nix::errno::Errno;
 use rand_core::Rng as _;
 
-use crate::linux::clock::is_wall_clock;
 use crate::linux::filter::{POLL_CALLS, READ_CALLS, SOCKET_CALLS, SYS_PREEMPT, TIMER_CALLS};
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::memory::{self, Resolution};
@@ -19,6 +18,7 @@ use crate::linux::proc::{Activity, activity, threads_and_children};
 use crate::linux::scheduler::Spin;
 use crate::linux::signals::Signal;
 use crate::linux::threads::State;
+use crate::linux::trace::StoppedThread;
 use crate::linux::wait::{Condition, Deadline};
 use crate::{MAX_THREADS, PolicyViolation, Supervisor};
 
@@ -26,6 +26,10 @@ use crate::{MAX_THREADS, PolicyViolation, Supervisor};
 pub(crate) enum Decision {
     /// Complete the call immediately.
     Respond(Response),
+    /// Let the kernel execute the call.
+    PassThrough,
+    /// Complete the call when the thread is next scheduled, after any signal that is queued for it.
+    Complete(Response),
     /// Block the thread until the condition holds or the deadline passes.
     Wait(Condition, Deadline),
     /// Charge virtual time for busy-waiting, and then handle the call again.
@@ -49,9 +53,7 @@ pub(crate) enum Decision {
     Exec,
 }
 
-use Decision::{Exec, ExitProcess, ExitThread, Spawn, Wait, Yield};
-
-pub(crate) const CONTINUE: Decision = Decision::Respond(Response::Continue);
+use Decision::{Exec, ExitProcess, ExitThread, PassThrough, Spawn, Wait, Yield};
 
 pub(crate) fn succeed(value: i64) -> Decision {
     Decision::Respond(Response::Value(value))
@@ -64,8 +66,7 @@ pub(crate) fn fail(error: Errno) -> Decision {
 impl Supervisor {
     /// Decides how to handle `call`.
     ///
-    /// Fails if an argument cannot be read. The caller then passes the call to the kernel, which reports the
-    /// same problem.
+    /// An error goes to the program. Only [`PassThrough`] lets the kernel execute the call.
     pub(crate) fn decide(&mut self, call: &Syscall) -> Result<Decision, Errno> {
         let Syscall { thread, number, args, .. } = *call;
         Ok(match number {
@@ -89,16 +90,15 @@ impl Supervisor {
             libc::SYS_futex => self.futex(call)?,
             _ if READ_CALLS.contains(&number) => self.read(call)?,
             _ if POLL_CALLS.contains(&number) => self.poll(call)?,
-            // These must not reach the kernel if they fail here.
-            _ if TIMER_CALLS.contains(&number) => self.timer_call(call).map_or_else(fail, succeed),
-            _ if SOCKET_CALLS.contains(&number) => self.socket_call(call).unwrap_or_else(fail),
+            _ if TIMER_CALLS.contains(&number) => succeed(self.timer_call(call)?),
+            _ if SOCKET_CALLS.contains(&number) => self.socket_call(call)?,
             libc::SYS_close | libc::SYS_close_range | libc::SYS_dup2 | libc::SYS_dup3 => {
                 self.threads.process_of(thread)?.reads_input_pipe = false;
-                CONTINUE
+                PassThrough
             }
             libc::SYS_rt_sigtimedwait if args[2] != 0 => {
                 match memory::read_time(thread, args[2], Resolution::Nanoseconds)? {
-                    0 => CONTINUE,
+                    0 => PassThrough,
                     duration => Wait(Condition::Time, Deadline::after(self.clock.now(), duration)),
                 }
             }
@@ -137,7 +137,7 @@ impl Supervisor {
             }
             libc::SYS_gettid => {
                 let is_main_thread = self.threads.process(thread).is_some();
-                if is_main_thread { succeed(self.virtual_pid(thread)?) } else { CONTINUE }
+                if is_main_thread { succeed(self.virtual_pid(thread)?) } else { PassThrough }
             }
             libc::SYS_sched_getaffinity => {
                 // Only one thread runs at a time, so report a single CPU.
@@ -146,13 +146,28 @@ impl Supervisor {
             }
             libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => self.spawn(call),
             libc::SYS_execve | libc::SYS_execveat => Exec,
-            libc::SYS_exit => ExitThread,
+            libc::SYS_exit => self.exit_thread(call)?,
             libc::SYS_exit_group => ExitProcess,
             libc::SYS_rseq => fail(Errno::ENOSYS),
             libc::SYS_kill | libc::SYS_tkill | libc::SYS_tgkill => self.signal_call(call),
             libc::SYS_setpgid => succeed(0),
-            _ => CONTINUE,
+            _ => PassThrough,
         })
+    }
+
+    /// Handles `exit`. A main thread [exits last](crate::linux::threads::Thread::has_exited).
+    fn exit_thread(&mut self, call: &Syscall) -> Result<Decision, Errno> {
+        let index = self.threads.position(call.thread).ok_or(Errno::ESRCH)?;
+        if !self.threads.all.iter().any(|other| other.process == call.thread && other.id != call.thread) {
+            Ok(ExitThread)
+        } else if std::mem::replace(&mut self.threads.all[index].has_exited, true) {
+            self.wake_changed_futexes();
+            Ok(Wait(Condition::Time, Deadline::Never))
+        } else {
+            // This fails if no thread can join this one.
+            let _ = StoppedThread::new(call, Response::Continue)?.feign_exit();
+            Ok(Decision::Restarted)
+        }
     }
 
     fn virtual_pid(&mut self, thread: u32) -> Result<i64, Errno> {
@@ -166,8 +181,8 @@ impl Supervisor {
 
     fn read_clock(&mut self, call: &Syscall) -> Result<Decision, Errno> {
         let Syscall { thread, number, args, .. } = *call;
-        let is_wall = number != libc::SYS_clock_gettime || is_wall_clock(args[0]);
-        let Some(time) = self.clock.read(is_wall) else { return Ok(Decision::Spin) };
+        let clock = if number == libc::SYS_clock_gettime { args[0] } else { libc::CLOCK_REALTIME as u64 };
+        let Some(time) = self.clock.read(clock) else { return Ok(Decision::Spin) };
         match number {
             libc::SYS_time => {
                 let seconds = time / 1_000_000_000;
@@ -218,13 +233,13 @@ impl Supervisor {
         let has_zombie =
             || threads_and_children(process).into_iter().any(|id| activity(id) == Activity::Exited);
         Ok(if !self.threads.has_children(process) || has_zombie() {
-            CONTINUE
+            PassThrough
         } else if options & libc::WNOHANG == 0 {
             Wait(Condition::Child, Deadline::Never)
         } else if self.scheduler.count_spin(Spin::Attempt) {
             Decision::Spin
         } else {
-            CONTINUE
+            PassThrough
         })
     }
 }

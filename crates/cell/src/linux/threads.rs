@@ -5,12 +5,15 @@ use std::os::fd::{AsFd as _, OwnedFd};
 
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, WaitOptions, pidfd_getfd, pidfd_open, waitpid};
 
 use crate::STALL_LIMIT_SECS;
 use crate::linux::call_counter::CallCounter;
+use crate::linux::host::Limits;
 use crate::linux::kernel::{Response, Syscall};
-use crate::linux::wait::Wait;
+use crate::linux::random_device::LibraryPatch;
+use crate::linux::signals::Signal;
+use crate::linux::wait::{Condition, Wait};
 
 /// A supervised thread.
 pub(crate) struct Thread {
@@ -25,6 +28,20 @@ pub(crate) struct Thread {
     pub(crate) short_sleeps: u32,
     /// Whether this is Go's monitor thread, in a sleep that was extended because it has nothing to monitor.
     pub(crate) is_idle_monitor: bool,
+    /// The number of bytes that an unfinished read or write has transferred.
+    pub(crate) transferred: u64,
+    /// The signals that are delivered when the current call returns.
+    pub(crate) deferred_signals: Vec<Signal>,
+    /// Whether this is a main thread that has called `exit` before the others. It is kept blocked, because the files of a
+    /// process are accessible only through its main thread.
+    pub(crate) has_exited: bool,
+}
+
+impl Thread {
+    /// Returns the result of an unfinished read or write that ends early, unless it has transferred nothing.
+    pub(crate) fn take_partial_count(&mut self) -> Option<Response> {
+        (self.transferred > 0).then(|| Response::Value(std::mem::take(&mut self.transferred).cast_signed()))
+    }
 }
 
 /// The scheduling state of a thread. Virtual time advances only when no thread is [running](State::Running).
@@ -70,6 +87,10 @@ pub(crate) struct Process {
     /// Whether file descriptor 0 is known to be the supervisor's input pipe.
     pub(crate) reads_input_pipe: bool,
     pub(crate) call_counter: CallCounter,
+    pub(crate) library_patch: LibraryPatch,
+    pub(crate) limits: Limits,
+    /// The signal that a process on a host gets when its parent exits, or 0.
+    pub(crate) parent_death_signal: u64,
     pidfd: OwnedFd,
 }
 
@@ -85,6 +106,9 @@ impl Process {
             is_stopped: false,
             reads_input_pipe: false,
             call_counter: CallCounter::default(),
+            library_patch: LibraryPatch::default(),
+            limits: Limits::default(),
+            parent_death_signal: 0,
             pidfd,
         })
     }
@@ -93,6 +117,13 @@ impl Process {
     pub(crate) fn wait_for_exit(&self) {
         let timeout = PollTimeout::try_from(STALL_LIMIT_SECS * 1_000).unwrap_or(PollTimeout::MAX);
         while poll(&mut [PollFd::new(self.pidfd.as_fd(), PollFlags::POLLIN)], timeout) == Err(Errno::EINTR) {}
+    }
+
+    /// Waits for an exiting child of the supervisor, and returns its status as `wait4` does.
+    pub(crate) fn reap(&self) -> i32 {
+        self.wait_for_exit();
+        let result = waitpid(rustix::process::Pid::from_raw(self.id.cast_signed()), WaitOptions::NOHANG);
+        result.ok().flatten().map_or(libc::SIGKILL, |(_, status)| status.as_raw())
     }
 
     /// Duplicates one of the process's file descriptors.
@@ -115,6 +146,8 @@ pub(crate) struct Threads {
     pub(crate) unregistered: usize,
     /// Whether no process has been registered since the last `vfork` started.
     pub(crate) awaits_vfork_child: bool,
+    /// On a host, the process that the last `vfork` has created.
+    pub(crate) vfork_child: Option<u32>,
     /// A counter that orders blocked threads.
     sequence: u64,
 }
@@ -180,6 +213,15 @@ impl Threads {
         self.processes.extract_if(.., |process| process.id == id).next()
     }
 
+    /// Makes the threads of a process that wait for a child repeat their calls.
+    pub(crate) fn wake_parent(&mut self, parent: u32) {
+        for thread in self.all.iter_mut().filter(|thread| thread.process == parent) {
+            if let State::Blocked(Wait { call, condition: Condition::Child, .. }) = thread.state {
+                thread.state = State::InSyscall(call);
+            }
+        }
+    }
+
     /// Suspends the thread at `index`, which is calling `vfork`.
     pub(crate) fn start_vfork(&mut self, index: usize) {
         self.all[index].state = State::InVfork;
@@ -188,6 +230,9 @@ impl Threads {
 
     /// Resumes the thread that created `process` with `vfork`, if any.
     pub(crate) fn resume_vfork_parent(&mut self, process: u32) {
+        if self.vfork_child.is_some_and(|child| child != process) {
+            return;
+        }
         let parent = self.process(process).map(|process| process.parent);
         let is_suspended =
             |thread: &&mut Thread| Some(thread.process) == parent && matches!(thread.state, State::InVfork);

@@ -13,7 +13,8 @@ use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::PollFlags;
 use nix::sys::stat::fstat;
 
-use crate::linux::kernel::{FdSlot, Syscall, TimerInfo};
+use crate::linux::clock::is_cpu_clock;
+use crate::linux::kernel::{FdSlot, SignalInfo, Syscall};
 use crate::linux::memory::{self, Resolution};
 use crate::linux::signals::{LAST_SIGNAL, Signal};
 use crate::linux::wait::{Deadline, is_ready};
@@ -63,9 +64,7 @@ impl Timer {
     }
 
     fn arm(&mut self, now: Clocks, value: u64, interval: u64, is_absolute: bool) {
-        let counts_cpu_time =
-            matches!(self.clock as i32, ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID);
-        self.deadline = match (value == 0 || counts_cpu_time, is_absolute) {
+        self.deadline = match (value == 0 || is_cpu_clock(self.clock), is_absolute) {
             (true, _) => Deadline::Never,
             (false, true) => Deadline::at(self.clock, value),
             (false, false) => Deadline::after(now, value),
@@ -136,7 +135,7 @@ impl Timers {
     fn interval_timer(&mut self, process: u32, which: u32) -> Result<&mut Timer, Errno> {
         let key = TimerKey::Interval { process, which };
         if self.get(key).is_err() {
-            let alarm = Signal { process, thread: None, number: SIGALRM, timer: None };
+            let alarm = Signal { process, thread: None, number: SIGALRM, info: SignalInfo::FROM_KERNEL };
             match which.cast_signed() {
                 libc::ITIMER_REAL => self.add(key, 0, Action::Signal(alarm)),
                 libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => self.add(key, CPU_CLOCK, Action::None),
@@ -172,8 +171,7 @@ impl Supervisor {
             }
             Action::Signal(signal) => {
                 timer.expirations = count;
-                let timer = signal.timer.map(|info| TimerInfo { overrun: overrun(count), ..info });
-                let signal = Signal { timer, ..*signal };
+                let signal = Signal { info: SignalInfo { detail: overrun(count), ..signal.info }, ..*signal };
                 self.deliver_signal(signal);
             }
         }
@@ -241,8 +239,12 @@ impl Supervisor {
             0 => (id.into(), SIGALRM, libc::SIGEV_SIGNAL),
             _ => (memory::read_u64(thread, event)?, field(8)?.into(), field(12)?.cast_signed()),
         };
-        let signal =
-            Signal { process, thread: None, number, timer: Some(TimerInfo { id, overrun: 0, value }) };
+        let signal = Signal {
+            process,
+            thread: None,
+            number,
+            info: SignalInfo { code: libc::SI_TIMER, source: id, detail: 0, value },
+        };
         let action = match method {
             _ if clock as i32 > libc::CLOCK_TAI => return Err(Errno::EINVAL),
             libc::SIGEV_NONE => Action::None,

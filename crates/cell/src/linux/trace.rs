@@ -7,7 +7,8 @@ use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use crate::linux::kernel::{Listener, ListenerEvent, Response, Syscall};
+use crate::linux::kernel::{Listener, ListenerEvent, Response, SignalInfo, Syscall, detach_with_signal};
+use crate::linux::memory;
 use crate::linux::proc::{Activity, activity};
 
 /// The length of the `syscall` instruction.
@@ -26,10 +27,8 @@ impl StoppedThread {
     /// Stops the thread that made `call`. When it resumes, it runs the handlers of any pending signals. The
     /// call then returns `response`, or is repeated if that is [`Response::Continue`].
     pub(crate) fn new(call: &Syscall, response: Response) -> Result<Self, Errno> {
-        let id = Pid::from_raw(call.thread.cast_signed());
-        ptrace::seize(id, Options::PTRACE_O_TRACESYSGOOD)?;
-        let signal = interrupt(id)?;
-        let mut registers = ptrace::getregs(id)?;
+        let mut thread = Self::interrupt(call.thread)?;
+        let registers = &mut thread.registers;
         // Prevent the kernel from restarting the call.
         registers.orig_rax = u64::MAX;
         registers.rax = match response {
@@ -40,7 +39,58 @@ impl StoppedThread {
                 call.number.cast_unsigned()
             }
         };
-        Ok(Self { id, signal, registers })
+        Ok(thread)
+    }
+
+    /// Stops a thread, and leaves it to the kernel to restart its call or make it fail.
+    pub(crate) fn interrupt(thread: u32) -> Result<Self, Errno> {
+        let id = Pid::from_raw(thread.cast_signed());
+        let clones =
+            Options::PTRACE_O_TRACEFORK | Options::PTRACE_O_TRACEVFORK | Options::PTRACE_O_TRACECLONE;
+        ptrace::seize(id, Options::PTRACE_O_TRACESYSGOOD | clones)?;
+        Ok(Self { id, signal: interrupt(id)?, registers: ptrace::getregs(id)? })
+    }
+
+    pub(crate) fn id(&self) -> u32 {
+        self.id.as_raw().cast_unsigned()
+    }
+
+    /// Resumes a thread for which a signal is pending and unblocked, and gives that signal these details. glibc, for example,
+    /// ignores a request to cancel a thread unless it comes from the same process.
+    pub(crate) fn deliver(self, signal: u64, info: SignalInfo) -> Result<(), Errno> {
+        if self.signal.is_some() {
+            return Ok(());
+        }
+        ptrace::setregs(self.id, self.registers)?;
+        ptrace::cont(self.id, None)?;
+        wait_for_stop(self.id)?;
+        let next = ptrace::getsiginfo(self.id)?.si_signo as u64;
+        detach_with_signal(self.id(), next, (next == signal).then_some(info));
+        Ok(())
+    }
+
+    /// Like [`start_intercepted`](Self::start_intercepted) for `clone`. Returns the child, which has not run yet.
+    pub(crate) fn start_clone(&self, listener: &Listener, args: [u64; 6]) -> Result<Self, Errno> {
+        self.start_intercepted(listener, libc::SYS_clone, args)?;
+        let result = self.finish_intercepted()?;
+        if ptrace::getsiginfo(self.id)?.si_code >> 8 == 0 {
+            return Err(Errno::from_raw(-result as i32));
+        }
+        let id = Pid::from_raw(ptrace::getevent(self.id)? as i32);
+        ptrace::syscall(self.id, None)?;
+        wait_for_stop(id)?;
+        // glibc's `vfork` keeps its return address in a register that has been overwritten with an argument.
+        let user_regs_struct { rdi, rsi, .. } = self.registers;
+        Ok(Self { id, signal: None, registers: user_regs_struct { rdi, rsi, ..ptrace::getregs(id)? } })
+    }
+
+    /// Makes the thread appear to have exited: it takes no more signals, and `pthread_join` returns.
+    pub(crate) fn feign_exit(&self) -> Result<(), Errno> {
+        let scratch = self.registers.rsp - 256;
+        memory::write_words(self.id(), scratch, &[u64::MAX])?;
+        self.execute(libc::SYS_rt_sigprocmask, [libc::SIG_BLOCK as u64, scratch, 0, 8, 0, 0])?;
+        self.execute(libc::SYS_prctl, [libc::PR_GET_TID_ADDRESS as u64, scratch, 0, 0, 0, 0])?;
+        memory::write(self.id(), memory::read_u64(self.id(), scratch)?, &[0; 4])
     }
 
     /// Executes a system call that is not intercepted, and returns its raw result. The thread must have been

@@ -9,8 +9,9 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use crate::Clocks;
 use crate::linux::clock::is_wall_clock;
 use crate::linux::filter::POLL_CALLS;
+use crate::linux::host::PendingSync;
 use crate::linux::kernel::{Response, Syscall, socket_option};
-use crate::linux::memory;
+use crate::linux::memory::{self, Resolution};
 
 /// Timers fire slightly late, as the kernel's do. Ruby relies on this: it waits until the clock is strictly
 /// past the deadline.
@@ -29,8 +30,14 @@ pub(crate) struct Wait {
 pub(crate) enum Condition {
     /// The deadline, if there is one, or a signal.
     Time,
-    /// The end of a stall, a disk sync or a delay charged for busy-waiting. The call is then handled.
+    /// The end of a stall or of a delay charged for busy-waiting. The call is then handled.
     Delay,
+    /// The end of a disk sync, which signals do not interrupt.
+    Disk(PendingSync),
+    /// The completion of asynchronous I/O.
+    Aio,
+    /// The release of a file lock. A POSIX lock is held by a process.
+    Lock { holder: Option<u32> },
     /// Data on the program's standard input.
     Input,
     /// The exit of a child process.
@@ -142,6 +149,23 @@ impl Wait {
         POLL_CALLS.contains(&self.call.number)
     }
 
+    /// Stores the time that is left in the timeout argument of `select` or `ppoll`.
+    pub(crate) fn update_timeout(&self, now: Clocks) {
+        let Syscall { thread, number, args, .. } = self.call;
+        let (address, resolution) = match number {
+            libc::SYS_select => (args[4], Resolution::Microseconds),
+            libc::SYS_pselect6 => (args[4], Resolution::Nanoseconds),
+            libc::SYS_ppoll => (args[2], Resolution::Nanoseconds),
+            _ => return,
+        };
+        // A call with a zero timeout also waits if it is repeated in a loop. As on Linux, read-only memory is not an error.
+        if let (Some(left), Ok(timeout)) =
+            (self.deadline.remaining(now), memory::read_time(thread, address, resolution))
+        {
+            let _ = memory::write_time(thread, address, left.min(timeout), resolution);
+        }
+    }
+
     /// Returns the response to a call whose deadline has passed. For `poll` and `select`, also clears the
     /// results in the program's memory.
     pub(crate) fn time_out(&self) -> Response {
@@ -152,6 +176,7 @@ impl Wait {
                 self.clear_ready_events();
                 Response::Value(0)
             }
+            _ if self.call.number == libc::SYS_connect => Response::Error(Errno::EINPROGRESS),
             _ => Response::Error(Errno::EAGAIN),
         }
     }

@@ -60,6 +60,15 @@ fn clocks(cx: &Context<'_, Machine>) -> Clocks {
     }
 }
 
+/// Removes the slashes with which the paths in a host's environment are padded to a fixed length.
+fn remove_padding(mut line: String) -> String {
+    while let Some(start) = line.find("////////") {
+        let end = line.len() - line[start..].trim_start_matches('/').len();
+        line.replace_range(start..end, "/");
+    }
+    line
+}
+
 fn set_deadline(timer: Timer, deadline: Option<u64>, cx: Cx<'_, '_>) {
     match deadline {
         Some(time) => cx.set_timer(timer, VirtualDuration(time.saturating_sub(clocks(cx).monotonic))),
@@ -157,7 +166,7 @@ impl Machine {
             }
         }
         for line in log.into_iter().chain(supervisor.take_stderr()) {
-            cx.note(|| line);
+            cx.note(|| remove_padding(line));
         }
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);

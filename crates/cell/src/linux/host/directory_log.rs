@@ -23,7 +23,7 @@ pub(super) enum EntryChange {
 }
 
 impl EntryChange {
-    fn paths(&self) -> impl Iterator<Item = &Path> {
+    pub(super) fn paths(&self) -> impl Iterator<Item = &Path> {
         let (first, second) = match self {
             Self::Create(path) | Self::Remove(path) => (path, None),
             Self::Rename { from, to } => (from, Some(to)),
@@ -45,9 +45,7 @@ impl Displaced {
         match self {
             Self::Nothing => Ok(()),
             Self::File(backup, _) => fs::rename(backup, path),
-            Self::EmptyDirectory(permissions) => {
-                fs::create_dir(path).and_then(|()| fs::set_permissions(path, permissions.clone()))
-            }
+            Self::EmptyDirectory(_) => super::create_private_directory(path),
         }
     }
 }
@@ -152,9 +150,9 @@ impl DirectoryLog {
         self.records.len()
     }
 
-    /// Undoes all changes but the first `kept`, and empties the log. Returns the real inodes of the removed directories that
-    /// it has recreated.
-    pub(super) fn roll_back(&mut self, kept: usize) -> io::Result<Vec<u64>> {
+    /// Undoes all changes but the first `kept`, and empties the log. Returns the removed directories that it has
+    /// recreated, with the permissions that the caller must give them.
+    pub(super) fn roll_back(&mut self, kept: usize) -> io::Result<Vec<(fs::File, fs::Permissions)>> {
         let mut created = Vec::new();
         for Record { change, displaced, .. } in std::mem::take(&mut self.records).iter().skip(kept).rev() {
             let result = match change {
@@ -167,8 +165,8 @@ impl DirectoryLog {
                 EntryChange::Remove(path) => displaced.restore(path),
                 EntryChange::Rename { from, to } => fs::rename(to, from).and_then(|()| displaced.restore(to)),
             };
-            if let (Displaced::EmptyDirectory(_), Some(path)) = (displaced, change.paths().last()) {
-                created.extend(entry_metadata(path).map(|metadata| metadata.ino()));
+            if let (Displaced::EmptyDirectory(permissions), Some(path)) = (displaced, change.paths().last()) {
+                created.extend(fs::File::open(path).map(|directory| (directory, permissions.clone())));
             }
             // The path is missing if a program has reached the disk in a way that is not tracked.
             result

@@ -4,14 +4,16 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::MetadataExt as _;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::directory_log::{DirectoryLog, EntryChange};
-use super::unsynced::UnsyncedFile;
+use super::real_files::{force_open, proc_fd_path, unlock_directories};
+use super::unsynced::{Change, UnsyncedFile, WHOLE_FILE};
 use crate::Clocks;
 
 /// The age at which Linux writes a change back without a sync, by default.
@@ -19,6 +21,9 @@ const WRITEBACK_AGE_NS: u64 = 30_000_000_000;
 
 /// The interval between checks for changes that are old enough to be written back.
 const WRITEBACK_INTERVAL_NS: u64 = 1_000_000_000;
+
+/// The interval between searches for writes through mappings, whose age counts from when they are found.
+const MAPPING_SCAN_INTERVAL_NS: u64 = 5_000_000_000;
 
 /// Determines which unsynced changes survive a power loss. The surviving changes are chosen separately for each file.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,8 +71,24 @@ pub(super) struct Timestamp {
 #[derive(Clone, Copy)]
 pub(super) struct Inode {
     pub(super) number: u64,
-    /// The wall clock at the last change.
-    pub(super) modified: u64,
+    /// The times of the last access, modification and status change, each in seconds and nanoseconds. As with `noatime`,
+    /// reads do not count as accesses.
+    pub(super) times: [[u64; 2]; 3],
+    /// The offset up to which `fallocate` has reserved space.
+    pub(super) reserved: u64,
+}
+
+/// The data that a sync makes durable.
+pub(super) enum SyncScope {
+    Everything,
+    /// Ranges of files, by real inode.
+    Ranges(Vec<(u64, Range<u64>)>),
+}
+
+/// A sync that has started. It covers only the changes that precede its start.
+pub(super) struct StartedSync {
+    scope: SyncScope,
+    start: Timestamp,
 }
 
 pub(super) struct Disk {
@@ -85,6 +106,11 @@ pub(super) struct Disk {
     log: DirectoryLog,
     sequence: u64,
     next_writeback: u64,
+    next_mapping_scan: u64,
+    /// The real inode of a file that the kernel may be truncating, and that change.
+    expected_truncation: Option<(u64, Change)>,
+    /// The first failure to track a change, after which a power loss cannot be simulated.
+    tracking_error: Option<io::Error>,
 }
 
 impl Disk {
@@ -100,6 +126,9 @@ impl Disk {
             log: DirectoryLog::new(backups),
             sequence: 0,
             next_writeback: 0,
+            next_mapping_scan: 0,
+            expected_truncation: None,
+            tracking_error: None,
         }
     }
 
@@ -108,17 +137,28 @@ impl Disk {
         &self.root
     }
 
-    pub(super) fn next_timestamp(&mut self) -> Timestamp {
+    fn next_timestamp(&mut self) -> Timestamp {
         self.sequence += 1;
         Timestamp { sequence: self.sequence, time: self.now.monotonic }
     }
 
     /// Returns the virtual metadata of a real inode.
     pub(super) fn inode(&mut self, real: u64) -> &mut Inode {
+        let times = [self.file_time(); 3];
         self.inodes.entry(real).or_insert_with(|| {
             self.sequence += 1;
-            Inode { number: self.sequence + 1, modified: self.now.wall }
+            Inode { number: self.sequence + 1, times, reserved: 0 }
         })
+    }
+
+    /// Returns the wall clock in seconds and nanoseconds.
+    pub(super) fn file_time(&self) -> [u64; 2] {
+        [self.now.wall / 1_000_000_000, self.now.wall % 1_000_000_000]
+    }
+
+    fn mark_modified(&mut self, real: u64) {
+        let now = self.file_time();
+        self.inode(real).times[1..].fill(now);
     }
 
     /// Discards the metadata of a deleted file whose real inode has been reused.
@@ -131,40 +171,91 @@ impl Disk {
         stat.st_nlink.saturating_sub(self.log.backups_of(stat.st_ino))
     }
 
-    /// Records a write or resize that is about to happen to the file at the real `path`.
-    ///
-    /// `length` is the number of bytes written at `offset`, or `None` if the file is resized to `offset`.
-    pub(super) fn record_change(&mut self, path: &Path, stat: &libc::stat, offset: u64, length: Option<u64>) {
-        self.inode(stat.st_ino).modified = self.now.wall;
-        let timestamp = self.next_timestamp();
-        if let Some(file) = self.track(path, stat) {
-            // A change that cannot be recorded is durable immediately, as it may also be on a real disk.
-            let _ = file.record(timestamp, offset, length, stat.st_size.cast_unsigned());
+    /// Writes to a file. `bytes` must not be empty.
+    pub(super) fn write(
+        &mut self,
+        file: &File,
+        stat: &libc::stat,
+        offset: u64,
+        bytes: &[u8],
+    ) -> io::Result<()> {
+        let (range, size) = (offset..offset + bytes.len() as u64, stat.st_size.cast_unsigned());
+        let change =
+            self.track(&proc_fd_path(file), stat.st_ino, |file, now| file.prepare_write(now, range, size));
+        file.write_all_at(bytes, offset)?;
+        self.record(stat.st_ino, change);
+        Ok(())
+    }
+
+    /// Sets the length of a file.
+    pub(super) fn resize(&mut self, file: &File, stat: &libc::stat, size: u64) -> io::Result<()> {
+        let change = self.track(&proc_fd_path(file), stat.st_ino, |file, now| file.prepare_resize(now, size));
+        file.set_len(size)?;
+        if size <= stat.st_size.cast_unsigned() {
+            self.inode(stat.st_ino).reserved = 0;
         }
+        self.record(stat.st_ino, change);
+        Ok(())
+    }
+
+    /// Prepares for an `open` with `O_TRUNC` that the kernel is about to attempt.
+    pub(super) fn expect_truncation(&mut self, path: &Path, stat: &libc::stat) {
+        if stat.st_size == 0 || self.is_write_through {
+            return self.mark_modified(stat.st_ino);
+        }
+        let change = self.track(path, stat.st_ino, |file, now| file.prepare_resize(now, 0));
+        self.expected_truncation = change.map(|change| (stat.st_ino, change));
     }
 
     /// Records that a file is about to get a shared writable mapping.
-    pub(super) fn record_mapping(&mut self, path: &Path, stat: &libc::stat) {
-        let now = self.now.monotonic;
-        if let Some(file) = self.track(path, stat) {
-            let _ = file.track_mapping(now);
+    pub(super) fn record_mapping(&mut self, file: &File, inode: u64) {
+        self.track(&proc_fd_path(file), inode, |file, _| file.track_mapping());
+    }
+
+    fn record(&mut self, inode: u64, change: Option<Change>) {
+        self.mark_modified(inode);
+        if let Some(change) = change {
+            self.with_unsynced(inode, |file, now| file.record(now, change));
         }
     }
 
-    /// Returns the unsynced changes of a file, and starts to track the file if necessary. Returns `None` if the disk is
-    /// write-through or the file cannot be opened.
-    fn track(&mut self, path: &Path, stat: &libc::stat) -> Option<&mut UnsyncedFile> {
-        if self.is_write_through {
-            return None;
-        }
-        let number = self.inode(stat.st_ino).number;
-        Some(match self.unsynced.entry(number) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            // The file is opened again, because a duplicate would share the program's locks and flags.
-            Entry::Vacant(entry) => {
-                entry.insert(UnsyncedFile::new(File::options().read(true).write(true).open(path).ok()?))
+    /// Like [`with_unsynced`](Self::with_unsynced), but first starts to track the file unless the disk is write-through.
+    fn track<T>(
+        &mut self,
+        path: &Path,
+        inode: u64,
+        action: impl FnOnce(&mut UnsyncedFile, Timestamp) -> io::Result<T>,
+    ) -> Option<T> {
+        let number = self.inode(inode).number;
+        if !self.is_write_through
+            && let Entry::Vacant(entry) = self.unsynced.entry(number)
+        {
+            match force_open(path, false).and_then(UnsyncedFile::new) {
+                Ok(file) => _ = entry.insert(file),
+                Err(error) => _ = self.tracking_error.get_or_insert(error),
             }
-        })
+        }
+        self.with_unsynced(inode, action)
+    }
+
+    /// Applies `action` to the unsynced changes of a real inode. Returns `None` if it is not tracked or the action fails.
+    fn with_unsynced<T>(
+        &mut self,
+        inode: u64,
+        action: impl FnOnce(&mut UnsyncedFile, Timestamp) -> io::Result<T>,
+    ) -> Option<T> {
+        let (number, now) = (self.inode(inode).number, self.next_timestamp());
+        let result = action(self.unsynced.get_mut(&number)?, now);
+        result.map_err(|error| self.tracking_error.get_or_insert(error)).ok()
+    }
+
+    fn record_all_mapped_writes(&mut self) {
+        let now = self.next_timestamp();
+        if let Err(error) =
+            self.unsynced.values_mut().try_for_each(|file| file.record_mapped_writes(now, &WHOLE_FILE))
+        {
+            self.tracking_error.get_or_insert(error);
+        }
     }
 
     /// Prepares for a change to a directory that the kernel is about to attempt.
@@ -175,8 +266,14 @@ impl Disk {
 
     /// Records the outcome of the last [expected](Self::expect) change. Call this when no thread is running.
     pub(super) fn confirm(&mut self) {
+        if let Some((inode, change)) = self.expected_truncation.take()
+            && self.with_unsynced(inode, |file, _| file.is_empty()) == Some(true)
+        {
+            self.inode(inode).reserved = 0;
+            self.record(inode, Some(change));
+        }
         let Some(record) = self.log.confirm() else { return };
-        let (inodes, is_creation) = (record.inodes.clone(), matches!(record.change, EntryChange::Create(_)));
+        let (inodes, directories) = (record.inodes.clone(), record.change.paths().count());
         let is_new =
             |path: &Path| fs::symlink_metadata(path).is_ok_and(|new| new.is_dir() || new.nlink() == 1);
         // The file system may reuse the inode of a deleted file.
@@ -185,37 +282,40 @@ impl Disk {
         {
             self.inodes.remove(file);
         }
-        for &inode in &inodes[..if is_creation { inodes.len() } else { inodes.len().min(1) }] {
-            self.inode(inode).modified = self.now.wall;
+        for (index, inode) in inodes.into_iter().enumerate() {
+            self.inode(inode).times[2] = self.file_time();
+            if index < directories {
+                self.mark_modified(inode);
+            }
         }
         if self.is_write_through {
             self.log.commit(|_| true);
         }
     }
 
-    /// Starts a sync of a real inode, or of all files. Returns the argument for [`finish_sync`](Self::finish_sync).
-    pub(super) fn start_sync(&mut self, inode: Option<u64>) -> Timestamp {
-        let (timestamp, number) = (self.next_timestamp(), inode.map(|inode| self.inode(inode).number));
-        for (_, file) in
-            self.unsynced.iter_mut().filter(|(key, _)| number.is_none_or(|number| number == **key))
-        {
-            let _ = file.record_mapped_writes(timestamp);
+    pub(super) fn start_sync(&mut self, scope: SyncScope) -> StartedSync {
+        match &scope {
+            SyncScope::Everything => self.record_all_mapped_writes(),
+            SyncScope::Ranges(ranges) => {
+                for (inode, range) in ranges {
+                    self.with_unsynced(*inode, |file, now| file.record_mapped_writes(now, range));
+                }
+            }
         }
-        self.next_timestamp()
+        StartedSync { scope, start: self.next_timestamp() }
     }
 
-    /// Completes a sync by making the changes that preceded its start durable, unless the disk ignores syncs.
-    pub(super) fn finish_sync(&mut self, inode: Option<u64>, start: Timestamp) {
-        let is_durable = |timestamp: Timestamp| timestamp.sequence < start.sequence;
-        match inode {
+    /// Completes a sync by making its changes durable, unless the disk ignores syncs.
+    pub(super) fn finish_sync(&mut self, StartedSync { scope, start }: &StartedSync) {
+        let is_due = |timestamp: Timestamp| timestamp.sequence < start.sequence;
+        match scope {
             _ if self.faults.ignores_syncs => {}
-            None => self.commit(is_durable),
-            Some(inode) => {
-                self.log.sync(inode, start);
-                let number = self.inode(inode).number;
-                if let Some(file) = self.unsynced.get_mut(&number) {
-                    let last_resize = file.commit(is_durable);
-                    self.log.commit(|timestamp| timestamp.sequence < last_resize);
+            SyncScope::Everything => self.commit(is_due),
+            SyncScope::Ranges(ranges) => {
+                for (inode, range) in ranges {
+                    self.log.sync(*inode, *start);
+                    let last_resize = self.with_unsynced(*inode, |file, _| Ok(file.commit(range, is_due)));
+                    self.log.commit(|timestamp| Some(timestamp.sequence) < last_resize);
                 }
             }
         }
@@ -223,23 +323,23 @@ impl Disk {
 
     /// Makes old changes durable, as the kernel does in the background.
     pub(super) fn write_back(&mut self) {
+        self.confirm();
         let now = self.now.monotonic;
         if now < self.next_writeback {
             return;
         }
         self.next_writeback = now + WRITEBACK_INTERVAL_NS;
-        let (timestamp, is_old) = (self.next_timestamp(), |time: u64| time + WRITEBACK_AGE_NS <= now);
-        for file in self.unsynced.values_mut().filter(|file| file.unrecorded_since().is_some_and(is_old)) {
-            let _ = file.record_mapped_writes(timestamp);
-            file.commit(|_| true);
+        if now >= self.next_mapping_scan {
+            self.next_mapping_scan = now + MAPPING_SCAN_INTERVAL_NS;
+            self.record_all_mapped_writes();
         }
-        self.commit(|timestamp| is_old(timestamp.time));
+        self.commit(|timestamp| timestamp.time + WRITEBACK_AGE_NS <= now);
     }
 
     fn commit(&mut self, is_durable: impl Fn(Timestamp) -> bool) {
         self.log.commit(&is_durable);
         self.unsynced.retain(|_, file| {
-            file.commit(&is_durable);
+            file.commit(&WHOLE_FILE, &is_durable);
             !file.is_clean()
         });
     }
@@ -247,17 +347,22 @@ impl Disk {
     /// Undoes the unsynced changes that do not survive. No program may be running.
     pub(super) fn lose_power(&mut self, mode: PowerLossMode, seed: u64) -> io::Result<()> {
         self.confirm();
-        let (mut random, timestamp) = (ChaCha8Rng::seed_from_u64(seed), self.next_timestamp());
-        self.next_writeback = 0;
-        for mut file in std::mem::take(&mut self.unsynced).into_values() {
-            file.record_mapped_writes(timestamp)?;
+        self.record_all_mapped_writes();
+        if let Some(error) = self.tracking_error.take() {
+            return Err(error);
+        }
+        let mut random = ChaCha8Rng::seed_from_u64(seed);
+        (self.next_writeback, self.next_mapping_scan) = (0, 0);
+        for file in std::mem::take(&mut self.unsynced).into_values() {
             let last_resize = file.lose_power(mode, &mut random)?;
             self.log.commit(|timestamp| timestamp.sequence < last_resize);
         }
-        for inode in self.log.roll_back(mode.sample_prefix(self.log.len(), &mut random))? {
-            self.inodes.remove(&inode);
+        let mut unlocked = unlock_directories(&self.root)?;
+        for (directory, permissions) in self.log.roll_back(mode.sample_prefix(self.log.len(), &mut random))? {
+            self.inodes.remove(&directory.metadata()?.ino());
+            unlocked.push((directory, permissions));
         }
-        Ok(())
+        unlocked.into_iter().try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
     }
 
     /// Deletes every file. No program may be running.
@@ -265,6 +370,7 @@ impl Disk {
         self.confirm();
         self.log.commit(|_| true);
         (self.unsynced, self.inodes) = (BTreeMap::new(), BTreeMap::new());
+        unlock_directories(&self.root)?;
         fs::remove_dir_all(&self.root)?;
         super::create_private_directory(&self.root)
     }

@@ -1,25 +1,32 @@
-//! Decides how to handle the system calls of a program on a host, where they differ from those of a standalone program.
+//! Passes each system call of a program on a host to its [handler](super::table).
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{self, PipeWriter};
-use std::os::fd::AsFd as _;
+use std::os::fd::AsFd;
 
 use nix::errno::Errno;
-use nix::sys::stat::fstat;
+use nix::poll::PollFlags;
 
-use super::disk::Timestamp;
-use super::metadata_calls::Listing;
-use super::processes::{PendingVfork, SignalPipe, Zombie};
+use super::aio::Aio;
+use super::listing::Listing;
+use super::processes::{ChildEvent, PendingVfork};
+use super::real_files::to_errno;
 use super::shared_memory::Segment;
+use super::signal_calls::SignalPipe;
+use super::table::{Class, classify};
 use super::{DATA_FD, HostState, LIFELINE_FD};
 use crate::Supervisor;
-use crate::linux::filter::{
-    ENTRY_CALLS, FALLBACK_CALLS, IGNORED_CALLS, SYNC_CALLS, SYSTEM_INFO_CALLS, UNSUPPORTED_CALLS, WRITE_CALLS,
-};
+use crate::linux::arguments::{Argument, Fd, Pointer};
+use crate::linux::buffers::message_flags;
 use crate::linux::kernel::{FdSlot, Syscall, kill_group_on_hangup};
 use crate::linux::signals::Signal;
-use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
+use crate::linux::syscalls::{Decision, succeed};
+use crate::linux::threads::{Process, State, Thread};
+use crate::linux::wait::{Condition, Deadline, WatchedFile, is_nonblocking, socket_deadline};
+
+/// The result of a handler. An error goes to the program. Only [`Decision::PassThrough`] lets the kernel execute the call.
+pub(super) type Outcome = Result<Decision, Errno>;
 
 /// The state that a host keeps for one program and its descendants.
 #[derive(Default)]
@@ -28,108 +35,78 @@ pub(crate) struct Guest {
     lifeline: Option<PipeWriter>,
     /// Whether the program has written to standard output or standard error since they were last read.
     pub(crate) has_output: bool,
-    /// Each thread's pending sync: the real inode, or `None` for all files, and the timestamp at which the sync started.
-    pub(super) syncs: BTreeMap<u32, (Option<u64>, Timestamp)>,
-    /// The arguments of each thread's unfinished write to a pipe, and the number of bytes written.
-    pub(super) partial_writes: BTreeMap<u32, (Vec<u64>, usize)>,
+    /// The files with a shared mapping that `mprotect` could make writable, by real inode.
+    pub(super) protected_files: BTreeMap<u64, File>,
     /// The recent directory listings, by number.
     pub(super) listings: BTreeMap<u64, Listing>,
     pub(super) last_listing: u64,
     /// The new and the old group for each time that a process has changed its process group.
     pub(super) group_origins: Vec<(u32, u32)>,
-    pub(super) zombies: Vec<Zombie>,
+    pub(super) child_events: Vec<ChildEvent>,
     pub(super) vforks: Vec<PendingVfork>,
-    pub(super) signals: VecDeque<Signal>,
+    pub(crate) signals: VecDeque<Signal>,
     pub(super) signal_pipes: Vec<SignalPipe>,
     pub(super) segments: Vec<Segment>,
+    pub(crate) aio: Aio,
+}
+
+/// A system call, and the state that its handler may change.
+pub(crate) struct Context<'a> {
+    pub(super) program: &'a mut Supervisor,
+    pub(super) host: &'a mut HostState,
+    pub(super) call: Syscall,
+    /// The index of the calling thread.
+    index: usize,
 }
 
 impl Supervisor {
-    /// Like [`decide`](Self::decide), for a program on a host.
-    pub(crate) fn decide_on_host(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
+    /// Like [`decide`](Self::decide), for the thread at `index` of a program on a host.
+    pub(crate) fn decide_on_host(&mut self, host: &mut HostState, index: usize, call: Syscall) -> Outcome {
         if self.guest.lifeline.is_none() {
-            self.install_host_fds(host, call).map_err(|_| Errno::EMFILE)?;
+            self.install_host_fds(host, &call).map_err(to_errno)?;
         }
         host.disk.confirm();
-        let is_reserved = |fd: u64| matches!(fd as i32, DATA_FD | LIFELINE_FD);
-        Ok(match number {
-            // Errors in these calls go to the program. Returning `Err` would make the kernel execute the call instead.
-            libc::SYS_socket => self.create_socket(host, call).unwrap_or_else(fail),
-            libc::SYS_bind
-            | libc::SYS_listen
-            | libc::SYS_connect
-            | libc::SYS_accept
-            | libc::SYS_accept4
-            | libc::SYS_shutdown
-            | libc::SYS_getsockname
-            | libc::SYS_getpeername
-            | libc::SYS_getsockopt
-            | libc::SYS_setsockopt => self.control_socket(host, call).unwrap_or_else(fail),
-            libc::SYS_shmget | libc::SYS_shmat | libc::SYS_shmctl => {
-                self.shared_memory(call).unwrap_or_else(fail)
-            }
-            libc::SYS_kill => self.kill_guest(call).unwrap_or_else(fail),
-            libc::SYS_tkill | libc::SYS_tgkill
-                if self.threads.position(self.real_id(args[0] as u32)).is_none() =>
-            {
-                fail(Errno::ESRCH)
-            }
+        let process = self.threads.process_of(call.thread)?;
+        process.library_patch.retry(process.id);
+        match classify(call.number) {
+            Class::Simulated(handler) => handler(&mut Context { program: self, host, call, index }),
+            Class::PassThrough => Ok(Decision::PassThrough),
+            Class::Ignored => Ok(succeed(0)),
+            Class::Privileged(feature) => Err(host.unsupported(feature, Errno::EPERM)),
+            Class::HasFallback => Err(Errno::ENOSYS),
+            Class::Unsupported(feature) => Err(host.unsupported(feature, Errno::ENOSYS)),
+        }
+    }
 
-            libc::SYS_read | libc::SYS_readv | libc::SYS_recvfrom | libc::SYS_recvmsg => {
-                let file = self.duplicate_fd(thread, args[0])?;
-                let stat = fstat(&file)?;
-                match stat.st_mode & libc::S_IFMT {
-                    libc::S_IFREG if stat.st_size > 0 => CONTINUE,
-                    libc::S_IFSOCK if let Some(id) = host.network.find(stat.st_ino) => {
-                        self.receive(host, call, id, file).unwrap_or_else(fail)
-                    }
-                    _ => self.read_file(call, file)?,
+    /// Handles the blocked calls whose condition `is_affected` selects again, oldest first, and makes the threads that can
+    /// continue runnable. Returns whether there were any.
+    pub(crate) fn retry_blocked_calls(&mut self, is_affected: impl Fn(&Condition) -> bool) -> bool {
+        let waits = self.threads.waits().filter(|wait| is_affected(&wait.condition));
+        let calls: BTreeMap<u64, Syscall> = waits.map(|wait| (wait.sequence, wait.call)).collect();
+        let mut has_woken = false;
+        for call in calls.into_values() {
+            let (Some(host), Some(index)) = (self.host.clone(), self.threads.position(call.thread)) else {
+                continue;
+            };
+            let decision = self.decide_on_host(&mut host.lock(), index, call);
+            match (decision.unwrap_or_else(crate::linux::syscalls::fail), &mut self.threads.all[index].state)
+            {
+                (Decision::Wait(condition, _), State::Blocked(wait)) => {
+                    wait.condition = condition;
+                    continue;
+                }
+                (Decision::Respond(response) | Decision::Complete(response), state) => {
+                    *state = State::Ready { call, response }
+                }
+                // The thread must take its lock before the next one is checked.
+                (_, state) => {
+                    *state = State::InSyscall(call);
+                    return true;
                 }
             }
-            _ if WRITE_CALLS.contains(&number) => self.write_file(host, call)?,
-            libc::SYS_open | libc::SYS_openat | libc::SYS_creat => self.open(host, call)?,
-            libc::SYS_stat | libc::SYS_lstat | libc::SYS_fstat | libc::SYS_newfstatat => {
-                self.stat(host, call)?
-            }
-            libc::SYS_truncate | libc::SYS_ftruncate | libc::SYS_fallocate => self.resize(host, call)?,
-            libc::SYS_mmap => self.map_file(host, call)?,
-            libc::SYS_getdents64 => self.list_directory(host, call)?,
-            libc::SYS_getcwd => host.working_directory(call)?,
-            libc::SYS_readlink | libc::SYS_readlinkat => host.read_link(call)?,
-            libc::SYS_close | libc::SYS_fcntl if is_reserved(args[0]) => succeed(0),
-            libc::SYS_dup2 | libc::SYS_dup3 if is_reserved(args[1]) => fail(Errno::EBUSY),
-
-            libc::SYS_clone if args[0] & libc::CLONE_THREAD as u64 != 0 => self.decide(call)?,
-            libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => match self.decide(call)? {
-                Decision::Spawn { is_vfork } => self.fork(call, is_vfork)?,
-                other => other,
-            },
-            libc::SYS_wait4 | libc::SYS_waitid => self.wait_for_guest(call)?,
-            libc::SYS_setsid
-            | libc::SYS_getsid
-            | libc::SYS_setpgid
-            | libc::SYS_getpgid
-            | libc::SYS_getpgrp => self.process_group(call),
-            libc::SYS_signalfd | libc::SYS_signalfd4 => self.create_signal_pipe(call)?,
-            libc::SYS_gettid => succeed(
-                self.threads.all[self.threads.position(thread).ok_or(Errno::ESRCH)?].virtual_id.into(),
-            ),
-
-            // After this error, Go and Java fall back to `read` and `write`.
-            libc::SYS_sendfile | libc::SYS_splice => {
-                fail(host.unsupported("sendfile and splice", Errno::EINVAL))
-            }
-            _ if SYNC_CALLS.contains(&number) => self.sync(host, call)?,
-            _ if ENTRY_CALLS.contains(&number) => host.change_directory_entry(call)?,
-            _ if SYSTEM_INFO_CALLS.contains(&number) => self.describe_system(host, call)?,
-            _ if IGNORED_CALLS.contains(&number) => succeed(0),
-            _ if FALLBACK_CALLS.contains(&number) => fail(Errno::ENOSYS),
-            _ => match UNSUPPORTED_CALLS.iter().find(|(call, _)| *call == number) {
-                Some((_, name)) => fail(host.unsupported(name, Errno::ENOSYS)),
-                None => self.decide(call)?,
-            },
-        })
+            has_woken = true;
+        }
+        has_woken
     }
 
     /// Gives the program, at its first call, the file descriptors that all of its descendants inherit.
@@ -140,5 +117,56 @@ impl Supervisor {
         self.listener.add_fd(call, reader.as_fd(), FdSlot::Replace(LIFELINE_FD))?;
         self.guest.lifeline = Some(writer);
         Ok(())
+    }
+}
+
+impl Context<'_> {
+    pub(super) fn thread(&mut self) -> &mut Thread {
+        &mut self.program.threads.all[self.index]
+    }
+
+    pub(super) fn process(&mut self) -> Result<&mut Process, Errno> {
+        self.program.threads.process_of(self.call.thread)
+    }
+
+    /// Finds a process of this host by its virtual ID. Zero selects the caller.
+    pub(super) fn find_process(&mut self, pid: u32) -> Result<&mut Process, Errno> {
+        let thread = if pid == 0 { self.call.thread } else { self.program.real_id(pid) };
+        self.program.threads.process_of(thread)
+    }
+
+    pub(super) fn pointer(&self, address: u64) -> Pointer {
+        Pointer::decode(self.call.thread, address)
+    }
+
+    /// Duplicates one of the caller's file descriptors.
+    pub(super) fn file(&mut self, fd: Fd) -> Result<File, Errno> {
+        Ok(self.process()?.duplicate_fd(fd.0)?.into())
+    }
+
+    /// Installs a file in the calling process, and makes the call return its file descriptor.
+    pub(super) fn return_file(&self, file: impl AsFd, closes_on_exec: bool) -> Outcome {
+        let slot = if closes_on_exec { FdSlot::CloseOnExec } else { FdSlot::Inherited };
+        Ok(succeed(self.program.listener.add_fd(&self.call, file.as_fd(), slot)?.into()))
+    }
+
+    pub(super) fn may_block(&self, file: &File) -> bool {
+        message_flags(&self.call) & libc::MSG_DONTWAIT == 0 && !is_nonblocking(file)
+    }
+
+    /// Blocks until a socket or pipe is ready and then handles the call again, unless the call must not block.
+    pub(super) fn wait_until_ready(&mut self, file: File, events: PollFlags) -> Outcome {
+        if !self.may_block(&file) {
+            return self.partial_count().ok_or(Errno::EAGAIN);
+        }
+        let option = if events == PollFlags::POLLIN { libc::SO_RCVTIMEO } else { libc::SO_SNDTIMEO };
+        let file = file.into();
+        let deadline = socket_deadline(&file, option, self.program.clock.now()).unwrap_or(Deadline::Never);
+        Ok(Decision::Wait(Condition::Files(vec![WatchedFile { file, events }]), deadline))
+    }
+
+    /// Ends a read or write with the number of bytes that it has transferred. Returns `None` if there are none.
+    pub(super) fn partial_count(&mut self) -> Option<Decision> {
+        self.thread().take_partial_count().map(Decision::Respond)
     }
 }

@@ -1,269 +1,234 @@
-//! Handles the calls that open, change or sync files, and those that write to pipes and sockets.
-//!
-//! The simulated disk records each change to a file before the kernel makes it. Syncs of the disk never reach the kernel.
+//! Handles the calls that open, control, resize and close files.
 
-use std::os::fd::{AsFd as _, OwnedFd};
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl, open};
-use nix::poll::PollFlags;
 use nix::sys::stat::{Mode, fstat, lstat};
-use nix::unistd::{Whence, ftruncate, lseek};
-use rand_core::Rng as _;
+use rustix::fs::{MemfdFlags, memfd_create};
 
-use super::HostState;
-use super::paths::{CWD, LastLink, Location, proc_fd_path};
-use super::unix_sockets::private_name;
-use crate::Supervisor;
-use crate::linux::buffers;
-use crate::linux::kernel::{FdSlot, Syscall};
-use crate::linux::proc::mappings;
-use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
-use crate::linux::wait::{Condition, Deadline, is_nonblocking, is_ready};
+use super::dispatch::{Context, Outcome};
+use super::paths::{LastLink, Location, Place, names_directory};
+use super::real_files::{PAGE, force_open, proc_fd_path, read_data, to_errno};
+use super::system::SystemEntry;
+use super::{DATA_FD, LIFELINE_FD};
+use crate::linux::arguments::{CWD, Fd, Pointer};
+use crate::linux::syscalls::Decision::PassThrough;
+use crate::linux::syscalls::succeed;
 
-/// The range of the time that a sync takes, as on an SSD.
-const SYNC_NS: std::ops::Range<u64> = 100_000..1_000_000;
+pub(super) fn is_reserved(fd: Fd) -> bool {
+    matches!(fd.0, DATA_FD | LIFELINE_FD)
+}
 
-/// The number of bytes that a writable pipe accepts without blocking.
-const PIPE_ATOMIC_BYTES: u64 = 4_096;
+pub(super) fn status_flags(file: &File) -> Result<OFlag, Errno> {
+    fcntl(file, FcntlArg::F_GETFL).map(OFlag::from_bits_retain)
+}
 
-impl Supervisor {
-    /// Handles `open`, `openat` and `creat`.
-    pub(super) fn open(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args: [a, b, c, d, ..], .. } = *call;
-        let (base, path, flags, mode) = match number {
-            libc::SYS_open => (CWD, a, b as i32, c),
-            libc::SYS_creat => (CWD, a, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC, b),
-            _ => (a, b, c as i32, d),
-        };
-        let flags = OFlag::from_bits_retain(flags);
-        let keeps_link = flags.contains(OFlag::O_NOFOLLOW) || flags.contains(OFlag::O_CREAT | OFlag::O_EXCL);
-        let last = if keeps_link { LastLink::Keep } else { LastLink::Follow };
-        let Location { path, is_on_disk } = host.locate_argument(thread, base, path, last)?;
-        if is_on_disk {
-            match lstat(&path) {
-                _ if flags.contains(OFlag::O_TMPFILE) => return Ok(fail(Errno::EOPNOTSUPP)),
-                Err(_) if flags.contains(OFlag::O_CREAT) => return Ok(host.create(path)),
+pub(super) fn is_writable(flags: OFlag) -> bool {
+    flags.intersects(OFlag::O_WRONLY | OFlag::O_RDWR)
+}
+
+pub(super) fn file_type(stat: &libc::stat) -> u32 {
+    stat.st_mode & libc::S_IFMT
+}
+
+impl Context<'_> {
+    pub(super) fn open(&mut self, base: Fd, name: Pointer, flags: OFlag, mode: u32) -> Outcome {
+        let is_exclusive = flags.contains(OFlag::O_CREAT | OFlag::O_EXCL);
+        let last =
+            if is_exclusive || flags.contains(OFlag::O_NOFOLLOW) { LastLink::Keep } else { LastLink::Follow };
+        let name = name.read_path()?;
+        let Location { path, place, is_redirected } = self.locate(base, &name, last)?;
+        match place {
+            Place::Disk if flags.contains(OFlag::O_TMPFILE) => return Err(Errno::EOPNOTSUPP),
+            Place::Disk if flags.contains(OFlag::O_PATH) || names_directory(&name) => {}
+            Place::Disk => match lstat(&path) {
+                Err(Errno::ENOENT) if flags.contains(OFlag::O_CREAT) => {
+                    self.host.expect_creation(path.clone())?
+                }
                 Ok(stat)
-                    if flags.contains(OFlag::O_TRUNC)
-                        && !flags.contains(OFlag::O_EXCL)
-                        && is_regular(&stat) =>
+                    if file_type(&stat) == libc::S_IFREG
+                        && !is_exclusive
+                        && !flags.contains(OFlag::O_DIRECTORY) =>
                 {
-                    host.disk.record_change(&path, &stat, 0, None);
+                    // The kernel may skip these checks if the real user is root.
+                    let writes = is_writable(flags) || flags.contains(OFlag::O_TRUNC);
+                    if writes && stat.st_mode & 0o200 == 0
+                        || !flags.contains(OFlag::O_WRONLY) && stat.st_mode & 0o400 == 0
+                    {
+                        return Err(Errno::EACCES);
+                    } else if flags.contains(OFlag::O_TRUNC) {
+                        self.host.disk.expect_truncation(&path, &stat);
+                    }
                 }
                 _ => {}
+            },
+            Place::Private if lstat(&path).is_err() => {
+                let outcome = self.open_on_behalf(&path, flags, mode)?;
+                self.host.disk.forget_inode(lstat(&path)?.st_ino);
+                return Ok(outcome);
             }
-            return Ok(CONTINUE);
-        }
-        let replacement = if let Some(path) = host.shared_memory_path(&path) {
-            let is_new = lstat(&path).is_err();
-            let file = open(
-                &path,
-                flags | OFlag::O_CLOEXEC | OFlag::O_NOFOLLOW,
-                Mode::from_bits_truncate(mode as u32),
-            );
-            if let (true, Ok(stat)) = (is_new, lstat(&path)) {
-                host.disk.forget_inode(stat.st_ino);
-            }
-            file
-        } else if let Some(file) = self.open_system_file(host, thread, &path) {
-            file
-        } else {
-            host.record_outside_access(&path, flags.intersects(OFlag::O_WRONLY | OFlag::O_RDWR));
-            return Ok(CONTINUE);
-        };
-        let slot = if flags.contains(OFlag::O_CLOEXEC) { FdSlot::CloseOnExec } else { FdSlot::Inherited };
-        let fd = replacement.and_then(|file| self.listener.add_fd(call, file.as_fd(), slot));
-        Ok(fd.map_or_else(fail, |fd| succeed(fd.into())))
-    }
-
-    /// Handles a call that writes to a file, pipe or socket.
-    pub(super) fn write_file(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let file = self.duplicate_fd(call.thread, call.args[0])?;
-        let stat = fstat(&file)?;
-        match stat.st_mode & libc::S_IFMT {
-            libc::S_IFSOCK => Ok(match host.network.find(stat.st_ino) {
-                Some(id) => self.send(host, call, id, file).unwrap_or_else(fail),
-                None => match buffers::peer_address(call)? {
-                    (address @ 1.., length)
-                        if private_name(host, call.thread, address, length) != Ok(None) =>
-                    {
-                        fail(Errno::ENOENT)
+            Place::Private => {}
+            Place::System => {
+                return match self.system_entry(&path).ok_or(Errno::ENOENT)? {
+                    SystemEntry::Text(text) => self.open_text(&text, flags),
+                    SystemEntry::Link(_) if !is_redirected => Ok(PassThrough),
+                    SystemEntry::Link(real) | SystemEntry::Real(real) => {
+                        self.open_on_behalf(&real, flags, mode)
                     }
-                    _ => self.write_stream(call, file, false)?,
-                },
-            }),
-            libc::S_IFIFO if self.is_output(stat.st_ino) => {
-                if std::mem::replace(&mut self.guest.has_output, true) {
-                    self.read_output();
-                }
-                Ok(CONTINUE)
-            }
-            libc::S_IFIFO => self.write_stream(call, file, true),
-            libc::S_IFREG if host.is_on_disk(&file) && is_writable(&file) => {
-                let flags = OFlag::from_bits_retain(fcntl(&file, FcntlArg::F_GETFL)?);
-                let offset = match (call.number, call.args[3]) {
-                    _ if flags.contains(OFlag::O_APPEND) => stat.st_size.cast_unsigned(),
-                    (libc::SYS_write | libc::SYS_writev, _) | (libc::SYS_pwritev2, u64::MAX) => {
-                        lseek(&file, 0, Whence::SeekCur)?.cast_unsigned()
+                    SystemEntry::Directory => {
+                        let real = self.host.system_directories.join(path.strip_prefix("/").unwrap_or(&path));
+                        fs::create_dir_all(&real).map_err(to_errno)?;
+                        self.open_on_behalf(&real, flags, mode)
                     }
-                    (_, offset) => offset,
                 };
-                let length = buffers::capacity(&buffers::locate(call)?);
-                let has_sync_flag = call.number == libc::SYS_pwritev2
-                    && call.args[5] as i32 & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
-                let is_synchronous = flags.contains(OFlag::O_DSYNC) || has_sync_flag;
-                if host.disk.faults.is_full && offset.saturating_add(length) > stat.st_size.cast_unsigned() {
-                    return Ok(host.inject_error(Errno::ENOSPC));
-                } else if host.disk.faults.fails_syncs && is_synchronous {
-                    return Ok(host.inject_error(Errno::EIO));
-                }
-                // A synchronous write takes effect when the disk completes it.
-                if is_synchronous
-                    && !host.disk.is_write_through
-                    && self.guest.syncs.remove(&call.thread).is_none()
-                {
-                    self.guest.syncs.insert(call.thread, (Some(stat.st_ino), host.disk.next_timestamp()));
-                    return Ok(self.wait_for_disk(host));
-                }
-                host.disk.record_change(&proc_fd_path(&file), &stat, offset, Some(length));
-                if is_synchronous {
-                    let timestamp = host.disk.next_timestamp();
-                    host.disk.finish_sync(Some(stat.st_ino), timestamp);
-                }
-                Ok(CONTINUE)
             }
-            _ => Ok(CONTINUE),
+            Place::Outside => match self.host.configuration_file(&path) {
+                Some(text) => return self.open_text(&text, flags),
+                None => self.host.record_outside_access(&path, is_writable(flags)),
+            },
+        }
+        self.process()?.library_patch.on_open(&path);
+        if is_redirected { self.open_on_behalf(&path, flags, mode) } else { Ok(PassThrough) }
+    }
+
+    /// Opens a file that the kernel would not find by the program's name for it.
+    fn open_on_behalf(&self, path: &Path, flags: OFlag, mode: u32) -> Outcome {
+        // Seccomp cannot install an `O_PATH` descriptor, and opening a pipe must not block the supervisor.
+        let own_flags = flags.difference(OFlag::O_PATH) | OFlag::O_CLOEXEC | OFlag::O_NONBLOCK;
+        let is_new = lstat(path).is_err();
+        let file = open(path, own_flags, Mode::S_IRWXU)?;
+        fcntl(&file, FcntlArg::F_SETFL(flags))?;
+        if is_new {
+            let mode = mode & !crate::linux::proc::umask(self.call.thread);
+            nix::sys::stat::fchmod(&file, Mode::from_bits_truncate(mode))?;
+        }
+        self.return_file(file, flags.contains(OFlag::O_CLOEXEC))
+    }
+
+    fn open_text(&self, text: &str, flags: OFlag) -> Outcome {
+        if flags.contains(OFlag::O_DIRECTORY) {
+            return Err(Errno::ENOTDIR);
+        }
+        let file = File::from(memfd_create("system", MemfdFlags::CLOEXEC).map_err(|_| Errno::EMFILE)?);
+        file.write_all_at(text.as_bytes(), 0).map_err(to_errno)?;
+        self.return_file(file, flags.contains(OFlag::O_CLOEXEC))
+    }
+
+    pub(super) fn close(&mut self, fd: Fd) -> Outcome {
+        if is_reserved(fd) { Err(Errno::EBADF) } else { self.program.decide(&self.call) }
+    }
+
+    /// Handles `dup2` and `dup3`.
+    pub(super) fn replace_fd(&mut self, fd: Fd) -> Outcome {
+        if is_reserved(fd) {
+            return Err(self.host.unsupported("file descriptors 1000 and 1001", Errno::EBUSY));
+        }
+        self.program.decide(&self.call)
+    }
+
+    /// Handles `fcntl`.
+    pub(super) fn control_file(&mut self, fd: Fd, command: i32, argument: Pointer) -> Outcome {
+        match command {
+            _ if is_reserved(fd) => Err(Errno::EBADF),
+            libc::F_GETLK | libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_range(fd, command, argument),
+            _ => Ok(PassThrough),
         }
     }
 
-    /// Handles a write to a pipe or a Unix socket. The writer must not block in the kernel, because the kernel would wake it
-    /// while the reader is still running.
-    fn write_stream(&mut self, call: &Syscall, file: OwnedFd, is_pipe: bool) -> Result<Decision, Errno> {
-        if is_nonblocking(&file) {
-            return Ok(CONTINUE);
-        } else if !is_ready(&file, PollFlags::POLLOUT) {
-            return self.wait_until_ready(call, file, PollFlags::POLLOUT);
+    /// Handles `ioctl`.
+    pub(super) fn control_device(&mut self, fd: Fd, request: u32, argument: Pointer) -> Outcome {
+        let (file, socket) = self.socket(fd)?;
+        match (request >> 8 & 0xff, socket) {
+            (0x89, _) => self.describe_interface(request, argument),
+            (0x54, Some(id)) => self.count_queued_bytes(id, &file, request, argument),
+            // Terminals, and the generic requests such as `FIONREAD`.
+            (0x54, None) => Ok(PassThrough),
+            // Cloning extents, for example, would change a file without the disk's knowledge. Not every file system can.
+            _ if matches!(file_type(&fstat(file)?), libc::S_IFREG | libc::S_IFDIR) => Err(Errno::EOPNOTSUPP),
+            _ => Err(self.host.unsupported("device-specific `ioctl` requests", Errno::ENOTTY)),
         }
-        let parts = buffers::locate(call)?;
-        let length = buffers::capacity(&parts);
-        if !is_pipe || length <= PIPE_ATOMIC_BYTES {
-            return Ok(CONTINUE);
-        }
-        let pipe = open(
-            &proc_fd_path(&file),
-            OFlag::O_WRONLY | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC,
-            Mode::empty(),
-        )?;
-        let done = self
-            .guest
-            .partial_writes
-            .remove(&call.thread)
-            .filter(|(args, _)| *args == call.args[..3])
-            .map_or(0, |(_, done)| done);
-        let bytes = buffers::gather(call.thread, &parts, length.min(done as u64 + (1 << 16)))?;
-        let done = done + nix::unistd::write(pipe, &bytes[done..])?;
-        if done as u64 == length {
-            return Ok(succeed(length.cast_signed()));
-        }
-        self.guest.partial_writes.insert(call.thread, (call.args[..3].to_vec(), done));
-        self.wait_until_ready(call, file, PollFlags::POLLOUT)
     }
 
-    /// Handles `truncate`, `ftruncate` and `fallocate`.
-    pub(super) fn resize(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        let file = if number == libc::SYS_truncate {
-            let Location { path, is_on_disk } =
-                host.locate_argument(thread, CWD, args[0], LastLink::Follow)?;
-            if !is_on_disk {
-                host.record_outside_access(&path, true);
-                return Ok(CONTINUE);
-            }
-            open(&path, OFlag::O_WRONLY | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC, Mode::empty())?
-        } else {
-            self.duplicate_fd(thread, args[0])?
-        };
+    pub(super) fn truncate_path(&mut self, name: Pointer, size: i64) -> Outcome {
+        let (size, name) = (u64::try_from(size).map_err(|_| Errno::EINVAL)?, name.read_path()?);
+        let Location { path, place, .. } = self.locate(CWD, &name, LastLink::Follow)?;
+        if place != Place::Disk {
+            self.host.record_outside_access(&self.host.virtual_path(path), true);
+            return Ok(PassThrough);
+        }
+        let stat = lstat(&path)?;
+        if file_type(&stat) != libc::S_IFREG || names_directory(&name) {
+            return Ok(PassThrough);
+        } else if stat.st_mode & 0o200 == 0 {
+            return Err(Errno::EACCES);
+        }
+        force_open(&path, true)
+            .and_then(|file| self.host.disk.resize(&file, &stat, size))
+            .map_err(to_errno)?;
+        Ok(succeed(0))
+    }
+
+    /// Returns a file and its metadata if it is a regular file on the disk, and open for writing.
+    fn writable_disk_file(&mut self, fd: Fd) -> Result<Option<(File, libc::stat)>, Errno> {
+        let file = self.file(fd)?;
         let stat = fstat(&file)?;
-        if !is_regular(&stat) || !host.is_on_disk(&file) || !is_writable(&file) || args[1].cast_signed() < 0 {
-            return Ok(CONTINUE);
+        let applies = file_type(&stat) == libc::S_IFREG
+            && self.host.is_on_disk(&file)
+            && is_writable(status_flags(&file)?);
+        Ok(applies.then_some((file, stat)))
+    }
+
+    pub(super) fn truncate(&mut self, fd: Fd, size: i64) -> Outcome {
+        let size = u64::try_from(size).map_err(|_| Errno::EINVAL)?;
+        let Some((file, stat)) = self.writable_disk_file(fd)? else { return Ok(PassThrough) };
+        self.host.disk.resize(&file, &stat, size).map_err(to_errno)?;
+        Ok(succeed(0))
+    }
+
+    /// Handles `fallocate`. The file stays sparse, which behaves the same and costs no real space.
+    pub(super) fn allocate(&mut self, fd: Fd, mode: i32, offset: i64, length: i64) -> Outcome {
+        let Some((file, stat)) = self.writable_disk_file(fd)? else { return Ok(PassThrough) };
+        if offset < 0 || length <= 0 {
+            return Err(Errno::EINVAL);
         }
-        if number != libc::SYS_fallocate {
-            host.disk.record_change(&proc_fd_path(&file), &stat, args[1], None);
-            return Ok(CONTINUE);
-        }
-        let end = args[2].saturating_add(args[3]);
-        Ok(match args[1] as i32 {
-            0 | libc::FALLOC_FL_KEEP_SIZE if end <= stat.st_size.cast_unsigned() => succeed(0),
-            0 | libc::FALLOC_FL_KEEP_SIZE if host.disk.faults.is_full => host.inject_error(Errno::ENOSPC),
-            libc::FALLOC_FL_KEEP_SIZE => succeed(0),
-            // A sparse file behaves the same, and costs no real space.
-            0 => {
-                host.disk.record_change(&proc_fd_path(&file), &stat, end, None);
-                ftruncate(&file, end.cast_signed()).map_or_else(fail, |()| succeed(0))
+        let end = offset.checked_add(length).ok_or(Errno::EFBIG)?.cast_unsigned();
+        let (keeps_size, action) = (mode & libc::FALLOC_FL_KEEP_SIZE != 0, mode & !libc::FALLOC_FL_KEEP_SIZE);
+        match action {
+            0 | libc::FALLOC_FL_ZERO_RANGE => {
+                self.host.check_space(&stat, end)?;
+                let inode = self.host.disk.inode(stat.st_ino);
+                inode.reserved = inode.reserved.max(end);
             }
-            _ => fail(host.unsupported("`fallocate` modes that deallocate or move data", Errno::EOPNOTSUPP)),
+            libc::FALLOC_FL_PUNCH_HOLE if keeps_size => {}
+            _ => return Err(self.host.unsupported("`fallocate` modes that move data", Errno::EOPNOTSUPP)),
+        }
+        if action != 0 {
+            self.write_zeros(&file, &stat, offset.cast_unsigned()..end).map_err(to_errno)?;
+        }
+        if !keeps_size && end > stat.st_size.cast_unsigned() {
+            self.host.disk.resize(&file, &stat, end).map_err(to_errno)?;
+        }
+        Ok(succeed(0))
+    }
+
+    /// Clears each page of a range that holds data, so that the writes do not depend on the real file's holes.
+    fn write_zeros(
+        &mut self,
+        file: &File,
+        stat: &libc::stat,
+        range: std::ops::Range<u64>,
+    ) -> std::io::Result<()> {
+        let (file, mut pages) = (force_open(&proc_fd_path(file), true)?, Vec::new());
+        read_data(&file, range.start / PAGE * PAGE..range.end, |start, bytes| {
+            let chunks = bytes.chunks(PAGE as usize).zip((start..).step_by(PAGE as usize));
+            let used = chunks.filter(|(page, _)| page.iter().any(|byte| *byte != 0));
+            pages.extend(used.map(|(page, offset)| offset.max(range.start)..offset + page.len() as u64));
+        })?;
+        pages.into_iter().filter(|page| !page.is_empty()).try_for_each(|page| {
+            self.host.disk.write(&file, stat, page.start, &vec![0; (page.end - page.start) as usize])
         })
     }
-
-    /// Handles an `mmap` that is shared and writable.
-    pub(super) fn map_file(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let file = self.duplicate_fd(call.thread, call.args[4])?;
-        if host.is_on_disk(&file) {
-            host.disk.record_mapping(&proc_fd_path(&file), &fstat(&file)?);
-        }
-        Ok(CONTINUE)
-    }
-
-    /// Handles `fsync` and similar calls. Each is handled twice: when it starts, and when the disk completes it.
-    pub(super) fn sync(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        let inode = match number {
-            libc::SYS_sync | libc::SYS_syncfs => None,
-            libc::SYS_msync => {
-                let mapping = mappings(thread)
-                    .into_iter()
-                    .find(|mapping| (mapping.start..mapping.end).contains(&args[0]));
-                match mapping.filter(|mapping| Path::new(&mapping.path).starts_with(host.disk.root())) {
-                    Some(mapping) if args[2] as i32 & libc::MS_SYNC != 0 => Some(mapping.inode),
-                    _ => return Ok(CONTINUE),
-                }
-            }
-            _ => match self.duplicate_fd(thread, args[0])? {
-                file if host.is_on_disk(&file) => Some(fstat(&file)?.st_ino),
-                _ => return Ok(CONTINUE),
-            },
-        };
-        if host.disk.is_write_through {
-            return Ok(succeed(0));
-        }
-        // A signal may have aborted the thread's sync of another file.
-        if let Some((_, start)) = self.guest.syncs.remove(&thread).filter(|(pending, _)| *pending == inode) {
-            if host.disk.faults.fails_syncs && number != libc::SYS_sync {
-                return Ok(host.inject_error(Errno::EIO));
-            }
-            host.disk.finish_sync(inode, start);
-            return Ok(succeed(0));
-        }
-        self.guest.syncs.insert(thread, (inode, host.disk.start_sync(inode)));
-        Ok(self.wait_for_disk(host))
-    }
-
-    /// Suspends a thread for the time that a sync takes, and then handles its call again.
-    fn wait_for_disk(&mut self, host: &HostState) -> Decision {
-        let latency = SYNC_NS.start + self.random.next_u64() % (SYNC_NS.end - SYNC_NS.start);
-        Decision::Wait(
-            Condition::Delay,
-            Deadline::after(self.clock.now(), latency + host.disk.faults.extra_sync_ns),
-        )
-    }
-}
-
-fn is_writable(file: &OwnedFd) -> bool {
-    fcntl(file, FcntlArg::F_GETFL).is_ok_and(|flags| flags & libc::O_ACCMODE != libc::O_RDONLY)
-}
-
-fn is_regular(stat: &libc::stat) -> bool {
-    stat.st_mode & libc::S_IFMT == libc::S_IFREG
 }

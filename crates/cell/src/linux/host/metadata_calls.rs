@@ -1,173 +1,278 @@
-//! Handles the calls that describe files, so that a host's disk looks the same in every run and on every file system.
+//! Handles the calls that get or set the metadata of files, which is the same in every run and on every file system.
 
-use std::fs::{self, FileType};
-use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
-use std::os::unix::fs::DirEntryExt as _;
-use std::path::Path;
+use std::fs::{self, Permissions};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::sys::stat::{fstat, lstat, stat};
-use nix::unistd::{Whence, lseek};
 
-use super::paths::{CWD, LastLink, proc_fd_path, read_path};
-use super::system::USER_ID;
-use super::{DATA_DIRECTORY, HostState};
-use crate::Supervisor;
-use crate::linux::kernel::Syscall;
-use crate::linux::memory;
-use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
+use super::dispatch::{Context, Outcome};
+use super::file_calls::file_type;
+use super::identity::USER_ID;
+use super::listing::hash_name;
+use super::paths::{LastLink, Location, Place, names_directory};
+use super::real_files::{PAGE, to_errno};
+use super::system::SystemEntry;
+use crate::linux::arguments::{CWD, Fd, Pointer};
+use crate::linux::syscalls::Decision::PassThrough;
+use crate::linux::syscalls::succeed;
 
-const BLOCK_BYTES: u64 = 4_096;
+/// The structure in which a call passes the access and modification times.
+#[derive(Clone, Copy)]
+pub(super) enum TimeFormat {
+    Utimbuf,
+    Timeval,
+    Timespec,
+}
 
-/// The number of recent listings that are kept, and the maximum number of entries in each. A directory position encodes the
-/// number of a listing and an index into it. These limits keep it below 2^31, so that every file system accepts it.
-const MAX_LISTINGS: u64 = 2_047;
-const MAX_ENTRIES: u64 = 1 << 20;
+/// The file that a call refers to.
+enum Subject {
+    /// A file on the disk or a private file.
+    Simulated(Location, libc::stat),
+    /// A pipe, a socket or another file without a name.
+    Anonymous(libc::stat),
+    /// A simulated entry of `/proc` or `/sys`, and its mode.
+    System(PathBuf, u32),
+    Outside(Location),
+}
 
-/// The name, type and real inode of each entry of a directory.
-pub(super) type Listing = Vec<(Vec<u8>, u8, u64)>;
-
-impl Supervisor {
-    /// Handles `stat` and its variants.
-    pub(super) fn stat(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args: [a, b, c, flags, ..], .. } = *call;
-        let (base, path, output, follows) = match number {
-            libc::SYS_fstat => (a, None, b, true),
-            libc::SYS_newfstatat => (a, Some(b), c, flags as i32 & libc::AT_SYMLINK_NOFOLLOW == 0),
-            _ => (CWD, Some(a), b, number == libc::SYS_stat),
-        };
-        let path = path.map(|address| read_path(thread, address)).transpose()?.unwrap_or_default();
-        let stat = if path.as_os_str().is_empty() {
-            let file = self.duplicate_fd(thread, base)?;
-            if !host.is_on_disk(&file) {
-                return Ok(CONTINUE);
+impl Context<'_> {
+    /// Finds the file at a path or, without a path, the open file `base`. `flags` holds `AT_*` flags.
+    fn find_subject(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Result<Subject, Errno> {
+        let name = match name.map(Pointer::read_path).transpose()? {
+            Some(name) if name.as_os_str().is_empty() && flags & libc::AT_EMPTY_PATH != 0 => {
+                (base == CWD).then(|| ".".into())
             }
-            fstat(&file)?
-        } else {
-            let location =
-                host.locate(thread, base, &path, if follows { LastLink::Follow } else { LastLink::Keep });
-            if path == Path::new("/proc/self") {
-                // Report this link as a directory, to be consistent with `read_link`.
-                stat(host.disk.root())?
-            } else if location.is_on_disk {
-                lstat(&location.path)?
-            } else if let Some(private) = host.shared_memory_path(&location.path) {
-                lstat(&private)?
-            } else {
-                return Ok(CONTINUE);
+            name => name,
+        };
+        let Some(name) = name else {
+            let file = self.file(base)?;
+            let (location, stat) = (self.host.locate_file(&file), fstat(&file)?);
+            return Ok(match location.place {
+                Place::Disk | Place::Private => Subject::Simulated(location, stat),
+                Place::System if file_type(&stat) == libc::S_IFDIR => {
+                    Subject::System(location.path, SystemEntry::Directory.mode())
+                }
+                Place::System => Subject::System(location.path, stat.st_mode),
+                Place::Outside
+                    if location.path.is_relative()
+                        || location.path.as_os_str().as_bytes().starts_with(b"/memfd:") =>
+                {
+                    Subject::Anonymous(stat)
+                }
+                Place::Outside => Subject::Outside(location),
+            });
+        };
+        let follows = flags & libc::AT_SYMLINK_NOFOLLOW == 0 || names_directory(&name);
+        let location = self.locate(base, &name, if follows { LastLink::Follow } else { LastLink::Keep })?;
+        Ok(match location.place {
+            Place::Disk | Place::Private => match lstat(&location.path) {
+                Ok(stat) if names_directory(&name) && file_type(&stat) != libc::S_IFDIR => {
+                    return Err(Errno::ENOTDIR);
+                }
+                Ok(stat) => Subject::Simulated(location, stat),
+                // The subdirectories of `/dev/shm` are real.
+                Err(_) if location.place == Place::Private && name.is_absolute() && name.is_dir() => {
+                    Subject::Outside(Location { path: name, place: Place::Outside, is_redirected: false })
+                }
+                Err(error) => return Err(error),
+            },
+            Place::System => match self.system_entry(&location.path).ok_or(Errno::ENOENT)? {
+                SystemEntry::Link(real) if follows => Subject::Anonymous(stat(&real)?),
+                entry => Subject::System(location.path, entry.mode()),
+            },
+            Place::Outside => Subject::Outside(location),
+        })
+    }
+
+    pub(super) fn stat(&mut self, base: Fd, name: Option<Pointer>, output: Pointer, flags: i32) -> Outcome {
+        let (identity, mode, size, times) = match self.find_subject(base, name, flags)? {
+            Subject::Simulated(_, stat) => {
+                let inode = *self.host.disk.inode(stat.st_ino);
+                let (links, size) = match file_type(&stat) {
+                    libc::S_IFDIR => (stat.st_nlink.min(1), PAGE),
+                    _ => (self.host.disk.link_count(&stat), stat.st_size.cast_unsigned()),
+                };
+                ([1, inode.number, links], stat.st_mode, size, inode.times)
+            }
+            Subject::Anonymous(stat) => (
+                [2, self.host.anonymous_inode(&stat), stat.st_nlink],
+                stat.st_mode,
+                stat.st_size.cast_unsigned(),
+                [[0; 2]; 3],
+            ),
+            Subject::System(path, mode) => {
+                ([3, hash_name(0, path.as_os_str().as_bytes()) >> 33, 1], mode, 0, [[0; 2]; 3])
+            }
+            Subject::Outside(Location { path, is_redirected, .. }) => {
+                // A file that the program has created must appear to belong to it.
+                let is_known = is_redirected || self.host.usage.outside_writes.contains(&path);
+                let Some(Ok(stat)) = is_known.then(|| lstat(&path)) else { return Ok(PassThrough) };
+                if file_type(&stat) == libc::S_IFLNK {
+                    return Ok(PassThrough);
+                }
+                let times = [
+                    [stat.st_atime, stat.st_atime_nsec],
+                    [stat.st_mtime, stat.st_mtime_nsec],
+                    [stat.st_ctime, stat.st_ctime_nsec],
+                ];
+                let times = times.map(|time| time.map(i64::cast_unsigned));
+                ([stat.st_dev, stat.st_ino, stat.st_nlink], stat.st_mode, stat.st_size.cast_unsigned(), times)
             }
         };
-        let inode = *host.disk.inode(stat.st_ino);
-        let is_directory = stat.st_mode & libc::S_IFMT == libc::S_IFDIR;
-        let (links, size) = if is_directory {
-            (1, BLOCK_BYTES)
-        } else {
-            (host.disk.link_count(&stat), stat.st_size.cast_unsigned())
-        };
-        let (user, time) =
-            (u64::from(USER_ID), [inode.modified / 1_000_000_000, inode.modified % 1_000_000_000]);
-        let fields = [
-            1,
-            inode.number,
-            links,
-            u64::from(stat.st_mode) | user << 32,
-            user,
-            0,
-            size,
-            BLOCK_BYTES,
-            size.div_ceil(512),
-        ];
-        memory::write_words(thread, output, &[&fields[..], &time, &time, &time, &[0; 3]].concat())?;
+        let user = u64::from(USER_ID);
+        let fields = [u64::from(mode) | user << 32, user, 0, size, PAGE, size.div_ceil(512)];
+        output.write_words(&[&identity[..], &fields, times.as_flattened(), &[0; 3]].concat())?;
         Ok(succeed(0))
     }
 
-    /// Handles `getdents64`. Entries are sorted by name.
-    ///
-    /// A reader sees a snapshot of the directory, taken at the reader's first call. The file offset identifies the snapshot
-    /// and an index into it.
-    pub(super) fn list_directory(&mut self, host: &mut HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let directory = self.duplicate_fd(call.thread, call.args[0])?;
-        if !host.is_on_disk(&directory) {
-            return Ok(CONTINUE);
+    /// Fails unless a file exists.
+    fn require(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Result<Subject, Errno> {
+        let subject = self.find_subject(base, name, flags)?;
+        if let Subject::Outside(location) = &subject {
+            lstat(&location.path)?;
         }
-        let mut position = lseek(&directory, 0, Whence::SeekCur)?.cast_unsigned();
-        if position == 0 {
-            let listing =
-                list(&proc_fd_path(&directory), fstat(&directory)?.st_ino).map_err(|_| Errno::ENOTDIR)?;
-            self.guest.last_listing = self.guest.last_listing % MAX_LISTINGS + 1;
-            self.guest.listings.insert(self.guest.last_listing, listing);
-            position = self.guest.last_listing * MAX_ENTRIES;
-        }
-        let (listing, mut bytes) = (self.guest.listings.get(&(position / MAX_ENTRIES)), Vec::new());
-        for (name, kind, inode) in listing.into_iter().flatten().skip((position % MAX_ENTRIES) as usize) {
-            // A `linux_dirent64` consists of the inode, the next position, its own length, the type and the name.
-            let length = (name.len() + 20).next_multiple_of(8);
-            let end = bytes.len() + length;
-            if end > call.args[2] as u32 as usize {
-                // A result of 0 would mean the end of the directory.
-                if bytes.is_empty() {
-                    return Ok(fail(Errno::EINVAL));
+        Ok(subject)
+    }
+
+    /// Handles `statfs` and `fstatfs`.
+    pub(super) fn describe_file_system(
+        &mut self,
+        base: Fd,
+        name: Option<Pointer>,
+        output: Pointer,
+    ) -> Outcome {
+        let kind = match self.require(base, name, 0)? {
+            Subject::System(..) => libc::PROC_SUPER_MAGIC,
+            _ => libc::EXT4_SUPER_MAGIC,
+        };
+        let (blocks, files) = (1 << 24, 1 << 20);
+        let free = if self.host.disk.faults.is_full { 0 } else { blocks / 2 };
+        output.write_words(&[
+            kind as u64,
+            PAGE,
+            blocks,
+            free,
+            free,
+            files,
+            files / 2,
+            0,
+            255,
+            PAGE,
+            0,
+            0,
+            0,
+            0,
+            0,
+        ])?;
+        Ok(succeed(0))
+    }
+
+    pub(super) fn access(&mut self, base: Fd, name: Pointer, wanted: u32, flags: i32) -> Outcome {
+        let mode = match self.find_subject(base, Some(name), flags)? {
+            _ if wanted > 7 => return Err(Errno::EINVAL),
+            Subject::Simulated(_, stat) | Subject::Anonymous(stat) => stat.st_mode,
+            Subject::System(_, mode) => mode,
+            Subject::Outside(location) if location.is_redirected => stat(&location.path)?.st_mode,
+            Subject::Outside(_) => return Ok(PassThrough),
+        };
+        if mode >> 6 & wanted == wanted { Ok(succeed(0)) } else { Err(Errno::EACCES) }
+    }
+
+    pub(super) fn change_mode(&mut self, base: Fd, name: Option<Pointer>, mode: u32) -> Outcome {
+        match self.find_subject(base, name, 0)? {
+            Subject::Simulated(location, stat) => {
+                self.host.disk.inode(stat.st_ino).times[2] = self.host.disk.file_time();
+                if location.is_redirected && name.is_some() {
+                    fs::set_permissions(location.path, Permissions::from_mode(mode)).map_err(to_errno)?;
+                    return Ok(succeed(0));
                 }
-                break;
             }
-            position += 1;
-            bytes.extend([host.disk.inode(*inode).number, position].map(u64::to_ne_bytes).as_flattened());
-            bytes.extend([&(length as u16).to_ne_bytes()[..], &[*kind], name].concat());
-            bytes.resize(end, 0);
+            Subject::Anonymous(_) => {}
+            Subject::System(..) => return Err(Errno::EPERM),
+            Subject::Outside(Location { path, .. }) => self.host.record_outside_access(&path, path.exists()),
         }
-        memory::write(call.thread, call.args[1], &bytes)?;
-        lseek(&directory, position.cast_signed(), Whence::SeekSet)?;
-        Ok(succeed(bytes.len() as i64))
+        Ok(PassThrough)
     }
-}
 
-impl HostState {
+    /// Handles `chown` and its variants, which have no effect because a host has one user.
+    pub(super) fn change_owner(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Outcome {
+        self.require(base, name, flags).map(|_| succeed(0))
+    }
+
+    pub(super) fn set_times(
+        &mut self,
+        base: Fd,
+        name: Option<Pointer>,
+        times: Option<Pointer>,
+        format: TimeFormat,
+        flags: i32,
+    ) -> Outcome {
+        const NOW: u64 = libc::UTIME_NOW.cast_unsigned();
+        const OMIT: u64 = libc::UTIME_OMIT.cast_unsigned();
+        let Subject::Simulated(_, stat) = self.find_subject(base, name, flags)? else {
+            return Ok(PassThrough);
+        };
+        let requested = match (times, format) {
+            (None, _) => [[0, NOW]; 2],
+            (Some(times), TimeFormat::Utimbuf) => times.read_words()?.map(|seconds| [seconds, 0]),
+            (Some(times), TimeFormat::Timespec) => [times.read_words()?, times.offset(16).read_words()?],
+            (Some(times), TimeFormat::Timeval) => [times.read_words()?, times.offset(16).read_words()?]
+                .map(|[seconds, micros]| [seconds, micros.saturating_mul(1_000)]),
+        };
+        let (now, inode) = (self.host.disk.file_time(), self.host.disk.inode(stat.st_ino));
+        let resolve = |index: usize| match requested[index] {
+            [_, NOW] => Ok(now),
+            [_, OMIT] => Ok(inode.times[index]),
+            time @ [_, 0..1_000_000_000] => Ok(time),
+            _ => Err(Errno::EINVAL),
+        };
+        inode.times = [resolve(0)?, resolve(1)?, now];
+        Ok(succeed(0))
+    }
+
     /// Handles `getcwd`.
-    pub(super) fn working_directory(&self, call: &Syscall) -> Result<Decision, Errno> {
-        let real = self.locate(call.thread, CWD, Path::new("."), LastLink::Keep).path;
-        let Some(path) = self.virtual_path(&real) else { return Ok(CONTINUE) };
-        let bytes = [path.as_os_str().as_bytes(), &[0]].concat();
-        if bytes.len() as u64 > call.args[1] {
-            return Ok(fail(Errno::ERANGE));
+    pub(super) fn working_directory(&self, output: Pointer, capacity: u64) -> Outcome {
+        let Location { path, place, .. } = self.locate(CWD, Path::new("."), LastLink::Keep)?;
+        if place == Place::Outside || path.as_os_str().as_bytes().ends_with(b" (deleted)") && !path.exists() {
+            return Ok(PassThrough);
         }
-        memory::write(call.thread, call.args[0], &bytes)?;
+        let bytes = [self.host.virtual_path(path).as_os_str().as_bytes(), &[0]].concat();
+        if bytes.len() as u64 > capacity {
+            return Err(Errno::ERANGE);
+        }
+        output.write(&bytes)?;
         Ok(succeed(bytes.len() as i64))
     }
 
-    /// Handles `readlink` and `readlinkat`, which must not reveal the real path of the disk.
-    pub(super) fn read_link(&self, call: &Syscall) -> Result<Decision, Errno> {
-        let args = &call.args[usize::from(call.number == libc::SYS_readlinkat)..];
-        let path = read_path(call.thread, args[0])?;
-        // Pretend that the components of `DATA_DIRECTORY` are not links, so that `realpath` leaves it unchanged.
-        if path.is_absolute() && Path::new(DATA_DIRECTORY).starts_with(&path) {
-            return Ok(fail(Errno::EINVAL));
+    /// Handles `readlink` and `readlinkat`, which must not reveal real paths or inodes.
+    pub(super) fn read_link(&mut self, base: Fd, name: Pointer, output: Pointer, capacity: i32) -> Outcome {
+        let name = name.read_path()?;
+        if name.as_os_str().is_empty() || capacity <= 0 {
+            return Ok(PassThrough);
         }
-        let real = path
-            .strip_prefix("/proc/self")
-            .map(|link| Path::new("/proc").join(call.thread.to_string()).join(link));
-        let Some(target) = real.ok().and_then(|link| self.virtual_path(&fs::read_link(link).ok()?)) else {
-            return Ok(CONTINUE);
+        let Location { path, place, is_redirected } = self.locate(base, &name, LastLink::Keep)?;
+        let target = if place == Place::System {
+            let SystemEntry::Link(link) = self.system_entry(&path).ok_or(Errno::ENOENT)? else {
+                return Err(Errno::EINVAL);
+            };
+            let target = fs::read_link(&link).map_err(to_errno)?;
+            match target.to_str().and_then(|text| text.split_once(":[")) {
+                Some((kind @ ("pipe" | "socket"), _)) => {
+                    format!("{kind}:[{}]", self.host.anonymous_inode(&stat(&link)?)).into()
+                }
+                _ => self.host.virtual_path(target),
+            }
+        } else if is_redirected && path.exists() {
+            fs::read_link(path).map_err(to_errno)?
+        } else {
+            return Ok(PassThrough);
         };
         let bytes = target.as_os_str().as_bytes();
-        let length = bytes.len().min(args[2] as usize);
-        memory::write(call.thread, args[1], &bytes[..length])?;
+        let length = bytes.len().min(capacity as usize);
+        output.write(&bytes[..length])?;
         Ok(succeed(length as i64))
     }
-}
-
-/// Returns the entries of a directory, including `.` and `..`, sorted by name.
-fn list(directory: &Path, inode: u64) -> std::io::Result<Listing> {
-    let dirent_type = |kind: FileType| match () {
-        () if kind.is_dir() => libc::DT_DIR,
-        () if kind.is_file() => libc::DT_REG,
-        () if kind.is_symlink() => libc::DT_LNK,
-        () => libc::DT_UNKNOWN,
-    };
-    let mut entries = vec![(b".".to_vec(), libc::DT_DIR, inode), (b"..".to_vec(), libc::DT_DIR, inode)];
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        entries.push((entry.file_name().into_vec(), dirent_type(entry.file_type()?), entry.ino()));
-    }
-    entries.sort();
-    Ok(entries)
 }

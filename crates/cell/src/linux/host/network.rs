@@ -1,6 +1,7 @@
 //! A host's IPv4 stack: its sockets, their ports, and the packets that they exchange with other hosts.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 
@@ -10,18 +11,16 @@ use nix::sys::stat::fstat;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
+use super::addresses::{Family, IPV6_LOOPBACK};
 use super::channel::Channel;
 use super::socket::{Socket, SocketState};
-use super::tcp::{Bytes, Connection, Segment};
+use super::tcp::{Bytes, Connection, Segment, Timeouts};
 
 /// The latency of the loopback interface, without which two processes could exchange messages forever at one instant.
 const LOOPBACK_LATENCY_NS: u64 = 20_000;
 
 /// Linux's default range of ephemeral ports.
 const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
-
-/// The number of datagrams that a socket queues before it drops them.
-const MAX_QUEUED_DATAGRAMS: usize = 200;
 
 const MAX_SEGMENT_BYTES: usize = 1 << 16;
 
@@ -49,6 +48,8 @@ enum Body {
     /// of its old connections. The keys of a connection's two ends differ only in their lowest bit.
     Tcp(u64, Segment),
     Udp(Bytes),
+    /// The ICMP reply to a datagram for a closed port.
+    PortUnreachable,
 }
 
 /// The index of a socket.
@@ -96,14 +97,27 @@ impl Network {
     }
 
     /// Creates a socket, and returns it with the program's end of its channel.
-    pub(super) fn open(&mut self, state: SocketState) -> Result<(SocketId, OwnedFd), Errno> {
+    pub(super) fn open(&mut self, family: Family, state: SocketState) -> Result<(SocketId, OwnedFd), Errno> {
         let (channel, program_end) = Channel::new().map_err(|_| Errno::EMFILE)?;
         let id = self.sockets.len();
         self.hangups
             .add(&channel, EpollEvent::new(EpollFlags::EPOLLRDHUP | EpollFlags::EPOLLET, id as u64))?;
         self.by_inode.insert(fstat(&program_end)?.st_ino, id);
         self.active.insert(id);
-        self.sockets.push(Socket::new(state, channel));
+        self.sockets.push(Socket::new(family, state, channel));
+        Ok((id, program_end))
+    }
+
+    /// Like [`open`](Self::open), for a socket that inherits the family, options and owner of `original`.
+    pub(super) fn open_like(
+        &mut self,
+        original: SocketId,
+        state: SocketState,
+    ) -> Result<(SocketId, OwnedFd), Errno> {
+        let (id, program_end) = self.open(self.sockets[original].family, state)?;
+        (self.sockets[id].options, self.sockets[id].owner) =
+            (self.sockets[original].options.clone(), self.sockets[original].owner);
+        self.sockets[id].apply_options();
         Ok((id, program_end))
     }
 
@@ -120,16 +134,29 @@ impl Network {
         address.is_loopback() || address.is_unspecified() || address == self.address
     }
 
-    /// Returns the listener or UDP socket that receives packets for `address`.
-    fn receiver(&self, address: SocketAddrV4, is_udp: bool) -> Option<SocketId> {
-        self.active.iter().copied().find(|&id| {
+    /// Returns the listener or UDP socket that receives packets from `source` for `address`. The most specific one wins, and
+    /// the source port chooses among equals, which share the port with `SO_REUSEPORT`.
+    fn receiver(&self, source: SocketAddrV4, address: SocketAddrV4, is_udp: bool) -> Option<SocketId> {
+        let candidates = self.active.iter().copied().filter(|&id| {
             let socket = &self.sockets[id];
             let has_kind = match socket.state {
                 SocketState::Listening(_) => !is_udp,
                 SocketState::Datagram(_) => is_udp,
                 SocketState::Unconnected | SocketState::Stream { .. } => false,
             };
-            has_kind && socket.has_address(address) && socket.channel.is_some()
+            has_kind
+                && socket.local.port() == address.port()
+                && socket.covers(*socket.local.ip(), *address.ip())
+                && socket.remote.is_none_or(|remote| remote == source)
+                && socket.channel.is_some()
+        });
+        candidates.max_by_key(|&id| {
+            let socket = &self.sockets[id];
+            (
+                socket.remote.is_some(),
+                !socket.local.ip().is_unspecified(),
+                super::listing::hash_name(id as u64, &source.port().to_ne_bytes()),
+            )
         })
     }
 
@@ -151,23 +178,30 @@ impl Network {
         Ok(())
     }
 
-    /// Fails with `EADDRINUSE` if another socket of the same protocol is bound to `address`, unless that socket is a TCP
-    /// connection or the options of both sockets allow sharing.
+    /// Fails with `EADDRINUSE` if another socket of the same protocol is bound to `address`, unless the options of both
+    /// sockets allow sharing.
     pub(super) fn check_port(&self, id: SocketId, address: SocketAddrV4) -> Result<(), Errno> {
         let socket = &self.sockets[id];
         let conflicts = |other: &Socket| {
             let both_have = |option| socket.has_option(option) && other.has_option(option);
             let is_listening = matches!(other.state, SocketState::Listening(_));
             let is_shared = both_have(libc::SO_REUSEPORT) || both_have(libc::SO_REUSEADDR) && !is_listening;
-            // A connection does not occupy its port, so that a restarted server can bind it immediately.
-            let is_connection = matches!(other.state, SocketState::Stream { .. });
+            let is_occupied = match &other.state {
+                SocketState::Stream { connection, .. } => connection.occupies_port(self.now),
+                _ => other.channel.is_some(),
+            };
+            let (own_ip, other_ip) = (*address.ip(), *other.local.ip());
+            let overlaps = [own_ip, other_ip, IPV6_LOOPBACK]
+                .into_iter()
+                .any(|ip| socket.covers(own_ip, ip) && other.covers(other_ip, ip));
             !std::ptr::eq(socket, other)
                 && other.is_udp() == socket.is_udp()
-                && other.has_address(address)
+                && is_occupied
+                && overlaps
                 && !is_shared
-                && !is_connection
         };
-        if self.open_sockets().any(conflicts) { Err(Errno::EADDRINUSE) } else { Ok(()) }
+        let mut same_port = self.sockets.iter().filter(|other| other.local.port() == address.port());
+        if same_port.any(conflicts) { Err(Errno::EADDRINUSE) } else { Ok(()) }
     }
 
     /// Assigns an ephemeral port to a socket that has no port.
@@ -179,13 +213,23 @@ impl Network {
     /// Returns the source and destination addresses for a socket's packets to `destination`. Binds the socket if necessary.
     fn route(&mut self, id: SocketId, mut destination: SocketAddrV4) -> Result<[SocketAddrV4; 2], Errno> {
         if destination.ip().is_unspecified() {
-            destination.set_ip(Ipv4Addr::LOCALHOST);
+            destination.set_ip(if self.sockets[id].family == Family::Ipv6 {
+                IPV6_LOOPBACK
+            } else {
+                Ipv4Addr::LOCALHOST
+            });
         }
         if !destination.ip().is_loopback() && !self.peers.contains(destination.ip()) {
             return Err(Errno::ENETUNREACH);
         }
         self.ensure_bound(id)?;
-        let source = if destination.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { self.address };
+        let source = match (*self.sockets[id].local.ip(), *destination.ip()) {
+            (own, to) if own.is_loopback() && !self.is_local(to) => return Err(Errno::EINVAL),
+            (own, _) if !own.is_unspecified() => own,
+            (_, to) if to == IPV6_LOOPBACK => to,
+            (_, to) if to.is_loopback() => Ipv4Addr::LOCALHOST,
+            _ => self.address,
+        };
         Ok([SocketAddrV4::new(source, self.sockets[id].local.port()), destination])
     }
 
@@ -194,15 +238,16 @@ impl Network {
         &mut self,
         id: SocketId,
         to: SocketAddrV4,
-        program_end: &OwnedFd,
+        program_end: &File,
     ) -> Result<(), Errno> {
         let [local, remote] = self.route(id, to)?;
         let socket = &mut self.sockets[id];
         (socket.local, socket.remote) = (local, Some(remote));
         if !socket.is_udp() {
             let key = self.random.next_u64() & !1;
-            let connection = Box::new(Connection::new(self.now, socket.timeouts()));
+            let connection = Box::new(Connection::new(self.now, Timeouts::default()));
             socket.state = SocketState::Stream { key, connection };
+            socket.apply_options();
             socket.block(program_end);
             self.by_key.insert(key, id);
             self.flush(id);
@@ -244,15 +289,19 @@ impl Network {
 
     pub(super) fn receive(&mut self, Packet { source, destination, body }: Packet) {
         match body {
-            Body::Udp(Bytes(bytes)) => {
-                let Some(socket) = self.receiver(destination, true).map(|id| &mut self.sockets[id]) else {
-                    return;
-                };
-                if let SocketState::Datagram(queue) = &mut socket.state
-                    && socket.remote.is_none_or(|remote| remote == source)
-                    && queue.len() < MAX_QUEUED_DATAGRAMS
+            Body::Udp(Bytes(bytes)) => match self.receiver(source, destination, true) {
+                Some(id) => self.has_events |= self.sockets[id].add_datagram(source, bytes),
+                None => self.transmit(Packet {
+                    source: destination,
+                    destination: source,
+                    body: Body::PortUnreachable,
+                }),
+            },
+            Body::PortUnreachable => {
+                if let Some(socket) = self.receiver(source, destination, true).map(|id| &mut self.sockets[id])
+                    && socket.remote.is_some()
+                    && socket.error.replace(Errno::ECONNREFUSED).is_none()
                 {
-                    queue.push_back((source, bytes));
                     self.has_events |= socket.add_token();
                 }
             }
@@ -271,12 +320,11 @@ impl Network {
 
     /// Accepts a connection request. Returns `None` if nothing listens on the port or a socket cannot be created.
     fn accept(&mut self, key: u64, remote: SocketAddrV4, local: SocketAddrV4) -> Option<()> {
-        let listener = &self.sockets[self.receiver(local, false)?];
-        let (options, owner) = (listener.options.clone(), listener.owner);
-        let connection = Box::new(Connection::accept(self.now, listener.timeouts()));
-        let (id, program_end) = self.open(SocketState::Stream { key, connection }).ok()?;
+        let listener = self.receiver(remote, local, false)?;
+        let connection = Box::new(Connection::accept(self.now, Timeouts::default()));
+        let (id, program_end) = self.open_like(listener, SocketState::Stream { key, connection }).ok()?;
         let socket = &mut self.sockets[id];
-        (socket.local, socket.remote, socket.options, socket.owner) = (local, Some(remote), options, owner);
+        (socket.local, socket.remote) = (local, Some(remote));
         socket.unaccepted_end = Some(program_end);
         self.by_key.insert(key, id);
         self.flush(id);
@@ -288,9 +336,13 @@ impl Network {
         let Some(connection) = socket.connection() else { return };
         let was_established = connection.is_established();
         connection.receive(segment, self.now);
-        if !was_established && connection.is_established() && socket.unaccepted_end.is_some() {
+        if !was_established
+            && connection.is_established()
+            && socket.unaccepted_end.is_some()
+            && let Some(remote) = socket.remote
+        {
             let local = socket.local;
-            match self.receiver(local, false).map(|listener| &mut self.sockets[listener]) {
+            match self.receiver(remote, local, false).map(|listener| &mut self.sockets[listener]) {
                 Some(listener) => self.has_events |= listener.add_to_backlog(id),
                 None => self.sockets[id].connection().into_iter().for_each(Connection::reset),
             }
@@ -328,6 +380,7 @@ impl Network {
             }
         }
         for (id, events) in closed {
+            // A channel also hangs up if it is shut down in both directions, after which the program may still read.
             if events.contains(EpollFlags::EPOLLHUP) {
                 self.close(id, events.contains(EpollFlags::EPOLLERR));
             }
@@ -338,7 +391,7 @@ impl Network {
         }
     }
 
-    fn close(&mut self, id: SocketId, has_unread_data: bool) {
+    pub(super) fn close(&mut self, id: SocketId, has_unread_data: bool) {
         let socket = &mut self.sockets[id];
         socket.channel = None;
         let linger = socket.options.get(&(libc::SOL_SOCKET, libc::SO_LINGER));
@@ -346,7 +399,9 @@ impl Network {
             || linger.is_some_and(|linger| matches!(linger[..], [1..=255, _, _, _, 0, 0, 0, 0]));
         match &mut socket.state {
             SocketState::Stream { connection, .. } => {
-                connection.close(aborts, self.now);
+                let is_shut_down =
+                    connection.has_sent_fin && (connection.has_received_fin || socket.is_read_shut);
+                connection.close(!is_shut_down && (aborts || !connection.inbox.is_empty()), self.now);
                 return self.flush(id);
             }
             SocketState::Listening(backlog) => {

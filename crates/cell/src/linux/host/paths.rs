@@ -1,21 +1,20 @@
 //! Translates the paths that a program uses into real ones.
 //!
 //! A host's directory has a different real path in every run, and servers put paths into their logs, files and messages.
-//! Programs therefore see it as [`DATA_DIRECTORY`], which goes through a file descriptor that all of them hold.
+//! Programs therefore see it as [`DATA_DIRECTORY`], which goes through a file descriptor that all of them hold. Each component
+//! of that path appears to be an ordinary directory.
 
-use std::ffi::OsString;
-use std::fs;
-use std::os::fd::{AsRawFd as _, OwnedFd};
-use std::os::unix::ffi::OsStringExt as _;
+use std::fs::{self, File};
+use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Component, Path, PathBuf};
 
 use nix::errno::Errno;
 
+use super::dispatch::Context;
+use super::real_files::{proc_fd_path, to_errno};
+use super::system::SystemEntry;
 use super::{DATA_DIRECTORY, HostState};
-use crate::linux::memory;
-
-/// The value of a directory argument that selects the working directory.
-pub(super) const CWD: u64 = libc::AT_FDCWD as u64;
+use crate::linux::arguments::{CWD, Fd};
 
 /// The kernel's limit on the symbolic links in one path.
 const MAX_LINKS: u32 = 40;
@@ -27,80 +26,152 @@ pub(super) enum LastLink {
     Keep,
 }
 
-/// A real, absolute path.
+/// The file system that a path belongs to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    Disk,
+    /// A stand-in for a file in `/dev/shm` or for a socket outside the disk. It lasts until the host reboots.
+    Private,
+    /// The simulated `/proc` or `/sys`.
+    System,
+    Outside,
+}
+
+/// A resolved path.
 pub(super) struct Location {
+    /// The absolute path, which is real except in [`Place::System`].
     pub(super) path: PathBuf,
-    /// Whether the path is on the host's disk.
-    pub(super) is_on_disk: bool,
+    pub(super) place: Place,
+    /// Whether the kernel would resolve the program's path differently.
+    pub(super) is_redirected: bool,
 }
 
-pub(super) fn read_path(thread: u32, address: u64) -> Result<PathBuf, Errno> {
-    Ok(OsString::from_vec(memory::read_c_string(thread, address)?).into())
+/// Returns whether a path can only name a directory.
+pub(super) fn names_directory(path: &Path) -> bool {
+    let bytes = path.as_os_str().as_bytes();
+    bytes.ends_with(b"/") || bytes.ends_with(b"/.") || bytes == b"."
 }
 
-/// Returns a path through which the supervisor can open one of its open files again.
-pub(super) fn proc_fd_path(file: &OwnedFd) -> PathBuf {
-    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
-}
-
-impl HostState {
-    /// Resolves a path that `thread` has passed to a call. A relative path starts at the file descriptor `base`.
-    pub(super) fn locate(&self, thread: u32, base: u64, path: &Path, last: LastLink) -> Location {
-        let start = match base as i32 {
+impl Context<'_> {
+    /// Resolves a path argument. A relative path starts at the file descriptor `base`.
+    pub(super) fn locate(&self, base: Fd, path: &Path, last: LastLink) -> Result<Location, Errno> {
+        let thread = self.call.thread;
+        let start = match base {
+            _ if path.as_os_str().is_empty() => return Err(Errno::ENOENT),
             _ if path.is_absolute() => PathBuf::new(),
-            libc::AT_FDCWD => fs::read_link(format!("/proc/{thread}/cwd")).unwrap_or_default(),
-            fd => fs::read_link(format!("/proc/{thread}/fd/{fd}")).unwrap_or_default(),
+            CWD => fs::read_link(format!("/proc/{thread}/cwd")).map_err(to_errno)?,
+            Fd(fd) => fs::read_link(format!("/proc/{thread}/fd/{fd}")).map_err(|_| Errno::EBADF)?,
         };
-        let path = self.resolve(start, path, last, &mut { MAX_LINKS });
-        Location { is_on_disk: path.starts_with(self.disk.root()), path }
+        let mut location = self.host.locate_real(start);
+        self.resolve(&mut location, path, last, &mut { MAX_LINKS })?;
+        let Location { path, is_redirected, .. } = location;
+        let mut location = self.host.locate_real(self.host.private_path(&path).unwrap_or(path));
+        location.is_redirected |= is_redirected;
+        Ok(location)
     }
 
-    /// Appends `path` to `real`, following at most `links_left` symbolic links on the host's disk.
-    fn resolve(&self, mut real: PathBuf, mut path: &Path, last: LastLink, links_left: &mut u32) -> PathBuf {
-        if let Ok(rest) = path.strip_prefix(DATA_DIRECTORY) {
-            (real, path) = (self.disk.root().to_owned(), rest);
+    /// Appends `path` to a location, following at most `links_left` symbolic links on the host's disk and in `/proc`.
+    fn resolve(
+        &self,
+        at: &mut Location,
+        mut path: &Path,
+        last: LastLink,
+        links_left: &mut u32,
+    ) -> Result<(), Errno> {
+        let root = self.host.disk.root();
+        if let Some(rest) = path.strip_prefix(DATA_DIRECTORY).ok().filter(|rest| !rest.as_os_str().is_empty())
+        {
+            (at.path, path) = (root.to_owned(), rest);
         }
         let mut components = path.components().peekable();
         while let Some(component) = components.next() {
+            let is_last = components.peek().is_none();
             match component {
-                Component::CurDir => {}
-                Component::ParentDir => drop(real.pop()),
-                component => real.push(component),
+                Component::CurDir => continue,
+                Component::ParentDir => {
+                    if at.path.starts_with(root) && !fs::metadata(&at.path).map_err(to_errno)?.is_dir() {
+                        return Err(Errno::ENOTDIR);
+                    }
+                    at.path.pop();
+                    continue;
+                }
+                component => at.path.push(component),
             }
-            let follows = last == LastLink::Follow || components.peek().is_some();
-            if self.has_symlinks
-                && follows
-                && *links_left > 0
-                && real.starts_with(self.disk.root())
-                && let Ok(target) = fs::read_link(&real)
+            if at.path.as_os_str() == DATA_DIRECTORY {
+                root.clone_into(&mut at.path);
+                at.is_redirected |= is_last;
+            } else if is_last && last == LastLink::Keep {
+                break;
+            } else if at.path.as_os_str() == "/dev/fd" {
+                at.path = "/proc/self/fd".into();
+            } else if at.path.as_os_str().as_bytes().starts_with(b"/proc/") {
+                at.is_redirected |= !at.path.starts_with("/proc/self");
+                if let Some(SystemEntry::Link(link)) = self.system_entry(&at.path)
+                    && let Ok(target) = fs::read_link(link)
+                    && target.is_absolute()
+                    && target.exists()
+                {
+                    at.path = target;
+                }
+            } else if self.host.has_symlinks
+                && at.path.starts_with(root)
+                && let Ok(target) = fs::read_link(&at.path)
             {
-                *links_left -= 1;
-                real.pop();
-                real = self.resolve(real, &target, LastLink::Follow, links_left);
+                *links_left = links_left.checked_sub(1).ok_or(Errno::ELOOP)?;
+                at.path.pop();
+                self.resolve(at, &target, LastLink::Follow, links_left)?;
+                // The kernel follows a link to the root of the disk in the same way.
+                at.is_redirected &= at.path != root;
             }
         }
-        real
+        Ok(())
+    }
+}
+
+impl HostState {
+    /// Classifies a real path.
+    fn locate_real(&self, path: PathBuf) -> Location {
+        let (place, is_redirected) = if path.starts_with(self.disk.root()) {
+            (Place::Disk, false)
+        } else if path.starts_with(&self.private_files) {
+            (Place::Private, true)
+        } else if let Ok(rest) = path.strip_prefix(&self.system_directories) {
+            return Location { path: Path::new("/").join(rest), place: Place::System, is_redirected: true };
+        } else if path.starts_with("/proc") || path.starts_with("/sys") {
+            (Place::System, false)
+        } else {
+            (Place::Outside, false)
+        };
+        Location { path, place, is_redirected }
     }
 
-    /// Like [`locate`](Self::locate), for the path at `address`.
-    pub(super) fn locate_argument(
-        &self,
-        thread: u32,
-        base: u64,
-        address: u64,
-        last: LastLink,
-    ) -> Result<Location, Errno> {
-        Ok(self.locate(thread, base, &read_path(thread, address)?, last))
+    /// Returns the location of an open file. A pipe or a socket has a description instead of a path.
+    pub(super) fn locate_file(&self, file: &File) -> Location {
+        self.locate_real(fs::read_link(proc_fd_path(file)).unwrap_or_default())
     }
 
     /// Returns whether an open file is on the host's disk.
-    pub(super) fn is_on_disk(&self, file: &OwnedFd) -> bool {
-        fs::read_link(proc_fd_path(file)).is_ok_and(|path| path.starts_with(self.disk.root()))
+    pub(super) fn is_on_disk(&self, file: &File) -> bool {
+        self.locate_file(file).place == Place::Disk
     }
 
-    /// Translates a real path on the host's disk into the path that programs see.
-    pub(super) fn virtual_path(&self, real: &Path) -> Option<PathBuf> {
-        let rest = real.strip_prefix(self.disk.root()).ok()?;
-        Some(Path::new(DATA_DIRECTORY).components().chain(rest.components()).collect())
+    /// Returns the private file that stands in for `path`, if there is one.
+    fn private_path(&self, path: &Path) -> Option<PathBuf> {
+        if path.parent()? == Path::new("/dev/shm") {
+            return Some(self.private_files.join(path.file_name()?));
+        }
+        self.unix_names.file(path)
+    }
+
+    /// Translates a real path into the path that programs see.
+    pub(super) fn virtual_path(&self, real: PathBuf) -> PathBuf {
+        [
+            (self.disk.root(), DATA_DIRECTORY),
+            (&self.private_files, "/dev/shm"),
+            (&self.system_directories, "/"),
+        ]
+        .into_iter()
+        .find_map(|(from, to)| Some(Path::new(to).iter().chain(real.strip_prefix(from).ok()?).collect()))
+        .unwrap_or(real)
     }
 }

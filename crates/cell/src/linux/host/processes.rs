@@ -1,31 +1,56 @@
-//! Handles the calls that create, wait for and signal the processes of a host.
+//! Handles the calls that create and wait for the processes of a host.
 //!
 //! Servers store and compare process IDs, so `fork` must return the same virtual ID that the child gets from `getpid`. The
 //! kernel returns real IDs, which the supervisor replaces by tracing the call.
-
-use std::io::{self, PipeWriter, Write as _};
-use std::os::fd::AsFd as _;
+//!
+//! The real parent of every process is the supervisor. The kernel therefore sends the program no `SIGCHLD`, which would
+//! interrupt whichever intercepted call was pending, even an `fsync`.
 
 use nix::errno::Errno;
-use nix::fcntl::{FcntlArg, OFlag, fcntl};
 
+use super::dispatch::{Context, Outcome};
+use super::identity::USER_ID;
 use crate::Supervisor;
-use crate::linux::kernel::{FdSlot, Response, Syscall};
-use crate::linux::memory;
+use crate::linux::arguments::Pointer;
+use crate::linux::kernel::{Response, SignalInfo};
+use crate::linux::proc::signal_sets;
 use crate::linux::scheduler::Spin;
 use crate::linux::signals::{LAST_SIGNAL, Signal};
-use crate::linux::syscalls::{CONTINUE, Decision, fail, succeed};
+use crate::linux::syscalls::{Decision, succeed};
 use crate::linux::threads::{Process, State};
 use crate::linux::trace::StoppedThread;
 use crate::linux::wait::{Condition, Deadline};
 
-/// A child that has exited and has not been waited for.
-pub(super) struct Zombie {
-    /// The kernel's IDs of the child and its parent.
-    id: u32,
+/// A change in a child's state that its parent has not waited for.
+#[derive(Clone, Copy)]
+pub(super) struct ChildEvent {
+    /// The kernel's ID of the parent.
     parent: u32,
-    virtual_pid: u32,
+    pub(super) virtual_pid: u32,
     group: u32,
+    /// A `CLD_*` code, and the exit code or signal.
+    code: i32,
+    value: i32,
+}
+
+impl ChildEvent {
+    pub(super) fn new(child: &Process, code: i32, value: i32) -> Self {
+        Self { parent: child.parent, virtual_pid: child.virtual_pid, group: child.group, code, value }
+    }
+
+    fn info(self) -> SignalInfo {
+        SignalInfo { code: self.code, source: self.virtual_pid, detail: USER_ID, value: self.value as u64 }
+    }
+
+    /// Returns the option with which a wait reports this event, and the status that `wait4` gives.
+    fn option_and_status(self) -> (i32, i32) {
+        match self.code {
+            libc::CLD_EXITED => (libc::WEXITED, self.value << 8),
+            libc::CLD_STOPPED => (libc::WSTOPPED, self.value << 8 | 0x7f),
+            libc::CLD_CONTINUED => (libc::WCONTINUED, 0xffff),
+            _ => (libc::WEXITED, self.value),
+        }
+    }
 }
 
 /// A thread that is suspended in `vfork`, and the virtual PID that the call returns.
@@ -35,33 +60,7 @@ pub(super) struct PendingVfork {
     child: u32,
 }
 
-/// The pipe that stands in for a `signalfd`. A real one reports only the signals of the process that polls it, so the
-/// supervisor could not poll it on the program's behalf.
-pub(super) struct SignalPipe {
-    process: u32,
-    mask: u64,
-    pipe: PipeWriter,
-}
-
 impl Supervisor {
-    /// Handles a call that creates a process.
-    pub(super) fn fork(&mut self, call: &Syscall, is_vfork: bool) -> Result<Decision, Errno> {
-        let mut thread = StoppedThread::new(call, Response::Continue)?;
-        thread.start_intercepted(&self.listener, call.number, call.args)?;
-        if is_vfork {
-            self.guest.vforks.push(PendingVfork { thread, id: call.thread, child: self.next_pid });
-            self.threads.unregistered += 1;
-            return Ok(Decision::Suspended);
-        }
-        let mut result = thread.finish_intercepted()?;
-        if let Ok(child) = u32::try_from(result) {
-            result = self.next_pid.into();
-            self.register_thread(child, State::Running);
-        }
-        thread.set_result(result);
-        Ok(Decision::Restarted)
-    }
-
     /// Completes the `vfork` calls whose child has executed a program or exited.
     pub(crate) fn finish_vforks(&mut self) {
         let is_suspended = |id| {
@@ -72,197 +71,199 @@ impl Supervisor {
         for PendingVfork { mut thread, child, .. } in
             self.guest.vforks.extract_if(.., |vfork| !is_suspended(vfork.id))
         {
-            if let Ok(result) = thread.finish_intercepted() {
-                thread.set_result(if result < 0 { result } else { child.into() });
+            if thread.finish_intercepted().is_ok() {
+                thread.set_result(child.into());
             }
         }
     }
 
-    /// Records that a process of a host has exited.
-    pub(crate) fn record_exit(&mut self, Process { id, parent, virtual_pid, group, .. }: &Process) {
-        self.guest.zombies.retain(|zombie| zombie.parent != *id);
-        self.guest.signal_pipes.retain(|pipe| pipe.process != *id);
-        self.guest.zombies.push(Zombie {
-            id: *id,
-            parent: *parent,
-            virtual_pid: *virtual_pid,
-            group: *group,
-        });
-        self.write_signal_pipe(*parent, libc::SIGCHLD as u64);
-    }
-
-    /// Handles `wait4` and `waitid`.
-    pub(super) fn wait_for_guest(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        let &mut Process { id: parent, group: own_group, .. } = self.threads.process_of(thread)?;
-        let (target, options) = match (number, args[0] as u32) {
-            (libc::SYS_wait4, pid) => (pid.cast_signed(), args[2] as i32),
-            (_, libc::P_ALL) => (-1, args[3] as i32),
-            (_, libc::P_PID) => (args[1] as i32, args[3] as i32),
-            (_, libc::P_PGID) => (-(args[1] as i32), args[3] as i32),
-            _ => return Ok(fail(Errno::EINVAL)),
+    /// Reaps a process of a host that has exited, other than the first, and notifies its relatives.
+    pub(crate) fn record_exit(&mut self, process: &Process) {
+        let (guest, status) = (&mut self.guest, process.reap());
+        guest
+            .child_events
+            .retain(|event| event.parent != process.id && event.virtual_pid != process.virtual_pid);
+        guest.signal_pipes.retain(|pipe| pipe.process != process.id);
+        guest.aio.on_exit(process.id);
+        for child in self.threads.processes.iter_mut().filter(|child| child.parent == process.id) {
+            child.parent = 0;
+            if child.parent_death_signal != 0 {
+                let info = SignalInfo::sent_by(process.virtual_pid, libc::SI_USER);
+                guest.signals.push_back(Signal {
+                    process: child.id,
+                    thread: None,
+                    number: child.parent_death_signal,
+                    info,
+                });
+            }
+        }
+        if self.threads.process(process.parent).is_none() {
+            return;
+        }
+        let event = match status & 0x7f {
+            0 => ChildEvent::new(process, libc::CLD_EXITED, status >> 8),
+            signal => ChildEvent::new(process, libc::CLD_KILLED, signal),
         };
-        let matches =
-            |child_parent, pid, group| child_parent == parent && is_target(target, own_group, pid, group);
-        if let Some(index) =
-            self.guest.zombies.iter().position(|child| matches(child.parent, child.virtual_pid, child.group))
+        if signal_sets(process.parent).ignored >> (libc::SIGCHLD - 1) & 1 == 0 {
+            guest.child_events.push(event);
+            guest.signals.push_back(Signal {
+                process: process.parent,
+                thread: None,
+                number: libc::SIGCHLD as u64,
+                info: event.info(),
+            });
+        }
+        // A wait returns before the handler runs.
+        self.retry_blocked_calls(|condition| matches!(condition, Condition::Child));
+    }
+}
+
+impl Context<'_> {
+    /// Handles `clone`, `fork` and `vfork`.
+    pub(super) fn clone_process(&mut self, flags: i32, stack: u64) -> Outcome {
+        const NAMESPACES: i32 = libc::CLONE_NEWNS | 0x7e00_0000;
+        if flags & NAMESPACES != 0 {
+            return Err(self.host.unsupported("mounts and namespaces", Errno::EPERM));
+        }
+        let is_vfork = match self.program.decide(&self.call)? {
+            Decision::Spawn { is_vfork } if flags & libc::CLONE_THREAD == 0 => is_vfork,
+            other => return Ok(other),
+        };
+        let &mut Process { id: parent, group, limits, .. } = self.process()?;
+        let mut args = self.call.args;
+        (args[0], args[1]) = ((flags | libc::CLONE_PARENT).cast_unsigned().into(), stack);
+        let mut thread = StoppedThread::new(&self.call, Response::Continue)?;
+        let child = match thread.start_clone(&self.program.listener, args) {
+            Ok(child) => child,
+            Err(error) => {
+                thread.set_result(-(error as i64));
+                return Ok(Decision::Restarted);
+            }
+        };
+        let virtual_pid = self.program.next_pid;
+        self.program.register_thread(child.id(), State::Running);
+        if let Ok(process) = self.program.threads.process_of(child.id()) {
+            (process.parent, process.group, process.limits) = (parent, group, limits);
+        }
+        if is_vfork {
+            self.program.threads.vfork_child = Some(child.id());
+            self.program.guest.vforks.push(PendingVfork { thread, id: self.call.thread, child: virtual_pid });
+            return Ok(Decision::Suspended);
+        }
+        thread.finish_intercepted()?;
+        thread.set_result(virtual_pid.into());
+        Ok(Decision::Restarted)
+    }
+
+    /// Handles `wait4`.
+    pub(super) fn wait_for_status(
+        &mut self,
+        target: i32,
+        status: Option<Pointer>,
+        options: i32,
+        usage: Option<Pointer>,
+    ) -> Outcome {
+        self.wait(target, options | libc::WEXITED, usage, |event| {
+            let Some(event) = event else { return Ok(0) };
+            status.map(|status| status.write(&event.option_and_status().1.to_ne_bytes())).transpose()?;
+            Ok(event.virtual_pid)
+        })
+    }
+
+    /// Handles `waitid`.
+    pub(super) fn wait_for_info(
+        &mut self,
+        kind: u32,
+        id: i32,
+        info: Option<Pointer>,
+        options: i32,
+        usage: Option<Pointer>,
+    ) -> Outcome {
+        let target = match (kind, id) {
+            _ if options & (libc::WEXITED | libc::WSTOPPED | libc::WCONTINUED) == 0 => {
+                return Err(Errno::EINVAL);
+            }
+            (libc::P_ALL, _) => -1,
+            (libc::P_PID, 1..) => id,
+            (libc::P_PGID, 0..) => -id,
+            _ => return Err(Errno::EINVAL),
+        };
+        self.wait(target, options, usage, |event| {
+            let words = event.map_or([0; 16], |event| event.info().encode(libc::SIGCHLD as u64));
+            info.map(|info| info.write_words(&words[..4])).transpose().map(|_| 0)
+        })
+    }
+
+    /// Waits for an event. `report` stores it, or its absence, in the program's memory and returns the call's result.
+    fn wait(
+        &mut self,
+        target: i32,
+        options: i32,
+        usage: Option<Pointer>,
+        report: impl Fn(Option<ChildEvent>) -> Result<u32, Errno>,
+    ) -> Outcome {
+        let &mut Process { id: caller, group: own_group, .. } = self.process()?;
+        let matches = |parent, pid, group| parent == caller && is_target(target, own_group, pid, group);
+        let events = &mut self.program.guest.child_events;
+        let is_wanted = |event: &ChildEvent| {
+            matches(event.parent, event.virtual_pid, event.group)
+                && options & event.option_and_status().0 != 0
+        };
+        if let Some(index) = events.iter().position(is_wanted) {
+            let event = if options & libc::WNOWAIT == 0 { events.remove(index) } else { events[index] };
+            usage.map(|usage| usage.write(&[0; size_of::<libc::rusage>()])).transpose()?;
+            Ok(Decision::Complete(Response::Value(report(Some(event))?.into())))
+        } else if !self
+            .program
+            .threads
+            .processes
+            .iter()
+            .any(|child| matches(child.parent, child.virtual_pid, child.group))
         {
-            let Zombie { id, virtual_pid, .. } = self.guest.zombies[index];
-            // The real resource usage is not passed on.
-            let (args, usage) = match number {
-                libc::SYS_wait4 => ([id.into(), args[1], args[2], 0, 0, 0], args[3]),
-                _ => ([libc::P_PID.into(), id.into(), args[2], args[3], 0, 0], args[4]),
-            };
-            let mut stopped = StoppedThread::new(call, Response::Continue)?;
-            stopped.start_intercepted(&self.listener, number, args)?;
-            let result = stopped.finish_intercepted()?;
-            if options & libc::WNOWAIT == 0 || result < 0 {
-                self.guest.zombies.remove(index);
-            }
-            // The wait fails if the parent ignores `SIGCHLD`, because the kernel has already reaped the child. No result is set
-            // in that case, so the thread repeats its call.
-            if result >= 0 {
-                let _ = memory::write(thread, usage, &[0; size_of::<libc::rusage>()]);
-                if number == libc::SYS_waitid {
-                    let _ = memory::write(thread, args[2] + 16, &virtual_pid.to_ne_bytes());
-                }
-                stopped.set_result(if number == libc::SYS_wait4 { virtual_pid.into() } else { 0 });
-            }
-            return Ok(Decision::Restarted);
+            Err(Errno::ECHILD)
+        } else if options & libc::WNOHANG == 0 {
+            Ok(Decision::Wait(Condition::Child, Deadline::Never))
+        } else if self.program.scheduler.count_spin(Spin::Attempt) {
+            Ok(Decision::Spin)
+        } else {
+            Ok(succeed(report(None)?.into()))
         }
-        Ok(
-            if !self
-                .threads
-                .processes
-                .iter()
-                .any(|child| matches(child.parent, child.virtual_pid, child.group))
-            {
-                fail(Errno::ECHILD)
-            } else if options & libc::WNOHANG == 0 {
-                Decision::Wait(Condition::Child, Deadline::Never)
-            } else if self.scheduler.count_spin(Spin::Attempt) {
-                Decision::Spin
-            } else {
-                if number == libc::SYS_waitid {
-                    let _ = memory::write(thread, args[2], &[0; 24]);
-                }
-                succeed(0)
-            },
-        )
     }
 
-    /// Handles `kill`. It never reaches a process outside the host.
-    ///
-    /// A signal to another process is delivered once no thread is runnable. If the signal killed the receiver any earlier,
-    /// the resulting `SIGCHLD` could interrupt a pending call of the receiver's parent.
-    pub(super) fn kill_guest(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let (target, number) = (call.args[0] as i32, u64::from(call.args[1] as u32));
-        let &mut Process { id: sender, group: own_group, virtual_pid, .. } =
-            self.threads.process_of(call.thread)?;
-        if number > LAST_SIGNAL {
-            return Ok(fail(Errno::EINVAL));
-        } else if target.cast_unsigned() == virtual_pid && number != libc::SIGSTOP as u64 {
-            return Ok(self.signal_call(call));
-        }
-        let mut is_found =
-            self.guest.zombies.iter().any(|zombie| zombie.virtual_pid == target.cast_unsigned());
-        for process in &mut self.threads.processes {
-            if !is_target(target, own_group, process.virtual_pid, process.group)
-                || target == -1 && process.id == sender
-            {
-                continue;
-            }
-            is_found = true;
-            match number as i32 {
-                0 => {}
-                libc::SIGSTOP => process.is_stopped = true,
-                libc::SIGCONT => process.is_stopped = false,
-                signal => {
-                    process.is_stopped &= signal != libc::SIGKILL;
-                    self.guest.signals.push_back(Signal {
-                        process: process.id,
-                        thread: None,
-                        number,
-                        timer: None,
-                    });
-                }
-            }
-        }
-        Ok(if is_found { succeed(0) } else { fail(Errno::ESRCH) })
+    /// Returns a process's group. Sessions are not distinguished from groups.
+    pub(super) fn group(&mut self, pid: u32) -> Outcome {
+        Ok(succeed(self.find_process(pid)?.group.into()))
     }
 
-    /// Delivers one signal that [`kill_guest`](Self::kill_guest) has queued for a process that is not stopped. Returns
-    /// whether there was one.
-    pub(crate) fn deliver_queued_signal(&mut self) -> bool {
-        let position = self.guest.signals.iter().position(|signal| !self.threads.is_stopped(signal.process));
-        let Some(signal) = position.and_then(|index| self.guest.signals.remove(index)) else { return false };
-        if self.threads.process(signal.process).is_some() {
-            self.deliver_signal(signal);
+    /// Handles `setpgid`. The real processes stay in one group, so that they can be killed together.
+    pub(super) fn set_group(&mut self, pid: u32, group: u32) -> Outcome {
+        let process = self.find_process(pid)?;
+        let new = if group == 0 { process.virtual_pid } else { group };
+        let old = std::mem::replace(&mut process.group, new);
+        if new != old {
+            self.program.guest.group_origins.push((new, old));
         }
-        true
+        Ok(succeed(0))
     }
 
-    /// Handles the calls that get or set a process group or session. Sessions are not distinguished from groups.
-    ///
-    /// The real processes stay in one group, so that they can be killed together.
-    pub(super) fn process_group(&mut self, call: &Syscall) -> Decision {
-        let Syscall { thread, number, args, .. } = *call;
-        let has_target = !matches!(number, libc::SYS_setsid | libc::SYS_getpgrp) && args[0] as u32 != 0;
-        let target = if has_target { self.real_id(args[0] as u32) } else { thread };
-        let Ok(process) = self.threads.process_of(target) else { return fail(Errno::ESRCH) };
-        let old_group = process.group;
-        match (number, args[1] as u32) {
-            (libc::SYS_setsid, _) | (libc::SYS_setpgid, 0) => process.group = process.virtual_pid,
-            (libc::SYS_setpgid, group) => process.group = group,
+    /// Handles the `prctl` options that the filter intercepts.
+    pub(super) fn control_process(&mut self, option: i32, argument: u64) -> Outcome {
+        match option {
+            libc::PR_SET_PDEATHSIG if argument > LAST_SIGNAL => return Err(Errno::EINVAL),
+            libc::PR_SET_PDEATHSIG => self.process()?.parent_death_signal = argument,
+            libc::PR_GET_PDEATHSIG => {
+                self.pointer(argument).write(&(self.process()?.parent_death_signal as u32).to_ne_bytes())?
+            }
+            libc::PR_SET_CHILD_SUBREAPER => return Err(self.host.unsupported("subreapers", Errno::EINVAL)),
+            // Only root could supervise a process that is not dumpable.
             _ => {}
         }
-        if process.group != old_group {
-            self.guest.group_origins.push((process.group, old_group));
-        }
-        succeed(if number == libc::SYS_setpgid { 0 } else { process.group.into() })
-    }
-
-    /// Handles `signalfd` and `signalfd4`.
-    pub(super) fn create_signal_pipe(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let (process, mask) =
-            (self.threads.process_of(call.thread)?.id, memory::read_u64(call.thread, call.args[1])?);
-        if call.args[0] as u32 != u32::MAX {
-            let Some(pipe) = self.guest.signal_pipes.iter_mut().rfind(|pipe| pipe.process == process) else {
-                return Ok(CONTINUE);
-            };
-            pipe.mask = mask;
-            return Ok(succeed(call.args[0].cast_signed()));
-        }
-        let flags =
-            OFlag::from_bits_retain(if call.number == libc::SYS_signalfd4 { call.args[3] as i32 } else { 0 });
-        let (reader, pipe) = io::pipe().map_err(|_| Errno::EMFILE)?;
-        fcntl(&reader, FcntlArg::F_SETFL(flags & OFlag::O_NONBLOCK))?;
-        fcntl(&pipe, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        let slot = if flags.contains(OFlag::O_CLOEXEC) { FdSlot::CloseOnExec } else { FdSlot::Inherited };
-        let fd = self.listener.add_fd(call, reader.as_fd(), slot)?;
-        self.guest.signal_pipes.push(SignalPipe { process, mask, pipe });
-        Ok(succeed(fd.into()))
-    }
-
-    /// Passes a signal to a process's `signalfd`. Returns false if it has none for this signal.
-    pub(crate) fn write_signal_pipe(&mut self, process: u32, signal: u64) -> bool {
-        let mut record = [0; size_of::<libc::signalfd_siginfo>()];
-        record[0] = signal as u8;
-        let mut pipes = self
-            .guest
-            .signal_pipes
-            .iter_mut()
-            .rev()
-            .filter(|pipe| pipe.process == process && pipe.mask >> (signal - 1) & 1 == 1);
-        // A full pipe is readable already.
-        pipes.any(|SignalPipe { pipe, .. }| {
-            !pipe.write(&record).is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
-        })
+        Ok(succeed(0))
     }
 }
 
 /// Returns whether the `pid` argument of `kill` or `wait4` selects a process.
-fn is_target(argument: i32, own_group: u32, pid: u32, group: u32) -> bool {
+pub(super) fn is_target(argument: i32, own_group: u32, pid: u32, group: u32) -> bool {
     match argument {
         -1 => true,
         0 => group == own_group,

@@ -1,15 +1,21 @@
 //! A simulated TCP or UDP socket, and how its state appears to the program.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 
 use nix::errno::Errno;
+use nix::sys::socket::{getsockopt, sockopt};
 
-use super::channel::Channel;
+use super::addresses::{Family, IPV6_LOOPBACK, UNBOUND};
+use super::channel::{Channel, take_token};
 use super::network::SocketId;
-use super::tcp::{Connection, Timeouts};
+use super::tcp::{Connection, Keepalive, Timeouts};
+
+/// The number of datagrams that a socket queues before it drops them.
+const MAX_QUEUED_DATAGRAMS: usize = 200;
 
 /// The role of a socket, and the state that belongs to that role.
 ///
@@ -27,7 +33,9 @@ pub(super) enum SocketState {
     Datagram(VecDeque<(SocketAddrV4, Arc<[u8]>)>),
 }
 
+#[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(super) struct Socket {
+    pub(super) family: Family,
     pub(super) state: SocketState,
     pub(super) local: SocketAddrV4,
     pub(super) remote: Option<SocketAddrV4>,
@@ -43,14 +51,18 @@ pub(super) struct Socket {
     pub(super) is_connecting: bool,
     /// The process group that created the socket.
     pub(super) owner: u32,
+    pub(super) is_read_shut: bool,
+    /// Whether a UDP socket has been shut down for writing.
+    pub(super) is_write_shut: bool,
     has_ended_stream: bool,
 }
 
 impl Socket {
-    pub(super) fn new(state: SocketState, channel: Channel) -> Self {
+    pub(super) fn new(family: Family, state: SocketState, channel: Channel) -> Self {
         Self {
+            family,
             state,
-            local: SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0),
+            local: UNBOUND,
             remote: None,
             channel: Some(channel),
             unaccepted_end: None,
@@ -58,6 +70,8 @@ impl Socket {
             error: None,
             is_connecting: false,
             owner: 0,
+            is_read_shut: false,
+            is_write_shut: false,
             has_ended_stream: false,
         }
     }
@@ -66,11 +80,56 @@ impl Socket {
         matches!(self.state, SocketState::Datagram(_))
     }
 
-    /// Returns whether the socket's address overlaps with `address`.
-    pub(super) fn has_address(&self, address: SocketAddrV4) -> bool {
-        let (own, other) = (self.local.ip(), address.ip());
-        self.local.port() == address.port()
-            && (own.is_unspecified() || other.is_unspecified() || own == other)
+    /// Returns whether the socket, if bound to `own`, receives packets for `destination`.
+    pub(super) fn covers(&self, own: Ipv4Addr, destination: Ipv4Addr) -> bool {
+        if !own.is_unspecified() {
+            own == destination
+        } else if destination == IPV6_LOOPBACK {
+            self.family == Family::Ipv6
+        } else {
+            self.option((libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)) == 0
+        }
+    }
+
+    /// Returns the state as Linux numbers it.
+    pub(super) fn tcp_state(&self) -> u8 {
+        match &self.state {
+            SocketState::Stream { connection, .. } => connection.state(),
+            SocketState::Listening(_) => 10,
+            SocketState::Unconnected | SocketState::Datagram(_) => 7,
+        }
+    }
+
+    /// Returns and clears the pending error.
+    pub(super) fn take_error(&mut self, program_end: &File) -> Option<Errno> {
+        let error = self.error.take()?;
+        if self.is_udp() {
+            take_token(program_end);
+        } else {
+            // Clear the channel's `POLLERR`.
+            let _ = getsockopt(program_end, sockopt::SocketError);
+        }
+        Some(error)
+    }
+
+    /// Returns whether too little data has arrived to wake a reader that wants this many bytes.
+    pub(super) fn awaits_low_water_mark(&self, wanted: usize) -> bool {
+        let SocketState::Stream { connection, .. } = &self.state else { return false };
+        !connection.inbox.is_empty()
+            && connection.inbox.len()
+                < wanted.min(self.option((libc::SOL_SOCKET, libc::SO_RCVLOWAT)) as usize)
+            && !(connection.has_received_fin || connection.failure.is_some() || self.is_read_shut)
+    }
+
+    /// Queues a datagram. Returns false if it is dropped.
+    pub(super) fn add_datagram(&mut self, source: SocketAddrV4, bytes: Arc<[u8]>) -> bool {
+        match &mut self.state {
+            SocketState::Datagram(queue) if queue.len() < MAX_QUEUED_DATAGRAMS => {
+                queue.push_back((source, bytes))
+            }
+            _ => return false,
+        }
+        self.add_token()
     }
 
     /// Returns whether a boolean `SOL_SOCKET` option is set.
@@ -98,7 +157,7 @@ impl Socket {
     }
 
     /// Makes the socket unwritable until its connection is established and has room in its send window.
-    pub(super) fn block(&mut self, program_end: &OwnedFd) {
+    pub(super) fn block(&mut self, program_end: &File) {
         if let Some(channel) = &mut self.channel {
             channel.block(program_end);
         }
@@ -121,28 +180,26 @@ impl Socket {
 
     /// Makes the channel reflect the connection. Returns whether the program can observe a change.
     pub(super) fn update_channel(&mut self) -> bool {
+        let is_held = self.is_read_shut || self.awaits_low_water_mark(usize::MAX);
         let (SocketState::Stream { connection, .. }, Some(channel)) = (&mut self.state, &mut self.channel)
         else {
             return false;
         };
         let mut has_changed = false;
-        while !connection.inbox.is_empty()
+        while !is_held
+            && !connection.inbox.is_empty()
             && let count @ 1.. = channel.write(connection.inbox.as_slices().0)
         {
             connection.consume(count);
             has_changed = true;
         }
         if let Some(error) = connection.failure {
-            // The program reads the data that has arrived before it sees the error.
-            if !connection.inbox.is_empty() {
-                return has_changed | channel.unblock();
-            }
             // After the peer's `FIN`, reads return the end of the stream and writes fail with `EPIPE`.
-            self.error = Some(error).filter(|_| !connection.has_received_fin);
+            self.error = Some(if connection.has_received_fin { Errno::EPIPE } else { error });
             if !connection.is_established() {
                 self.unaccepted_end = None;
-                channel.fail_on_close();
             }
+            channel.fail_on_close();
             self.channel = None;
             return true;
         }
@@ -150,22 +207,27 @@ impl Socket {
             channel.end_stream();
             (self.has_ended_stream, has_changed) = (true, true);
         }
-        has_changed | (connection.room() > 0 && channel.unblock())
+        has_changed | ((connection.room() > 0 || connection.has_sent_fin) && channel.unblock())
     }
 
-    /// Returns the timeouts that the socket's options specify.
-    pub(super) fn timeouts(&self) -> Timeouts {
+    /// Passes the socket's options on to its connection and its channel.
+    pub(super) fn apply_options(&mut self) {
         const SECOND: u64 = 1_000_000_000;
-        let option = |level, name| {
-            let value = u32::from_ne_bytes(*self.options.get(&(level, name))?.first_chunk()?);
-            (value > 0).then_some(u64::from(value))
+        let tcp = |name| u64::from(self.option((libc::IPPROTO_TCP, name)));
+        let timeouts = Timeouts {
+            user: Some(tcp(libc::TCP_USER_TIMEOUT) * 1_000_000).filter(|timeout| *timeout > 0),
+            keepalive: self.has_option(libc::SO_KEEPALIVE).then(|| Keepalive {
+                idle: tcp(libc::TCP_KEEPIDLE) * SECOND,
+                interval: tcp(libc::TCP_KEEPINTVL) * SECOND,
+                count: tcp(libc::TCP_KEEPCNT),
+            }),
         };
-        let tcp = |name, default| option(libc::IPPROTO_TCP, name).unwrap_or(default);
-        let probe_time = tcp(libc::TCP_KEEPINTVL, 75).saturating_mul(tcp(libc::TCP_KEEPCNT, 9));
-        Timeouts {
-            user: option(libc::IPPROTO_TCP, libc::TCP_USER_TIMEOUT).map(|millis| millis * 1_000_000),
-            keepalive: option(libc::SOL_SOCKET, libc::SO_KEEPALIVE)
-                .map(|_| (tcp(libc::TCP_KEEPIDLE, 7_200) * SECOND, probe_time.saturating_mul(SECOND))),
+        let [send, receive] =
+            [libc::SO_SNDBUF, libc::SO_RCVBUF].map(|name| self.explicit_option((libc::SOL_SOCKET, name)));
+        let Some(connection) = self.connection() else { return };
+        (connection.timeouts, connection.send_buffer) = (timeouts, send.map(u64::from));
+        if let (Some(channel), Some(bytes)) = (&self.channel, receive) {
+            channel.set_receive_buffer(bytes as usize);
         }
     }
 }

@@ -1,110 +1,194 @@
-//! Describes a host to its programs: its name, its peers, its user and its hardware.
-//!
-//! Every host has one CPU, 4 GiB of memory and an unprivileged user, and reports no resource usage. The real values differ
-//! between runs, and servers put them into messages or size their buffers by them.
+//! The simulated `/proc` and `/sys`, and the files in `/etc` that describe a host. They report no resource usage.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
-use std::fs::File;
-use std::os::fd::OwnedFd;
-use std::os::unix::fs::FileExt as _;
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
 
-use nix::errno::Errno;
-use rustix::fs::{MemfdFlags, memfd_create};
-
+use super::dispatch::Context;
+use super::file_calls::is_reserved;
+use super::identity::{KERNEL_RELEASE, MEMORY_BYTES, USER_ID};
 use super::{DATA_DIRECTORY, HostState};
-use crate::Supervisor;
-use crate::linux::kernel::Syscall;
-use crate::linux::memory;
-use crate::linux::syscalls::{Decision, succeed};
+use crate::linux::arguments::Fd;
+use crate::linux::threads::Process;
 
-/// The ID of the user and of their group. Some servers refuse to run as root.
-pub(super) const USER_ID: u32 = 1_000;
+const MOUNTS: &str = "/dev/vda / ext4 rw 0 0\nproc /proc proc rw 0 0\n";
 
-const MEMORY_BYTES: u64 = 4 << 30;
+const PROCESS_ENTRIES: [&str; 14] = [
+    "auxv", "cmdline", "comm", "cwd", "environ", "exe", "fd", "maps", "mounts", "root", "stat", "statm",
+    "status", "task",
+];
 
-/// The entries of `/proc/self` that programs need, and that do not reveal timing.
-const REAL_PROCESS_FILES: [&str; 6] = ["fd", "exe", "maps", "auxv", "cmdline", "cwd"];
+type Generator = fn(&Context<'_>) -> String;
 
-impl Supervisor {
-    /// Opens the file that stands in for a system file. Returns `None` if the program may use the real one.
-    pub(super) fn open_system_file(
-        &mut self,
-        host: &HostState,
-        thread: u32,
-        path: &Path,
-    ) -> Option<Result<OwnedFd, Errno>> {
-        let path = path
-            .to_str()
-            .filter(|path| ["/proc/", "/sys/", "/etc/"].iter().any(|top| path.starts_with(top)))?;
-        let pid = self.threads.process_of(thread).ok()?.virtual_pid;
-        let own_file = path.strip_prefix("/proc/self/");
-        if own_file
-            .is_some_and(|name| REAL_PROCESS_FILES.iter().any(|real| Path::new(name).starts_with(real)))
-        {
-            return None;
+/// The files that do not belong to a process.
+const KERNEL_FILES: &[(&str, Generator)] = &[
+    ("/proc/cpuinfo", |_| "processor\t: 0\nmodel name\t: Simulated CPU\ncpu cores\t: 1\n\n".to_owned()),
+    ("/proc/loadavg", |_| "0.00 0.00 0.00 1/1 1\n".to_owned()),
+    ("/proc/meminfo", |_| {
+        let (total, free) = (MEMORY_BYTES >> 10, MEMORY_BYTES >> 11);
+        format!("MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n")
+    }),
+    ("/proc/mounts", |_| MOUNTS.to_owned()),
+    // The local port, remote port and process group of each connection, which `anachron.Lab` needs.
+    ("/proc/net/anachron", |cx| {
+        cx.host.network.open_sockets().fold(String::new(), |mut text, socket| {
+            if let Some(remote) = socket.remote {
+                let _ = writeln!(text, "{} {} {}", socket.local.port(), remote.port(), socket.owner);
+            }
+            text
+        })
+    }),
+    // `anachron.Lab` needs this to find a server's descendants.
+    ("/proc/net/anachron-groups", |cx| {
+        cx.program
+            .guest
+            .group_origins
+            .iter()
+            .fold(String::new(), |text, (new, old)| format!("{text}{new} {old}\n"))
+    }),
+    ("/proc/net/tcp", |cx| cx.host.socket_table(false)),
+    ("/proc/net/udp", |cx| cx.host.socket_table(true)),
+    ("/proc/stat", |_| "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n".to_owned()),
+    ("/proc/sys/kernel/hostname", |cx| format!("{}\n", cx.host.name)),
+    // `cycles.rs` relies on this file.
+    ("/proc/sys/kernel/ngroups_max", |_| "65536\n".to_owned()),
+    ("/proc/sys/kernel/osrelease", |_| format!("{KERNEL_RELEASE}\n")),
+    ("/proc/sys/net/core/somaxconn", |_| "4096\n".to_owned()),
+    ("/proc/sys/vm/overcommit_memory", |_| "1\n".to_owned()),
+    ("/proc/uptime", |cx| format!("{}.00 0.00\n", cx.program.clock.now().monotonic / 1_000_000_000)),
+    ("/sys/devices/system/cpu/cpu0/online", |_| "1\n".to_owned()),
+    ("/sys/devices/system/cpu/online", |_| "0\n".to_owned()),
+    ("/sys/devices/system/cpu/possible", |_| "0\n".to_owned()),
+];
+
+pub(super) enum SystemEntry {
+    Text(String),
+    Directory,
+    /// A file of the real `/proc` that does not reveal timing.
+    Real(PathBuf),
+    /// A symbolic link of the real `/proc`.
+    Link(PathBuf),
+}
+
+impl SystemEntry {
+    pub(super) fn mode(&self) -> u32 {
+        match self {
+            Self::Text(_) | Self::Real(_) => libc::S_IFREG | 0o444,
+            Self::Directory => libc::S_IFDIR | 0o555,
+            Self::Link(_) => libc::S_IFLNK | 0o777,
         }
-        let text = match own_file.or_else(|| path.strip_prefix(&format!("/proc/{pid}/"))) {
-            Some(name) => process_file(name, pid),
-            None if path == "/proc/sys/kernel/random/uuid" => return None,
-            // `anachron.Lab` needs this to find a server's descendants.
-            None if path == "/proc/net/anachron-groups" => Some(
-                self.guest
-                    .group_origins
-                    .iter()
-                    .fold(String::new(), |text, (new, old)| format!("{text}{new} {old}\n")),
-            ),
-            None if path.starts_with("/etc/") => Some(host.configuration_file(path)?),
-            None => host.kernel_file(path),
+    }
+}
+
+impl Context<'_> {
+    /// Splits a path in the directory of a process or thread into the process, the thread's real ID and the other components.
+    fn split_process_path<'p>(&self, path: &'p Path) -> Option<(&Process, u32, Vec<&'p str>)> {
+        let threads = &self.program.threads;
+        let find = |name: &str| {
+            // glibc knows its threads by their real IDs.
+            let id = if matches!(name, "self" | "thread-self") {
+                self.call.thread
+            } else {
+                self.program.real_id(name.parse().ok()?)
+            };
+            Some(&threads.all[threads.position(id)?])
         };
-        Some(text.ok_or(Errno::ENOENT).and_then(|text| {
-            let file = File::from(memfd_create("system", MemfdFlags::CLOEXEC).map_err(|_| Errno::EMFILE)?);
-            file.write_all_at(text.as_bytes(), 0).map_err(|_| Errno::EIO)?;
-            Ok(file.into())
-        }))
+        let names: Vec<&str> = path.to_str()?.strip_prefix("/proc/")?.split('/').collect();
+        let process = threads.process(find(names[0])?.process)?;
+        Some(match &names[1..] {
+            ["task", id, rest @ ..] => {
+                (process, find(id).filter(|thread| thread.process == process.id)?.id, rest.to_vec())
+            }
+            rest => (process, process.id, rest.to_vec()),
+        })
     }
 
-    /// Handles a call that describes the host or its user.
-    pub(super) fn describe_system(&self, host: &HostState, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        match number {
-            libc::SYS_uname => {
-                let fields = ["Linux", &host.name, "6.1.0", "#1", "x86_64", "(none)"];
-                let padded = fields.map(|field| format!("{field:\0<65.64}"));
-                memory::write(thread, args[0], padded.concat().as_bytes())?;
+    /// Returns the entry at an absolute path in `/proc` or `/sys`, or `None` if it does not exist.
+    pub(super) fn system_entry(&self, path: &Path) -> Option<SystemEntry> {
+        let Some((process, thread, names)) = self.split_process_path(path) else {
+            if path == Path::new("/proc/sys/kernel/random/uuid") {
+                return Some(SystemEntry::Real(path.to_owned()));
             }
-            libc::SYS_sysinfo => {
-                let uptime = self.clock.now().monotonic / 1_000_000_000;
-                memory::write_words(
-                    thread,
-                    args[0],
-                    &[uptime, 0, 0, 0, MEMORY_BYTES, MEMORY_BYTES / 2, 0, 0, 0, 0, 1, 0, 0, 1],
-                )?;
+            let (name, generate) = KERNEL_FILES.iter().find(|(name, _)| Path::new(name).starts_with(path))?;
+            return Some(if Path::new(name) == path {
+                SystemEntry::Text(generate(self))
+            } else {
+                SystemEntry::Directory
+            });
+        };
+        let real = PathBuf::from(format!("/proc/{}/task/{thread}/{}", process.id, names.join("/")));
+        Some(match names[..] {
+            [] | ["fd" | "task"] => SystemEntry::Directory,
+            ["cwd" | "exe" | "root"] | ["fd", _] if real.is_symlink() => SystemEntry::Link(real),
+            ["auxv" | "cmdline" | "comm" | "environ" | "maps"] => SystemEntry::Real(real),
+            [name] => SystemEntry::Text(self.process_file(process, name)?),
+            _ => return None,
+        })
+    }
+
+    pub(super) fn list_system_directory(&self, path: &Path) -> Vec<String> {
+        let threads = &self.program.threads;
+        match self.split_process_path(path) {
+            Some((process, _, names)) if names == ["fd"] => {
+                let entries =
+                    fs::read_dir(format!("/proc/{}/fd", process.id)).into_iter().flatten().flatten();
+                let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+                names.filter(|name| !name.parse().is_ok_and(|fd| is_reserved(Fd(fd)))).collect()
             }
-            libc::SYS_statfs | libc::SYS_fstatfs => {
-                let (blocks, files) = (1 << 24, 1 << 20);
-                let free = if host.disk.faults.is_full { 0 } else { blocks / 2 };
-                let kind = libc::EXT4_SUPER_MAGIC as u64;
-                let fields =
-                    [kind, 4_096, blocks, free, free, files, files / 2, 0, 255, 4_096, 0, 0, 0, 0, 0];
-                memory::write_words(thread, args[1], &fields)?;
+            Some((process, _, names)) if names == ["task"] => {
+                let own = threads.all.iter().filter(|thread| thread.process == process.id);
+                own.map(|thread| thread.virtual_id.to_string()).collect()
             }
-            libc::SYS_getcpu | libc::SYS_getresuid | libc::SYS_getresgid => {
-                let (value, count) = if number == libc::SYS_getcpu { (0, 2) } else { (USER_ID, 3) };
-                for &address in args[..count].iter().filter(|address| **address != 0) {
-                    memory::write(thread, address, &value.to_ne_bytes())?;
+            Some(_) => PROCESS_ENTRIES.map(str::to_owned).into(),
+            None => {
+                let child =
+                    |name| Some(Path::new(name).strip_prefix(path).ok()?.iter().next()?.to_str()?.to_owned());
+                let mut names: BTreeSet<String> =
+                    KERNEL_FILES.iter().filter_map(|(name, _)| child(name)).collect();
+                if path == Path::new("/proc") {
+                    names.extend(threads.processes.iter().map(|process| process.virtual_pid.to_string()));
+                    names.insert("self".to_owned());
                 }
+                names.into_iter().collect()
             }
-            _ => return Ok(succeed(USER_ID.into())),
         }
-        Ok(succeed(0))
+    }
+
+    fn process_file(&self, process: &Process, file: &str) -> Option<String> {
+        let (threads, Process { id, virtual_pid: pid, group, .. }) = (&self.program.threads, process);
+        let name = fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default();
+        let (name, parent) =
+            (name.trim_end(), threads.process(process.parent).map_or(1, |parent| parent.virtual_pid));
+        let own = || threads.all.iter().filter(|thread| thread.process == *id);
+        let state = match () {
+            () if process.is_stopped => "T (stopped)",
+            () if own().any(|thread| thread.id == self.call.thread) => "R (running)",
+            () => "S (sleeping)",
+        };
+        let (count, users) = (own().count(), format!("\t{USER_ID}").repeat(4));
+        Some(match file {
+            "mounts" => MOUNTS.to_owned(),
+            "stat" => format!(
+                "{pid} ({name}) {state:.1} {parent} {group} {group}{} 20 0 {count}{}\n",
+                " 0".repeat(11),
+                " 0".repeat(32)
+            ),
+            "statm" => "0 0 0 0 0 0 0\n".to_owned(),
+            "status" => format!(
+                "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\nTracerPid:\t0\n\
+                 Uid:{users}\nGid:{users}\nVmSize:\t0 kB\nVmRSS:\t0 kB\nThreads:\t{count}\n"
+            ),
+            _ => return None,
+        })
     }
 }
 
 impl HostState {
     /// Returns the simulated contents of a file in `/etc`, or `None` if the real one is used.
-    fn configuration_file(&self, path: &str) -> Option<String> {
-        Some(match path {
+    pub(super) fn configuration_file(&self, path: &Path) -> Option<String> {
+        Some(match path.to_str()? {
+            "/etc/mtab" => MOUNTS.to_owned(),
             "/etc/hosts" => {
                 self.hosts.iter().fold("127.0.0.1 localhost\n".to_owned(), |text, (name, address)| {
                     format!("{text}{address} {name}\n")
@@ -124,36 +208,22 @@ impl HostState {
         })
     }
 
-    /// Returns the contents of a file in `/proc` or `/sys`, or `None` if it does not exist.
-    fn kernel_file(&self, path: &str) -> Option<String> {
-        let (total, free) = (MEMORY_BYTES >> 10, MEMORY_BYTES >> 11);
-        Some(match path {
-            "/proc/meminfo" => format!("MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n"),
-            "/proc/cpuinfo" => "processor\t: 0\nmodel name\t: Simulated CPU\ncpu cores\t: 1\n\n".to_owned(),
-            "/proc/stat" => "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n".to_owned(),
-            "/proc/loadavg" => "0.00 0.00 0.00 1/1 1\n".to_owned(),
-            "/proc/sys/kernel/hostname" => format!("{}\n", self.name),
-            "/proc/sys/net/core/somaxconn" => "4096\n".to_owned(),
-            "/proc/sys/vm/overcommit_memory" => "1\n".to_owned(),
-            "/sys/devices/system/cpu/online" | "/sys/devices/system/cpu/possible" => "0\n".to_owned(),
-            // The local port, remote port and process group of each connection, which `anachron.Lab` needs.
-            "/proc/net/anachron" => self.network.open_sockets().fold(String::new(), |mut text, socket| {
-                if let Some(remote) = socket.remote {
-                    let _ = writeln!(text, "{} {} {}", socket.local.port(), remote.port(), socket.owner);
-                }
-                text
-            }),
-            _ => return None,
-        })
+    /// Returns the contents of `/proc/net/tcp` or `/proc/net/udp`, from which `ss` and `lsof` learn who listens on a port.
+    fn socket_table(&self, is_udp: bool) -> String {
+        let mut text = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n".to_owned();
+        for (id, socket) in self.network.sockets.iter().enumerate() {
+            if socket.channel.is_some() && socket.is_udp() == is_udp && socket.local.port() != 0 {
+                let [local, remote] =
+                    [socket.local, socket.remote.unwrap_or(super::addresses::UNBOUND)].map(|address| {
+                        format!("{:08X}:{:04X}", address.ip().to_bits().swap_bytes(), address.port())
+                    });
+                let (state, inode) = (socket.tcp_state(), super::FIRST_SOCKET_INODE + id as u64);
+                let _ = writeln!(
+                    text,
+                    "{id:4}: {local} {remote} {state:02X} 00000000:00000000 00:00000000 00000000 {USER_ID} 0 {inode} 1 0"
+                );
+            }
+        }
+        text
     }
-}
-
-/// Returns the contents of a file in `/proc/self`, or `None` if it does not exist.
-fn process_file(name: &str, pid: u32) -> Option<String> {
-    Some(match name {
-        "stat" => format!("{pid} (program) R 1 {pid} {pid}{}\n", " 0".repeat(46)),
-        "statm" => "0 0 0 0 0 0 0\n".to_owned(),
-        "status" => format!("Name:\tprogram\nPid:\t{pid}\nTracerPid:\t0\n"),
-        _ => return None,
-    })
 }

@@ -24,6 +24,9 @@ const MAX_RTO: u64 = 120 * SECOND;
 const CONNECT_TIMEOUT: u64 = 127 * SECOND;
 const DEFAULT_USER_TIMEOUT: u64 = 924 * SECOND;
 
+/// The length of the `TIME_WAIT` state.
+const TIME_WAIT: u64 = 60 * SECOND;
+
 /// The data in a packet. Its hash depends only on its length.
 ///
 /// Some servers derive nonces from the CPU's cycle counter, which cannot be intercepted. Those bytes differ between runs without
@@ -43,7 +46,7 @@ impl Hash for Bytes {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Payload {
     Syn,
-    /// Empty data is a keepalive or window probe.
+    /// Empty data is a window probe.
     Data(Bytes),
     Fin,
 }
@@ -52,6 +55,8 @@ pub(super) enum Payload {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Segment {
     Reset,
+    /// Asks for an acknowledgement. It has no number, so losing it does not delay data.
+    Keepalive,
     Regular {
         /// The number of segments that the sender has received in order.
         ack: u64,
@@ -74,14 +79,22 @@ impl Segment {
 pub(super) struct Timeouts {
     /// How long data may remain unacknowledged.
     pub(super) user: Option<u64>,
-    /// The idle time before a keepalive probe, and how long the probe may remain unacknowledged.
-    pub(super) keepalive: Option<(u64, u64)>,
+    pub(super) keepalive: Option<Keepalive>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Keepalive {
+    pub(super) idle: u64,
+    pub(super) interval: u64,
+    pub(super) count: u64,
 }
 
 /// The state of one end of a connection.
 #[derive(Default)]
 pub(super) struct Connection {
     pub(super) timeouts: Timeouts,
+    /// The limit that replaces [`WINDOW`], if the program has set one.
+    pub(super) send_buffer: Option<u64>,
     /// The segments to send.
     pub(super) outbox: Vec<Segment>,
     /// The bytes that have arrived in order and have not been passed to the program.
@@ -106,6 +119,12 @@ pub(super) struct Connection {
     /// The time at which the wait for an acknowledgement began. Each acknowledgement of a new segment restarts the wait.
     waiting_since: u64,
     last_received_at: u64,
+    /// The number of keepalive probes since a segment last arrived, and the time of the last one.
+    probes: (u64, u64),
+    /// The time at which data was last sent, or consumed by the peer.
+    last_progress_at: u64,
+    /// The time at which this end sent its `FIN`, if it was the first to do so.
+    active_close_at: Option<u64>,
 }
 
 impl Connection {
@@ -127,28 +146,63 @@ impl Connection {
         self.acknowledged > 0 && self.received > 0
     }
 
+    /// Returns whether the connection has failed, or has been shut down in both directions.
+    pub(super) fn has_ended(&self) -> bool {
+        self.failure.is_some() || self.has_sent_fin && self.has_received_fin && self.unacknowledged.is_empty()
+    }
+
+    /// Returns whether the connection is open, closing or in `TIME_WAIT`.
+    pub(super) fn occupies_port(&self, now: u64) -> bool {
+        let lingers = self.active_close_at.is_some_and(|time| now < time + TIME_WAIT);
+        self.failure.is_none() && (!self.is_closed || !self.unacknowledged.is_empty() || lingers)
+    }
+
+    /// Returns the state as Linux numbers it.
+    pub(super) fn state(&self) -> u8 {
+        match (self.has_sent_fin, self.has_received_fin) {
+            _ if self.has_ended() => 7,                           // CLOSE
+            _ if !self.is_established() => 2,                     // SYN_SENT
+            (false, false) => 1,                                  // ESTABLISHED
+            (true, false) if self.unacknowledged.is_empty() => 5, // FIN_WAIT2
+            (true, false) => 4,                                   // FIN_WAIT1
+            (false, true) => 8,                                   // CLOSE_WAIT
+            (true, true) => 9,                                    // LAST_ACK
+        }
+    }
+
+    /// Returns the number of bytes that have been sent and are not known to be in the peer's receive buffer.
+    pub(super) fn queued_bytes(&self) -> u64 {
+        self.bytes_sent - self.peer_consumed
+    }
+
     /// Returns the number of bytes that the program may send.
     pub(super) fn room(&self) -> u64 {
-        if self.is_established() { WINDOW.saturating_sub(self.bytes_sent - self.peer_consumed) } else { 0 }
+        if self.is_established() {
+            self.send_buffer.unwrap_or(WINDOW).saturating_sub(self.queued_bytes())
+        } else {
+            0
+        }
     }
 
     pub(super) fn send(&mut self, bytes: &[u8], now: u64) {
         self.bytes_sent += bytes.len() as u64;
+        self.last_progress_at = now;
         self.enqueue(Payload::Data(Bytes(bytes.into())), now);
     }
 
     /// Ends the outgoing stream.
     pub(super) fn shut_down(&mut self, now: u64) {
         if self.failure.is_none() && !std::mem::replace(&mut self.has_sent_fin, true) {
+            self.active_close_at = (!self.has_received_fin).then_some(now);
             self.enqueue(Payload::Fin, now);
         }
     }
 
-    /// Handles the program closing the socket. Like Linux, this resets the connection if `aborts` is set, data is left unread
+    /// Handles the program closing the socket. Like Linux, this resets the connection if `aborts` is set
     /// or the handshake is incomplete.
     pub(super) fn close(&mut self, aborts: bool, now: u64) {
         self.is_closed = true;
-        if aborts || !self.inbox.is_empty() || !self.is_established() {
+        if aborts || !self.is_established() {
             self.reset();
         } else {
             self.shut_down(now);
@@ -174,17 +228,20 @@ impl Connection {
     }
 
     pub(super) fn receive(&mut self, segment: Segment, now: u64) {
-        let Segment::Regular { ack, consumed, payload } = segment else {
-            if self.failure.is_none() {
+        if segment == Segment::Reset {
+            if !self.has_ended() {
                 self.fail(if self.is_established() { Errno::ECONNRESET } else { Errno::ECONNREFUSED });
             }
             return;
-        };
+        }
         if self.failure.is_some() {
             return self.outbox.push(Segment::Reset);
         }
-        self.last_received_at = now;
-        self.peer_consumed = self.peer_consumed.max(consumed);
+        (self.last_received_at, self.probes) = (now, (0, 0));
+        let Segment::Regular { ack, consumed, payload } = segment else { return self.transmit(None) };
+        if consumed > self.peer_consumed {
+            (self.peer_consumed, self.last_progress_at) = (consumed, now);
+        }
         if ack > self.acknowledged {
             self.unacknowledged.drain(..(ack - self.acknowledged) as usize);
             self.acknowledged = ack;
@@ -218,13 +275,16 @@ impl Connection {
             // The segment that reopens the window may be lost.
             Some(self.last_received_at + SECOND)
         } else {
-            self.timeouts.keepalive.map(|(idle, _)| self.last_received_at.saturating_add(idle))
+            self.timeouts.keepalive.map(|keepalive| match self.probes {
+                (0, _) => self.last_received_at + keepalive.idle,
+                (_, last) => last + keepalive.interval,
+            })
         }
     }
 
     pub(super) fn on_timer(&mut self, now: u64) {
         if self.unacknowledged.is_empty() {
-            self.enqueue(Payload::Data(Bytes::default()), now);
+            self.probe(now);
         } else if now >= self.give_up_at() {
             self.fail(Errno::ETIMEDOUT);
         } else {
@@ -236,12 +296,27 @@ impl Connection {
         }
     }
 
-    fn give_up_at(&self) -> u64 {
-        let limit = match (self.unacknowledged.back(), self.timeouts.keepalive) {
-            _ if self.acknowledged == 0 => CONNECT_TIMEOUT,
-            (Some(Payload::Data(Bytes(bytes))), Some((_, limit))) if bytes.is_empty() => limit,
-            _ => DEFAULT_USER_TIMEOUT,
+    /// Sends a window probe or a keepalive probe, unless it is time to give up.
+    fn probe(&mut self, now: u64) {
+        let (is_full, (count, _)) = (self.room() == 0, self.probes);
+        let has_timed_out = match self.timeouts.user {
+            Some(limit) if is_full => now >= self.last_progress_at + limit,
+            Some(limit) => count > 0 && now >= self.last_received_at + limit,
+            None => self.timeouts.keepalive.is_some_and(|keepalive| count >= keepalive.count),
         };
+        if has_timed_out {
+            self.outbox.push(Segment::Reset);
+            self.fail(Errno::ETIMEDOUT);
+        } else if is_full {
+            self.enqueue(Payload::Data(Bytes::default()), now);
+        } else {
+            self.probes = (count + 1, now);
+            self.outbox.push(Segment::Keepalive);
+        }
+    }
+
+    fn give_up_at(&self) -> u64 {
+        let limit = if self.acknowledged == 0 { CONNECT_TIMEOUT } else { DEFAULT_USER_TIMEOUT };
         self.waiting_since.saturating_add(self.timeouts.user.unwrap_or(limit))
     }
 
@@ -330,8 +405,11 @@ mod tests {
 
     #[test]
     fn keepalive_detects_a_silent_peer() {
-        let (mut client, _) = established(Timeouts { user: None, keepalive: Some((5 * SECOND, 3 * SECOND)) });
-        assert_eq!(time_out(&mut client).last(), Some(&(8 * SECOND)));
+        let (mut client, _) = established(Timeouts {
+            user: None,
+            keepalive: Some(Keepalive { idle: 5 * SECOND, interval: SECOND, count: 3 }),
+        });
+        assert_eq!(time_out(&mut client), [5, 6, 7, 8].map(|seconds| seconds * SECOND));
         assert_eq!(client.failure, Some(Errno::ETIMEDOUT));
     }
 

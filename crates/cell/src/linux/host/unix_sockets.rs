@@ -1,81 +1,167 @@
 //! Confines named Unix sockets to their host.
 //!
 //! A socket whose path is on the host's disk is left to the kernel. Any other name is replaced with an abstract one that is
-//! private to the host, so that hosts neither collide nor reach the real machine's services.
+//! private to the host, so that hosts neither collide nor reach the real machine's services. A path also gets a
+//! [private file](Place::Private), on which calls such as `chmod` and `unlink` act.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::os::fd::{AsRawFd as _, OwnedFd};
+use std::fs::{self, File, Permissions};
+use std::hash::{DefaultHasher, Hash, Hasher as _};
+use std::os::fd::{AsRawFd as _, RawFd};
 use std::os::unix::ffi::OsStrExt as _;
-use std::path::Path;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
-use nix::sys::socket::{UnixAddr, bind, connect};
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::sys::socket::{MsgFlags, UnixAddr, bind, connect, sendto};
+use nix::sys::stat::{Mode, SFlag, lstat, mknod};
 
-use super::HostState;
-use super::paths::{CWD, LastLink, read_path};
-use super::system::USER_ID;
-use crate::Supervisor;
-use crate::linux::kernel::Syscall;
-use crate::linux::memory;
-use crate::linux::syscalls::{CONTINUE, Decision, succeed};
+use super::dispatch::{Context, Outcome};
+use super::file_calls::status_flags;
+use super::paths::{LastLink, Location, Place};
+use super::real_files::to_errno;
+use super::transfer_calls::Source;
+use crate::linux::arguments::{CWD, Pointer};
+use crate::linux::buffers;
+use crate::linux::proc::umask;
+use crate::linux::syscalls::Decision::{self, PassThrough};
+use crate::linux::syscalls::succeed;
 
-impl Supervisor {
-    /// Handles a socket call on a file that is not a simulated socket.
-    pub(super) fn control_unix_socket(
-        &mut self,
-        host: &mut HostState,
-        call: &Syscall,
-        file: &OwnedFd,
-    ) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        match number {
-            libc::SYS_bind | libc::SYS_connect => {
-                let Some(name) = private_name(host, thread, args[1], args[2])? else {
-                    if number == libc::SYS_connect {
-                        return Ok(CONTINUE);
-                    }
-                    let location = host.locate(thread, CWD, &read_path(thread, args[1] + 2)?, LastLink::Keep);
-                    return Ok(if location.is_on_disk { host.create(location.path) } else { CONTINUE });
-                };
-                if number == libc::SYS_bind {
-                    bind(file.as_raw_fd(), &name)?;
-                } else {
-                    let missing = |error| if error == Errno::ECONNREFUSED { Errno::ENOENT } else { error };
-                    connect(file.as_raw_fd(), &name).map_err(missing)?;
-                }
-                Ok(succeed(0))
-            }
-            libc::SYS_accept | libc::SYS_accept4 => self.read(call),
-            libc::SYS_getsockopt
-                if (args[1] as i32, args[2] as i32) == (libc::SOL_SOCKET, libc::SO_PEERCRED) =>
-            {
-                let credentials = [1, USER_ID, USER_ID].map(u32::to_ne_bytes);
-                memory::write_sized(thread, args[3], args[4], credentials.as_flattened())?;
-                Ok(succeed(0))
-            }
-            _ => Ok(CONTINUE),
-        }
+/// The names that programs have bound outside the disk since the host booted.
+#[derive(Default)]
+pub(super) struct UnixNames {
+    /// The private file of each path.
+    files: BTreeMap<PathBuf, PathBuf>,
+    /// The `sun_path` that each real abstract name stands for.
+    originals: BTreeMap<Vec<u8>, Vec<u8>>,
+}
+
+impl UnixNames {
+    /// Returns the private file for a path, unless it has been removed.
+    pub(super) fn file(&self, path: &Path) -> Option<PathBuf> {
+        self.files.get(path).filter(|file| file.exists()).cloned()
     }
 }
 
-/// Returns the name that replaces the `sockaddr_un` at `address`, or `None` if it names a path on the host's disk.
-pub(super) fn private_name(
-    host: &HostState,
-    thread: u32,
-    address: u64,
-    length: u64,
-) -> Result<Option<UnixAddr>, Errno> {
-    let mut bytes = vec![0; (length as u32 as usize).min(size_of::<libc::sockaddr_un>())];
-    memory::read_into(thread, address, &mut bytes)?;
-    let mut name = bytes.get(2..).ok_or(Errno::EINVAL)?;
-    if name.first().is_some_and(|first| *first != 0) {
-        name = name.split(|byte| *byte == 0).next().unwrap_or_default();
-        if host.locate(thread, CWD, Path::new(OsStr::from_bytes(name)), LastLink::Follow).is_on_disk {
-            return Ok(None);
+impl Context<'_> {
+    /// Reads the `sun_path` of a `sockaddr_un`, and resolves it unless it is abstract.
+    fn read_unix_name(
+        &self,
+        address: Pointer,
+        length: u32,
+        last: LastLink,
+    ) -> Result<(Vec<u8>, Option<Location>), Errno> {
+        let bytes = address.read_bytes((length as usize).min(size_of::<libc::sockaddr_un>()))?;
+        let name = bytes.get(2..).ok_or(Errno::EINVAL)?;
+        Ok(match name.split(|byte| *byte == 0).next().unwrap_or_default() {
+            [] => (name.to_vec(), None),
+            path => {
+                ([path, &[0]].concat(), Some(self.locate(CWD, Path::new(OsStr::from_bytes(path)), last)?))
+            }
+        })
+    }
+
+    fn private_name(&self, key: impl Hash) -> Vec<u8> {
+        let mut hasher = DefaultHasher::new();
+        (self.host.disk.root(), key).hash(&mut hasher);
+        format!("anachron-{:016x}", hasher.finish()).into()
+    }
+
+    fn name_of_private_file(&mut self, path: &Path) -> Result<Vec<u8>, Errno> {
+        let number = self.host.disk.inode(lstat(path)?.st_ino).number;
+        Ok(self.private_name(number))
+    }
+
+    /// Returns the real address for a destination, or `None` if it is on the disk.
+    fn unix_destination(&mut self, address: Pointer, length: u32) -> Result<Option<UnixAddr>, Errno> {
+        let real = match self.read_unix_name(address, length, LastLink::Follow)? {
+            (_, Some(Location { place: Place::Disk, .. })) => return Ok(None),
+            (_, Some(Location { place: Place::Private, path, .. })) => self.name_of_private_file(&path)?,
+            (_, Some(_)) => return Err(Errno::ENOENT),
+            // `recvfrom` returns real names.
+            (name, None)
+                if name.get(1..).is_some_and(|real| self.host.unix_names.originals.contains_key(real)) =>
+            {
+                name[1..].to_vec()
+            }
+            (name, None) => self.private_name(name),
+        };
+        UnixAddr::new_abstract(&real).map(Some)
+    }
+
+    pub(super) fn bind_unix(&mut self, file: &File, address: Pointer, length: u32) -> Outcome {
+        let (mut name, location) = self.read_unix_name(address, length, LastLink::Keep)?;
+        let count = self.host.unix_names.originals.len();
+        if name.is_empty() {
+            name = format!("\0{count:05x}").into();
+        }
+        let real = match location {
+            Some(Location { place: Place::Disk, path, .. }) => {
+                return self.host.expect_creation(path).map(|()| PassThrough);
+            }
+            Some(Location { place, mut path, .. }) => {
+                if place != Place::Private {
+                    let private =
+                        self.host.private_files.join(format!(".socket-{}", self.host.unix_names.files.len()));
+                    path = self.host.unix_names.files.entry(path).or_insert(private).clone();
+                }
+                mknod(&path, SFlag::S_IFSOCK, Mode::S_IRWXU, 0).map_err(|_| Errno::EADDRINUSE)?;
+                fs::set_permissions(&path, Permissions::from_mode(0o777 & !umask(self.call.thread)))
+                    .map_err(to_errno)?;
+                self.host.disk.forget_inode(lstat(&path)?.st_ino);
+                self.name_of_private_file(&path)?
+            }
+            None => self.private_name(&name),
+        };
+        bind(file.as_raw_fd(), &UnixAddr::new_abstract(&real)?)?;
+        self.host.unix_names.originals.insert(real, name);
+        Ok(succeed(0))
+    }
+
+    pub(super) fn connect_unix(&mut self, file: &File, address: Pointer, length: u32) -> Outcome {
+        let Some(destination) = self.unix_destination(address, length)? else { return Ok(PassThrough) };
+        // The supervisor must not block if the backlog is full.
+        let flags = status_flags(file)?;
+        fcntl(file, FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK))?;
+        let result = connect(file.as_raw_fd(), &destination);
+        fcntl(file, FcntlArg::F_SETFL(flags))?;
+        self.retry_if_full(file, result.map(|()| 0))
+    }
+
+    pub(super) fn send_unix(&mut self, file: File, source: &Source) -> Outcome {
+        if let (address @ 1.., length @ 1..) = buffers::peer_address(&self.call)?
+            && let Some(destination) = self.unix_destination(self.pointer(address), length as u32)?
+        {
+            let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
+            return self.retry_if_full(
+                &file,
+                sendto(file.as_raw_fd(), &source.peek(u64::MAX)?, &destination, flags),
+            );
+        }
+        self.write_stream(file, source, false)
+    }
+
+    fn retry_if_full(&self, file: &File, result: Result<usize, Errno>) -> Outcome {
+        match result {
+            Err(Errno::EAGAIN) if self.may_block(file) => Ok(Decision::Spin),
+            result => result.map(|count| succeed(count as i64)),
         }
     }
-    let mut hasher = DefaultHasher::new();
-    (host.disk.root(), name).hash(&mut hasher);
-    UnixAddr::new_abstract(format!("anachron-{:016x}", hasher.finish()).as_bytes()).map(Some)
+
+    /// Handles `getsockname` or `getpeername`, given that function.
+    pub(super) fn unix_name(
+        &self,
+        file: &File,
+        get: fn(RawFd) -> Result<UnixAddr, Errno>,
+        address: Pointer,
+        length: Pointer,
+    ) -> Outcome {
+        let original = get(file.as_raw_fd())
+            .ok()
+            .and_then(|real| self.host.unix_names.originals.get(real.as_abstract()?));
+        let Some(name) = original else { return Ok(PassThrough) };
+        address.write_sized(length, &[&[libc::AF_UNIX as u8, 0], &name[..]].concat()).map(|()| succeed(0))
+    }
 }

@@ -2,8 +2,11 @@
 //!
 //! The real file always has the latest contents. Each change records what it replaces, so that a power loss can undo all of
 //! them and then redo those that survive.
+//!
+//! Writes through a mapping are not system calls. They are found by comparing pages with a copy, so syncing a file that has
+//! been mapped for writing reads the synced range, except for its holes. Any other sync reads nothing.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
@@ -13,154 +16,199 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 use super::disk::{PowerLossMode, Timestamp};
+use super::real_files::{PAGE, force_open, proc_fd_path, read, read_data};
 
 /// The unit that a disk writes atomically.
-const SECTOR: u64 = 512;
+pub(super) const SECTOR: u64 = 512;
 
-/// The unit that the kernel writes back, in any order.
-const PAGE: u64 = 4_096;
+/// A range that includes every byte of any file.
+pub(super) const WHOLE_FILE: Range<u64> = 0..1 << 63;
 
-/// A write or a change of length.
-struct Change {
-    timestamp: Timestamp,
-    offset: u64,
-    /// The number of bytes written, or `None` if the file was resized to `offset`.
-    length: Option<u64>,
-    /// The bytes that the change overwrote or truncated, starting at `offset`.
-    old_bytes: Vec<u8>,
-    old_size: u64,
+static ZERO_PAGE: [u8; PAGE as usize] = [0; PAGE as usize];
+
+pub(super) enum Change {
+    /// `old_bytes` is shorter than `range` if the write extends the file.
+    Write { range: Range<u64>, old_bytes: Vec<u8> },
+    /// `removed` holds the offset and bytes of each chunk that a truncation has cut off.
+    Resize { size: u64, removed: Vec<(u64, Vec<u8>)> },
 }
 
 impl Change {
-    /// Returns the sequence number if this changes the file's length, and otherwise 0.
-    fn resize_sequence(&self) -> u64 {
-        let resizes = self.length.is_none_or(|length| self.offset.saturating_add(length) > self.old_size);
-        if resizes { self.timestamp.sequence } else { 0 }
+    /// Returns the part of a write that lies within `bounds`.
+    fn clip(&self, bounds: Range<u64>) -> Option<Self> {
+        let Self::Write { range, old_bytes } = self else { return None };
+        let part = range.start.max(bounds.start)..range.end.min(bounds.end);
+        let index = |offset: u64| old_bytes.len().min((offset - range.start) as usize);
+        (!part.is_empty()).then(|| Self::Write {
+            old_bytes: old_bytes[index(part.start)..index(part.end)].to_vec(),
+            range: part,
+        })
     }
 }
 
 /// A file with changes that a power loss may undo.
 pub(super) struct UnsyncedFile {
+    /// Read-only, because a file that is open for writing cannot be executed.
     file: File,
-    changes: VecDeque<Change>,
-    /// The file's contents when it was last checked for writes through a mapping, and the time of that check. `None` unless
-    /// the file has had a shared writable mapping.
-    snapshot: Option<(Vec<u8>, u64)>,
-    /// The ranges that system calls have changed since the snapshot was taken.
-    written: Vec<Range<u64>>,
+    durable_size: u64,
+    changes: VecDeque<(Timestamp, Change)>,
+    /// The pages as of the recorded changes, by offset. Missing pages are zero. `None` unless the file has had a shared
+    /// writable mapping.
+    copy: Option<BTreeMap<u64, Vec<u8>>>,
+}
+
+fn whole_pages(range: &Range<u64>) -> Range<u64> {
+    range.start / PAGE * PAGE..range.end.next_multiple_of(PAGE)
 }
 
 impl UnsyncedFile {
-    pub(super) fn new(file: File) -> Self {
-        Self { file, changes: VecDeque::new(), snapshot: None, written: Vec::new() }
+    pub(super) fn new(file: File) -> io::Result<Self> {
+        Ok(Self { durable_size: file.metadata()?.len(), file, changes: VecDeque::new(), copy: None })
     }
 
     /// Returns whether the file has no unsynced changes and has not been mapped, so that it does not need tracking.
     pub(super) fn is_clean(&self) -> bool {
-        self.changes.is_empty() && self.snapshot.is_none()
+        self.changes.is_empty() && self.copy.is_none()
     }
 
-    /// Records a change that is about to happen to a file of `old_size` bytes. See [`Change`] for the arguments.
-    pub(super) fn record(
+    pub(super) fn is_empty(&self) -> io::Result<bool> {
+        Ok(self.file.metadata()?.len() == 0)
+    }
+
+    /// Saves what a write to a file of `size` bytes is about to replace.
+    pub(super) fn prepare_write(
         &mut self,
-        timestamp: Timestamp,
-        offset: u64,
-        length: Option<u64>,
-        old_size: u64,
-    ) -> io::Result<()> {
-        let end = length.map_or(old_size, |length| offset.saturating_add(length).min(old_size));
-        let old_bytes = self.read(offset, end.saturating_sub(offset))?;
-        self.changes.push_back(Change { timestamp, offset, length, old_bytes, old_size });
-        if self.snapshot.is_some() {
-            self.written.push(offset..length.map_or(old_size, |length| offset.saturating_add(length)));
+        now: Timestamp,
+        range: Range<u64>,
+        size: u64,
+    ) -> io::Result<Change> {
+        self.record_mapped_writes(now, &range)?;
+        Ok(Change::Write { old_bytes: read(&self.file, range.start..range.end.min(size))?, range })
+    }
+
+    /// Saves what a change of length is about to remove.
+    pub(super) fn prepare_resize(&mut self, now: Timestamp, size: u64) -> io::Result<Change> {
+        let (tail, mut removed) = (size..WHOLE_FILE.end, Vec::new());
+        self.record_mapped_writes(now, &tail)?;
+        read_data(&self.file, tail, |offset, bytes| removed.push((offset, bytes)))?;
+        Ok(Change::Resize { size, removed })
+    }
+
+    /// Records a prepared change that has happened.
+    pub(super) fn record(&mut self, now: Timestamp, change: Change) -> io::Result<()> {
+        match (&change, &mut self.copy) {
+            (_, None) => {}
+            (Change::Write { range, .. }, _) => self.update_copy(range, None)?,
+            (Change::Resize { size, .. }, Some(copy)) => {
+                copy.split_off(size);
+                if let Some(page) = copy.get_mut(&(size / PAGE * PAGE)) {
+                    page[(size % PAGE) as usize..].fill(0);
+                }
+            }
+        }
+        self.changes.push_back((now, change));
+        Ok(())
+    }
+
+    /// Starts to look for writes through a mapping.
+    pub(super) fn track_mapping(&mut self) -> io::Result<()> {
+        if self.copy.is_none() {
+            self.copy = Some(BTreeMap::new());
+            self.update_copy(&WHOLE_FILE, None)?;
         }
         Ok(())
     }
 
-    /// Starts to look for writes through a mapping, which are not system calls.
-    pub(super) fn track_mapping(&mut self, now: u64) -> io::Result<()> {
-        if self.snapshot.is_none() {
-            self.snapshot = Some((self.read(0, self.file.metadata()?.len())?, now));
-        }
-        Ok(())
+    /// Records a write for each page of `range` that has been changed through a mapping.
+    pub(super) fn record_mapped_writes(&mut self, now: Timestamp, range: &Range<u64>) -> io::Result<()> {
+        self.update_copy(range, Some(now))
     }
 
-    /// Returns the time since which writes through a mapping have not been recorded.
-    pub(super) fn unrecorded_since(&self) -> Option<u64> {
-        self.snapshot.as_ref().map(|(_, time)| *time)
+    /// Updates the copy of the pages of `range`. Given a timestamp, records each difference as a write.
+    fn update_copy(&mut self, range: &Range<u64>, now: Option<Timestamp>) -> io::Result<()> {
+        let Some(copy) = &mut self.copy else { return Ok(()) };
+        read_data(&self.file, whole_pages(range), |start, bytes| {
+            for (new, offset) in bytes.chunks(PAGE as usize).zip((start..).step_by(PAGE as usize)) {
+                let old = &copy.get(&offset).map_or(&ZERO_PAGE[..], Vec::as_slice)[..new.len()];
+                if old != new {
+                    let range = offset..offset + new.len() as u64;
+                    self.changes
+                        .extend(now.map(|now| (now, Change::Write { range, old_bytes: old.to_vec() })));
+                    copy.insert(offset, [new, &ZERO_PAGE[new.len()..]].concat());
+                }
+            }
+        })
     }
 
-    /// Records a write for each page that differs from the snapshot.
-    pub(super) fn record_mapped_writes(&mut self, timestamp: Timestamp) -> io::Result<()> {
-        let Some((mut old, _)) = self.snapshot.take() else { return Ok(()) };
-        let old_size = self.file.metadata()?.len();
-        let new = self.read(0, old_size)?;
-        old.resize(new.len(), 0);
-        for Range { start, end } in self.written.drain(..) {
-            let range = start.min(end).min(old_size) as usize..end.min(old_size) as usize;
-            old[range.clone()].copy_from_slice(&new[range]);
+    /// Makes the oldest changes durable, as long as they satisfy `is_due`: all changes of length, and the writes to the pages
+    /// of `range`. Returns the sequence number of the last one that changes the durable length, or 0.
+    pub(super) fn commit(&mut self, range: &Range<u64>, is_due: impl Fn(Timestamp) -> bool) -> u64 {
+        let (pages, mut last_resize) = (whole_pages(range), 0);
+        let mut remaining: Vec<(Timestamp, Change)> = Vec::new();
+        while let Some((timestamp, change)) = self.changes.pop_front_if(|(timestamp, _)| is_due(*timestamp)) {
+            match &change {
+                &Change::Resize { size, .. } => {
+                    (self.durable_size, last_resize) = (size, timestamp.sequence);
+                    remaining = remaining
+                        .iter()
+                        .filter_map(|(time, write)| Some((*time, write.clip(0..size)?)))
+                        .collect();
+                }
+                Change::Write { range, .. } if range.end <= pages.start || pages.end <= range.start => {
+                    remaining.push((timestamp, change));
+                }
+                Change::Write { range, .. } => {
+                    if range.end.min(pages.end) > self.durable_size {
+                        (self.durable_size, last_resize) = (range.end.min(pages.end), timestamp.sequence);
+                    }
+                    let parts = [change.clip(0..pages.start), change.clip(pages.end..u64::MAX)];
+                    remaining.extend(parts.into_iter().flatten().map(|part| (timestamp, part)));
+                }
+            }
         }
-        let pages = old.chunks(PAGE as usize).zip(new.chunks(PAGE as usize));
-        for ((old, _), offset) in pages.zip((0..).step_by(PAGE as usize)).filter(|((old, new), _)| old != new)
-        {
-            let length = Some(old.len() as u64);
-            self.changes.push_back(Change { timestamp, offset, length, old_bytes: old.to_vec(), old_size });
+        for entry in remaining.into_iter().rev() {
+            self.changes.push_front(entry);
         }
-        self.snapshot = Some((new, timestamp.time));
-        Ok(())
-    }
-
-    /// Makes the oldest changes durable, as long as they satisfy `is_durable`. Returns the sequence number of the last of them
-    /// that changes the length, or 0.
-    pub(super) fn commit(&mut self, is_durable: impl Fn(Timestamp) -> bool) -> u64 {
-        let committed =
-            std::iter::from_fn(|| self.changes.pop_front_if(|change| is_durable(change.timestamp)));
-        committed.map(|change| change.resize_sequence()).max().unwrap_or(0)
+        last_resize
     }
 
     /// Undoes the changes that do not survive a power loss. Returns the sequence number of the last surviving change of
     /// length, or 0.
-    pub(super) fn lose_power(mut self, mode: PowerLossMode, random: &mut ChaCha8Rng) -> io::Result<u64> {
-        let mut last_resize = 0;
-        let kept = mode.sample_prefix(self.changes.len(), random);
-        let mut undone = Vec::new();
-        while let Some(change) = self.changes.pop_back() {
-            let size = self.file.metadata()?.len();
-            let length = change.length.unwrap_or(0).min(size.saturating_sub(change.offset));
-            let new_bytes = self.read(change.offset, length)?;
-            self.file.set_len(change.old_size)?;
-            self.file.write_all_at(&change.old_bytes, change.offset)?;
-            undone.push((change, new_bytes));
+    pub(super) fn lose_power(self, mode: PowerLossMode, random: &mut ChaCha8Rng) -> io::Result<u64> {
+        if self.changes.is_empty() {
+            return Ok(0);
         }
+        let file = force_open(&proc_fd_path(&self.file), true)?;
+        let kept = mode.sample_prefix(self.changes.len(), random);
+        let written = self.undo(&file)?;
         // A file system extends a file only after it has written the new pages, so only writes to existing pages can be lost
         // out of order.
-        let (durable_pages, salt) = (self.file.metadata()?.len() / PAGE, random.next_u64() | 1);
-        let is_lost = |page: u64| {
-            mode == PowerLossMode::AnyPages
-                && page < durable_pages
-                && (page + 1).wrapping_mul(salt) >> 63 == 1
-        };
-        for (index, (change, bytes)) in undone.iter().rev().enumerate().take(kept + 1) {
-            let mut end = change.offset + bytes.len() as u64;
-            if index == kept {
-                let is_torn = mode == PowerLossMode::Torn && !bytes.is_empty();
-                end = if is_torn {
-                    (change.offset + random.next_u64() % bytes.len() as u64) / SECTOR * SECTOR
-                } else {
-                    0
-                };
-            } else if change.length.is_none() {
-                self.file.set_len(change.offset)?;
+        let (mut size, mut last_resize, salt) = (self.durable_size, 0, random.next_u64() | 1);
+        let mut existing_pages = if mode == PowerLossMode::AnyPages { size / PAGE } else { 0 };
+        for (index, ((timestamp, change), bytes)) in
+            self.changes.iter().zip(written).enumerate().take(kept + 1)
+        {
+            let Range { start, end } = match change {
+                Change::Write { range, .. } if index < kept => range.clone(),
+                Change::Write { range, .. } if mode == PowerLossMode::Torn => {
+                    range.start..(range.start + random.next_u64() % bytes.len() as u64) / SECTOR * SECTOR
+                }
+                &Change::Resize { size: new, .. } if index < kept => {
+                    file.set_len(new)?;
+                    (size, last_resize, existing_pages) =
+                        (new, timestamp.sequence, existing_pages.min(new / PAGE));
+                    continue;
+                }
+                _ => break,
+            };
+            if end > start.max(size) {
+                (size, last_resize) = (end, timestamp.sequence);
             }
-            if index < kept || end > change.offset.max(change.old_size) {
-                last_resize = last_resize.max(change.resize_sequence());
-            }
-            let mut offset = change.offset;
+            let mut offset = start;
             while offset < end {
-                let next = (offset + 1).next_multiple_of(PAGE).min(end);
-                if !is_lost(offset / PAGE) {
-                    let range = (offset - change.offset) as usize..(next - change.offset) as usize;
-                    self.file.write_all_at(&bytes[range], offset)?;
+                let (page, next) = (offset / PAGE, (offset + 1).next_multiple_of(PAGE).min(end));
+                if page >= existing_pages || (page + 1).wrapping_mul(salt) >> 63 == 0 {
+                    file.write_all_at(&bytes[(offset - start) as usize..(next - start) as usize], offset)?;
                 }
                 offset = next;
             }
@@ -168,9 +216,26 @@ impl UnsyncedFile {
         Ok(last_resize)
     }
 
-    fn read(&self, offset: u64, length: u64) -> io::Result<Vec<u8>> {
-        let mut bytes = vec![0; length as usize];
-        self.file.read_exact_at(&mut bytes, offset)?;
-        Ok(bytes)
+    /// Restores the durable contents, and returns the bytes that each change had written.
+    fn undo(&self, file: &File) -> io::Result<VecDeque<Vec<u8>>> {
+        let mut written = VecDeque::new();
+        for (_, change) in self.changes.iter().rev() {
+            match change {
+                Change::Write { range, old_bytes } => {
+                    let pad = |mut bytes: Vec<u8>| {
+                        bytes.resize((range.end - range.start) as usize, 0);
+                        bytes
+                    };
+                    written.push_front(pad(read(file, range.clone())?));
+                    file.write_all_at(&pad(old_bytes.clone()), range.start)?;
+                }
+                Change::Resize { removed, .. } => {
+                    written.push_front(Vec::new());
+                    removed.iter().try_for_each(|(offset, bytes)| file.write_all_at(bytes, *offset))?;
+                }
+            }
+        }
+        file.set_len(self.durable_size)?;
+        Ok(written)
     }
 }
