@@ -25,6 +25,13 @@ const READS_LEFT: usize = 2;
 const CPU_TIME: usize = 3;
 /// Holds the index of the word that the CPU-time clocks read.
 const CPU_CLOCK: usize = 4;
+/// The number of calls that Go's stub may still make directly at this instant.
+const DIRECT_CALLS_LEFT: usize = 5;
+/// The number of mutexes that a thread on a host may still lock before it is assumed to be busy-waiting.
+pub(crate) const LOCKS_LEFT: usize = 6;
+
+const LOCKS_BETWEEN_CALLS: u64 = 50_000;
+const DIRECT_CALLS_PER_INSTANT: u64 = 64;
 
 /// Returns whether a clock ID names a wall clock.
 pub(crate) fn is_wall_clock(clock: u64) -> bool {
@@ -70,6 +77,7 @@ impl Clock {
         let merge = |new: u64, base: u64, old: u64| if new < base { new } else { new.max(old) };
         words[MONOTONIC].store(merge(now.monotonic, self.base.monotonic, old.monotonic), Relaxed);
         words[WALL].store(merge(now.wall, self.base.wall, old.wall), Relaxed);
+        words[DIRECT_CALLS_LEFT].store(DIRECT_CALLS_PER_INSTANT, Relaxed);
         self.base = now;
     }
 
@@ -87,8 +95,9 @@ impl Clock {
         (self.reads_left() > 0).then(|| word.fetch_add(CLOCK_TICK_NS, Relaxed))
     }
 
-    /// Lets the program read the clocks at most `count` times before it has to make a system call.
+    /// Lets the program read the clocks at most `count` times before it has to make a system call. Also resets [`LOCKS_LEFT`].
     pub(crate) fn allow_reads(&self, count: u64) {
+        self.page.words()[LOCKS_LEFT].store(LOCKS_BETWEEN_CALLS, Relaxed);
         self.page.words()[READS_LEFT].store(count.min(self.reads_left()), Relaxed);
     }
 

@@ -10,7 +10,7 @@
 use libc::sock_filter;
 
 use crate::linux::host::{CALL_LIMIT, Class, DATA_FD, LIFELINE_FD, classify};
-use crate::linux::kernel::STARTUP_WRITE_MARK;
+use crate::linux::kernel::{DIRECT_CALL_MARK, STARTUP_WRITE_MARK};
 
 /// The call that a thread makes when its time slice ends. Linux reserves this number but does not implement it.
 pub(crate) const SYS_PREEMPT: i64 = libc::SYS_tuxcall;
@@ -177,6 +177,8 @@ const HOST_INTERCEPTS_IF: &[(i64, &[Test])] = &[
 
 /// The simulated calls that a host intercepts unless one of the conditions holds.
 const HOST_ALLOWS_IF: &[(i64, &[Test])] = &[
+    (libc::SYS_read, &[(5, -1, &[DIRECT_CALL_MARK])]),
+    (libc::SYS_epoll_pwait, &[(5, -1, &[DIRECT_CALL_MARK])]),
     // The child process reports with this call that it has installed the filter.
     (libc::SYS_write, &[(3, -1, &[STARTUP_WRITE_MARK.cast_signed()])]),
     (

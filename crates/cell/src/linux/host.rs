@@ -12,6 +12,7 @@
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
+//! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
 mod addresses;
@@ -22,11 +23,13 @@ mod disk;
 mod dispatch;
 mod entry_calls;
 mod file_calls;
+mod go;
 mod identity;
 mod interfaces;
 mod listing;
 mod locks;
 mod metadata_calls;
+mod mutex_loops;
 mod network;
 mod paths;
 mod processes;
@@ -60,6 +63,7 @@ use crate::Clocks;
 use disk::Disk;
 pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
+pub(crate) use go::prepare_go_program;
 pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
 use network::Network;
 pub use network::Packet;

@@ -12,7 +12,7 @@
 //! | [`kill_group_on_hangup`] | `nix` and `rustix` lack `F_SETOWN` and `F_SETSIG` |
 //! | [`unshare_files`] | It invalidates the process's open file descriptors in the calling thread |
 //! | [`SharedPage`] | Memory that other processes modify |
-//! | [`vdso_code`] | Machine code that replaces the kernel's clock functions |
+//! | [`vdso_code`], [`go_stub`] | Machine code that runs in the program |
 #![allow(unsafe_code)]
 
 use std::arch::global_asm;
@@ -597,4 +597,79 @@ pub(crate) fn vdso_code() -> VdsoCode {
         start: offset(&raw const anachron_cell_start),
         params: offset(&raw const anachron_cell_params),
     }
+}
+
+/// The unused sixth argument of the calls that [`go_stub`] makes, which the filter allows.
+pub(crate) const DIRECT_CALL_MARK: i32 = 0x7b5d_91c3;
+
+/// The status flag, otherwise meaningless for a socket, that lets [`go_stub`] read from a channel.
+pub(crate) const DIRECT_READ_FLAG: i32 = libc::O_NOATIME;
+
+// Go calls this just before a `syscall` instruction. If it completes the call, it returns past that instruction.
+global_asm!(
+    ".pushsection .rodata",
+    ".globl anachron_cell_stub, anachron_cell_stub_end",
+    "anachron_cell_stub:",
+    // The instructions that the two call sites have lost.
+    "mov rsi, rcx",
+    "mov rdi, rbx",
+    "jmp 2f",
+    "mov eax, 281",
+    "2: movabs r12, {page}",
+    "cmp rax, 281",
+    "je 4f",
+    // read, unless from standard input
+    "test rax, rax",
+    "jnz 6f",
+    "test edi, edi",
+    "jz 6f",
+    "mov r9, rsi",
+    "mov esi, 3", // F_GETFL
+    "mov eax, 72",
+    "syscall",
+    "mov rsi, r9",
+    "cmp eax, {flags}",
+    "jne 3f",
+    "dec qword ptr [r12 + 40]",
+    "js 3f",
+    "xor eax, eax",
+    "mov r9d, {mark}",
+    "syscall",
+    "cmp rax, -11", // EAGAIN
+    "je 5f",
+    "test rax, rax",
+    "jg 5f",
+    // The supervisor handles errors and the end of the stream.
+    "3: xor r9d, r9d",
+    "xor eax, eax",
+    "ret",
+    // epoll_pwait, without a timeout or a signal mask
+    "4: mov ecx, r10d",
+    "or rcx, r8",
+    "jnz 6f",
+    "dec qword ptr [r12 + 40]",
+    "js 6f",
+    "mov r9d, {mark}",
+    "syscall",
+    // A mark that stayed in the register would exempt a later call.
+    "5: xor r9d, r9d",
+    "add qword ptr [rsp], 2",
+    "6: ret",
+    "anachron_cell_stub_end:",
+    ".popsection",
+    page = const CLOCK_PAGE,
+    flags = const libc::O_RDWR | libc::O_NONBLOCK | DIRECT_READ_FLAG,
+    mark = const DIRECT_CALL_MARK,
+);
+
+/// Returns the machine code that makes some of a Go program's calls without the supervisor.
+pub(crate) fn go_stub() -> &'static [u8] {
+    // SAFETY: these symbols are defined by the assembly above and nowhere else.
+    unsafe extern "C" {
+        static anachron_cell_stub: u8;
+        static anachron_cell_stub_end: u8;
+    }
+    let (start, end) = (&raw const anachron_cell_stub, &raw const anachron_cell_stub_end);
+    // SAFETY: the bytes between the labels are read-only data.
+    unsafe { std::slice::from_raw_parts(start, end.addr() - start.addr()) }
 }

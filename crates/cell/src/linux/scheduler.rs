@@ -50,7 +50,7 @@ const SHORT_STALL_NS: u64 = 300_000;
 
 /// The sleep between two checks of Go's monitor thread, which preempts goroutines and replaces threads that are
 /// blocked in system calls.
-const MONITOR_SLEEP_NS: u64 = 20_000;
+pub(crate) const MONITOR_SLEEP_NS: u64 = 20_000;
 /// The length to which the monitor thread's sleep is extended while no thread is delayed. Go's own backoff reaches
 /// twice this value.
 const IDLE_MONITOR_SLEEP_NS: u64 = 5 * MS;
@@ -375,6 +375,12 @@ impl Supervisor {
     fn delay(&mut self, index: usize, call: Syscall, length: u64) {
         let now = self.clock.now();
         self.block(index, call, Condition::Delay, Deadline::after(now, length));
+        self.wake_monitors();
+    }
+
+    /// Ends the extended sleeps of Go's monitor threads.
+    pub(crate) fn wake_monitors(&mut self) {
+        let now = self.clock.now();
         for thread in &mut self.threads.all {
             if std::mem::take(&mut thread.is_idle_monitor)
                 && let State::Blocked(wait @ Wait { condition: Condition::Time, .. }) = &mut thread.state
@@ -397,6 +403,9 @@ impl Supervisor {
         condition: &Condition,
         deadline: Deadline,
     ) -> Deadline {
+        if let Some(adjusted) = self.adjust_go_wait(index, call, condition, deadline) {
+            return adjusted;
+        }
         let is_any_delayed =
             self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay | Condition::Disk(_)));
         let (now, thread) = (self.clock.now(), &mut self.threads.all[index]);

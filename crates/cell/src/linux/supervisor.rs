@@ -20,7 +20,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use crate::linux::call_counter::CallCounter;
 use crate::linux::clock::Clock;
 use crate::linux::exec::{ExecResult, exec};
-use crate::linux::host::{Guest, Host, MAX_OPEN_FILES};
+use crate::linux::host::{Guest, Host, MAX_OPEN_FILES, prepare_go_program};
 use crate::linux::kernel::{Listener, ListenerEvent, Response, Syscall, reset_inherited_state, send_signal};
 use crate::linux::launcher::Launcher;
 use crate::linux::pipes::{Input, Output, enlarge};
@@ -243,7 +243,9 @@ impl Supervisor {
 
     /// Waits briefly for a running thread to stop at a system call.
     fn await_syscall(&mut self) {
-        match self.listener.receive(PollTimeout::from(POLL_INTERVAL_MS)) {
+        // A thread that has been running for long, or waiting for a core, is checked less often.
+        let waited = self.stall_baseline.map_or(0, |(since, _)| since.elapsed().as_millis().min(30) as u8);
+        match self.listener.receive(PollTimeout::from(POLL_INTERVAL_MS + waited)) {
             ListenerEvent::Syscall(call) => self.on_syscall(call),
             ListenerEvent::Timeout => self.inspect_threads(),
             ListenerEvent::Closed => self.on_all_exited(),
@@ -416,6 +418,10 @@ impl Supervisor {
                 }
                 if let Ok(process) = self.threads.process_of(call.thread) {
                     (process.reads_input_pipe, process.call_counter) = (false, CallCounter::default());
+                    process.has_had_threads = false;
+                    // On a host, the new program cannot get past mapping the clock page.
+                    (process.is_go, process.go_monitor) =
+                        (self.host.is_some() && prepare_go_program(process.id).unwrap_or(false), None);
                 }
                 if let Some(survivor) = self.threads.position(call.thread) {
                     let pid = self.threads.process(process).map_or(0, |process| process.virtual_pid);

@@ -73,6 +73,7 @@ impl State {
 }
 
 /// A supervised process.
+#[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct Process {
     /// The kernel's process ID.
     pub(crate) id: u32,
@@ -88,6 +89,11 @@ pub(crate) struct Process {
     pub(crate) reads_input_pipe: bool,
     pub(crate) call_counter: CallCounter,
     pub(crate) library_patch: LibraryPatch,
+    /// Whether the process is on a host and runs a Go program.
+    pub(crate) is_go: bool,
+    /// The Go runtime's monitor thread, once it has been recognized.
+    pub(crate) go_monitor: Option<u32>,
+    pub(crate) has_had_threads: bool,
     pub(crate) limits: Limits,
     /// The signal that a process on a host gets when its parent exits, or 0.
     pub(crate) parent_death_signal: u64,
@@ -107,6 +113,9 @@ impl Process {
             reads_input_pipe: false,
             call_counter: CallCounter::default(),
             library_patch: LibraryPatch::default(),
+            is_go: false,
+            go_monitor: None,
+            has_had_threads: false,
             limits: Limits::default(),
             parent_death_signal: 0,
             pidfd,
@@ -128,6 +137,9 @@ impl Process {
 
     /// Duplicates one of the process's file descriptors.
     pub(crate) fn duplicate_fd(&self, fd: i32) -> Result<OwnedFd, Errno> {
+        if fd < 0 {
+            return Err(Errno::EBADF);
+        }
         pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty()).map_err(to_nix_errno)
     }
 }

@@ -171,14 +171,20 @@ fn interrupt(id: Pid) -> Result<Option<Signal>, Errno> {
 }
 
 fn wait_for_stop(id: Pid) -> Result<Option<Signal>, Errno> {
+    let mut micros = 10;
     loop {
         // Avoid `waitid`: the thread's parent may be waiting for it to exit, and would consume the stop event
         // first.
         match ptrace::getsiginfo(id) {
-            Err(Errno::ESRCH) if activity(id.as_raw().cast_unsigned()) == Activity::Exited => {
+            Err(Errno::ESRCH)
+                if micros > 100 && activity(id.as_raw().cast_unsigned()) == Activity::Exited =>
+            {
                 return Err(Errno::ESRCH);
             }
-            Err(Errno::ESRCH) => std::thread::sleep(std::time::Duration::from_micros(10)),
+            Err(Errno::ESRCH) => {
+                std::thread::sleep(std::time::Duration::from_micros(micros));
+                micros = (2 * micros).min(1_000);
+            }
             Ok(stop) if stop.si_code >> 8 != libc::PTRACE_EVENT_STOP => {
                 return Ok(Signal::try_from(stop.si_signo).ok());
             }

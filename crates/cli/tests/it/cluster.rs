@@ -8,6 +8,7 @@ mod findings;
 mod isolation;
 mod network;
 mod options;
+mod replay;
 mod system_calls;
 
 use std::path::{Path, PathBuf};
@@ -91,6 +92,11 @@ fn assert_cases_pass(dir: &TestDir, scripts: usize) -> Option<String> {
     Some(log)
 }
 
+/// Returns the values that a script has logged for comparison with another run.
+fn results(log: &str) -> Vec<&str> {
+    log.lines().filter_map(|line| Some(line.split_once("result: ")?.1)).collect()
+}
+
 /// Returns the record of kind `cluster` in the output of `--output jsonl`.
 #[track_caller]
 fn summary(output: &TestOutput) -> Json {
@@ -121,4 +127,30 @@ fn scenario_commands_point_to_cluster() {
     for arguments in ["run test.toml", "shrink test.toml"] {
         dir.anachron(arguments).run().assert_code(2).assert_stderr_has("anachron cluster test.toml");
     }
+}
+
+#[test]
+fn every_cluster_file_in_the_docs_parses() {
+    let (root, dir) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."), TestDir::new());
+    dir.write("client.py", "");
+    let (mut pending, mut count) =
+        (vec![root.join("README.md"), root.join("docs"), root.join("examples/clusters")], 0);
+    while let Some(path) = pending.pop() {
+        pending.extend(std::fs::read_dir(&path).into_iter().flatten().map(|entry| entry.unwrap().path()));
+        let page = std::fs::read_to_string(&path).unwrap_or_default();
+        let snippets = page.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+        for snippet in
+            snippets.filter(|snippet| !snippet.contains("dependencies") && !snippet.contains("anachron ="))
+        {
+            // An excerpt may leave out the servers and the clients.
+            let tables = [("[servers.", servers("etcd", "count = 3", IDLE)), ("[clients]", client(""))];
+            let missing = tables.iter().filter(|(header, _)| !snippet.contains(header));
+            dir.write("test.toml", missing.fold(snippet.to_owned(), |text, (_, table)| text + table));
+            // The file is parsed before its variables are set, so this error shows that it is valid.
+            let output = command(&dir, "cluster test.toml --env UNDECLARED=1").run();
+            assert!(output.stderr.contains("has no variable"), "{}: {}", path.display(), output.stderr);
+            count += 1;
+        }
+    }
+    assert!(count >= 2);
 }

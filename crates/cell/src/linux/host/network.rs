@@ -380,7 +380,6 @@ impl Network {
             }
         }
         for (id, events) in closed {
-            // A channel also hangs up if it is shut down in both directions, after which the program may still read.
             if events.contains(EpollFlags::EPOLLHUP) {
                 self.close(id, events.contains(EpollFlags::EPOLLERR));
             }
@@ -393,15 +392,21 @@ impl Network {
 
     pub(super) fn close(&mut self, id: SocketId, has_unread_data: bool) {
         let socket = &mut self.sockets[id];
-        socket.channel = None;
+        let channel = socket.channel.take();
         let linger = socket.options.get(&(libc::SOL_SOCKET, libc::SO_LINGER));
         let aborts = has_unread_data
             || linger.is_some_and(|linger| matches!(linger[..], [1..=255, _, _, _, 0, 0, 0, 0]));
         match &mut socket.state {
             SocketState::Stream { connection, .. } => {
-                let is_shut_down =
-                    connection.has_sent_fin && (connection.has_received_fin || socket.is_read_shut);
-                connection.close(!is_shut_down && (aborts || !connection.inbox.is_empty()), self.now);
+                // A channel also hangs up if it is shut down in both directions, after which the program may still read.
+                let may_be_open = connection.has_sent_fin
+                    && (connection.has_received_fin || socket.is_read_shut)
+                    && !has_unread_data;
+                connection.close(
+                    !may_be_open && !connection.has_ended() && (aborts || !connection.inbox.is_empty()),
+                    self.now,
+                );
+                socket.channel = channel.filter(|_| may_be_open);
                 return self.flush(id);
             }
             SocketState::Listening(backlog) => {

@@ -125,6 +125,10 @@ impl Context<'_> {
         if flags & NAMESPACES != 0 {
             return Err(self.host.unsupported("mounts and namespaces", Errno::EPERM));
         }
+        if flags & libc::CLONE_THREAD != 0 && !std::mem::replace(&mut self.process()?.has_had_threads, true) {
+            // This fails only if the process has been killed.
+            let _ = super::mutex_loops::count_locks(self.process()?.id);
+        }
         let is_vfork = match self.program.decide(&self.call)? {
             Decision::Spawn { is_vfork } if flags & libc::CLONE_THREAD == 0 => is_vfork,
             other => return Ok(other),

@@ -48,7 +48,8 @@ impl Context<'_> {
                 let code = if process.is_stopped { libc::CLD_STOPPED } else { libc::CLD_CONTINUED };
                 guest.child_events.retain(|event| event.virtual_pid != process.virtual_pid);
                 guest.child_events.push(ChildEvent::new(process, code, signal));
-                parents.push(process.parent);
+                // The children of a stopped process may have exited meanwhile.
+                parents.extend([process.parent, process.id]);
             }
             process.is_stopped &= signal != libc::SIGKILL;
             let message = Signal { process: process.id, thread: None, number, info };
@@ -77,6 +78,15 @@ impl Context<'_> {
         let (thread, info) = (Some(self.call.thread), SignalInfo::sent_by(virtual_pid, libc::SI_USER));
         self.thread().deferred_signals.push(Signal { process, thread, number: signal as u64, info });
         Ok(())
+    }
+
+    /// Handles `setitimer`. A timer that counts CPU time would never expire.
+    pub(super) fn set_interval_timer(&mut self, which: i32, setting: Option<Pointer>) -> Outcome {
+        let value = setting.map_or(Ok([0; 2]), |setting| setting.offset(16).read_words())?;
+        if matches!(which, libc::ITIMER_VIRTUAL | libc::ITIMER_PROF) && value != [0; 2] {
+            return Err(self.host.unsupported("profiling timers", Errno::EINVAL));
+        }
+        self.program.decide(&self.call)
     }
 
     /// Handles `signalfd`.

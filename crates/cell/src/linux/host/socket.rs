@@ -207,6 +207,10 @@ impl Socket {
             channel.end_stream();
             (self.has_ended_stream, has_changed) = (true, true);
         }
+        if connection.is_closed && connection.has_ended() {
+            self.channel = None;
+            return has_changed;
+        }
         has_changed | ((connection.room() > 0 || connection.has_sent_fin) && channel.unblock())
     }
 

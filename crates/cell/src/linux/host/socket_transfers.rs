@@ -4,17 +4,20 @@ use std::fs::File;
 use std::os::fd::AsRawFd as _;
 
 use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::PollFlags;
 use nix::sys::socket::{MsgFlags, recv};
 
 use super::addresses::{Family, UNBOUND};
 use super::channel::take_token;
 use super::dispatch::{Context, Outcome};
+use super::file_calls::status_flags;
 use super::network::SocketId;
 use super::socket::SocketState;
 use super::transfer_calls::Source;
 use crate::linux::arguments::Pointer;
 use crate::linux::buffers::{self, message_flags};
+use crate::linux::kernel::DIRECT_READ_FLAG;
 use crate::linux::memory;
 use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::succeed;
@@ -85,6 +88,12 @@ impl Context<'_> {
     }
 
     fn receive_stream(&mut self, id: SocketId, file: File) -> Outcome {
+        if self.process()?.is_go {
+            fcntl(
+                &file,
+                FcntlArg::F_SETFL(status_flags(&file)? | OFlag::from_bits_retain(DIRECT_READ_FLAG)),
+            )?;
+        }
         let (flags, parts) = (message_flags(&self.call), self.remaining_buffers()?);
         let (wanted, peeks) = (buffers::capacity(&parts) as usize, flags & libc::MSG_PEEK != 0);
         let bytes = self.take_received(id, &file, wanted, peeks);

@@ -225,11 +225,13 @@ handlers! { other_handler(cx):
     SYS_setpgid(pid, group) => cx.set_group(pid, group),
     SYS_getsid | SYS_getpgid(pid) => cx.group(pid),
     SYS_getpgrp() => cx.group(0),
+    SYS_tuxcall() => Ok(cx.delay_mutex_loop()),
     SYS_gettid() => Ok(succeed(cx.thread().virtual_id.into())),
     SYS_prctl(option, argument) => cx.control_process(option, argument),
     SYS_kill(target, signal) => cx.kill(target, signal, None),
     SYS_rt_sigqueueinfo(target, signal, info) => cx.kill(target, signal, Some(info)),
     SYS_tkill | SYS_tgkill(target) => cx.kill_thread(target),
+    SYS_setitimer(which, setting) => cx.set_interval_timer(which, setting),
     SYS_signalfd(fd, mask) => cx.create_signal_pipe(fd, mask, OFlag::empty()),
     SYS_signalfd4(fd, mask, size: u64, flags) => cx.create_signal_pipe(fd, mask, flags),
 

@@ -104,7 +104,7 @@ pub(super) struct Connection {
     pub(super) has_received_fin: bool,
     pub(super) has_sent_fin: bool,
     /// Whether the program has closed the socket, so that further data causes a reset.
-    is_closed: bool,
+    pub(super) is_closed: bool,
     /// The number of segments that the peer has acknowledged, which is also the sequence number of the first in
     /// `unacknowledged`.
     acknowledged: u64,

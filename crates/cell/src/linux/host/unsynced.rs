@@ -154,12 +154,17 @@ impl UnsyncedFile {
                         .filter_map(|(time, write)| Some((*time, write.clip(0..size)?)))
                         .collect();
                 }
-                Change::Write { range, .. } if range.end <= pages.start || pages.end <= range.start => {
-                    remaining.push((timestamp, change));
+                Change::Write { range, .. } if range.end <= pages.start => {
+                    remaining.push((timestamp, change))
                 }
                 Change::Write { range, .. } => {
+                    // A write beyond the pages has also added them to the file.
                     if range.end.min(pages.end) > self.durable_size {
                         (self.durable_size, last_resize) = (range.end.min(pages.end), timestamp.sequence);
+                    }
+                    if pages.end <= range.start {
+                        remaining.push((timestamp, change));
+                        continue;
                     }
                     let parts = [change.clip(0..pages.start), change.clip(pages.end..u64::MAX)];
                     remaining.extend(parts.into_iter().flatten().map(|part| (timestamp, part)));

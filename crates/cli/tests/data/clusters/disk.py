@@ -4,18 +4,21 @@ A case runs at every boot: it writes before the fault and checks after it. Each 
 can make other changes durable. The setup has created `old`, which holds `OLD`.
 """
 
+import ctypes
 import errno
 import mmap
 import os
+import resource
+import signal
 import sys
 import time
 from contextlib import suppress
 from pathlib import Path
 from random import Random
 
-from cases import case, equal, fails, main, now, sleep_until
+from cases import case, equal, fails, fork, main, now, sleep_until
 
-SIZE = 16_384
+PAGE, SIZE = 4_096, 16_384
 OLD, NEW = bytes(SIZE), b"n" * SIZE
 
 
@@ -266,6 +269,119 @@ def slow_disk() -> None:
     sync("old")
     os.write(os.open("old", os.O_WRONLY | os.O_DSYNC), NEW)
     equal(round(now(), 1), 1.6)
+
+
+@case
+def reserved_space_outlasts_a_full_disk() -> None:
+    fd, keep_size = os.open("old", os.O_WRONLY | os.O_APPEND), 1
+    equal(ctypes.CDLL(None).fallocate(fd, keep_size, ctypes.c_long(SIZE), ctypes.c_long(SIZE)), 0)
+    sleep_until(1.5)
+    equal(os.write(fd, NEW), SIZE)
+    with fails(errno.ENOSPC):
+        os.write(fd, NEW)
+
+
+@case
+def permissions_do_not_affect_durability() -> None:
+    if is_first_boot():
+        fd = os.open("locked", os.O_CREAT | os.O_WRONLY, 0)
+        os.write(fd, b"synced")
+        os.fsync(fd)
+        os.write(fd, b" lost")
+        os.unlink("old")
+        os.chmod(".", 0o500)
+        await_crash()
+    with fails(errno.EACCES):
+        os.open("locked", os.O_RDONLY)
+    for path in ".", "locked":
+        os.chmod(path, 0o700)
+    equal(contents(), {"old": OLD, "locked": b"synced"})
+
+
+@case
+def failed_calls_change_nothing() -> None:
+    if is_first_boot():
+        fd = os.open("old", os.O_WRONLY)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (fd, fd))
+        for _ in range(30):
+            equal(ctypes.CDLL(None).write(fd, None, 2 * SIZE), -1)
+            with fails(errno.EMFILE):
+                os.open("old", os.O_WRONLY | os.O_TRUNC)
+        await_crash()
+    equal(contents(), {"old": OLD})
+
+
+@case
+def syncs_survive_signals() -> None:
+    if is_first_boot():
+        fd = os.open("old", os.O_WRONLY)
+        signal.signal(signal.SIGCHLD, lambda *_: None)
+        fork()
+        for data in b"first", NEW:
+            os.pwrite(fd, data, 0)
+            equal(ctypes.CDLL(None).fsync(fd), 0)
+        await_crash()
+    equal(contents(), {"old": NEW})
+
+
+@case
+def a_mapping_can_become_writable() -> None:
+    if is_first_boot():
+        library = ctypes.CDLL(None)
+        library.mmap.restype = ctypes.POINTER(ctypes.c_char)
+        memory = library.mmap(None, SIZE, mmap.PROT_READ, mmap.MAP_SHARED, os.open("old", os.O_RDWR), None)
+        library.mprotect(memory, SIZE, mmap.PROT_READ | mmap.PROT_WRITE)
+        ctypes.memmove(memory, NEW, SIZE)
+        await_crash()
+    equal(contents(), {"old": OLD})
+
+
+def change_and_sync_ranges(name: str, random: Random) -> bytes:
+    """Change a file, and return what a model of the page cache says is on the disk."""
+    fd, synchronous = (os.open(name, os.O_CREAT | os.O_RDWR | flag) for flag in (0, os.O_DSYNC))
+    os.fsync(fd)
+    disk, resizes = bytearray(), list[int]()
+
+    def flush(start: int, end: int) -> None:
+        for length in resizes:
+            disk[:] = disk[:length].ljust(length, b"\0")
+        resizes.clear()
+        start -= start % PAGE
+        pages = os.pread(fd, end - start + -end % PAGE, start)
+        disk[:] = disk[:start].ljust(start, b"\0") + pages + disk[start + len(pages) :]
+
+    for _ in range(12):
+        offset, data, size = (
+            random.randrange(30_000),
+            random.randbytes(random.randint(1, 6_000)),
+            os.fstat(fd).st_size,
+        )
+        match random.randrange(6):
+            case 0 | 1:
+                os.pwrite(fd, data, offset)
+            case 2:
+                flush(offset, offset + os.pwrite(synchronous, data, offset))
+            case 3:
+                os.ftruncate(fd, offset)
+                resizes.append(offset)
+            case 4 if offset + len(data) <= size:
+                mmap.mmap(fd, size)[offset : offset + len(data)] = data
+            case 5 if offset < size:
+                mmap.mmap(fd, 1, offset=offset - offset % PAGE).flush()
+                flush(offset, offset + 1)
+    return bytes(disk)
+
+
+@case
+def range_syncs_cover_exactly_their_pages() -> None:
+    names = [str(seed) for seed in range(100)]
+    if is_first_boot():
+        for name in names:
+            Path(f"{name}.expected").write_bytes(change_and_sync_ranges(name, Random(name)))
+            sync(f"{name}.expected")
+        await_crash()
+    files = contents()
+    equal([name for name in names if files[name] != files[f"{name}.expected"]], [])
 
 
 main()

@@ -1,5 +1,6 @@
 """The behaviour of files without faults. These cases also pass outside the simulator."""
 
+import ctypes
 import errno
 import os
 import time
@@ -61,6 +62,33 @@ def parent_of_a_symbolic_link() -> None:
 def links_in_proc() -> None:
     equal(os.readlink("/proc/self/cwd"), os.getcwd())
     equal(os.readlink(f"/proc/self/fd/{os.open('opened', os.O_CREAT)}"), os.path.abspath("opened"))
+
+
+@case
+def a_path_opens_one_component_at_a_time() -> None:
+    Path("table").write_text("rows")
+    directory = os.open("/", os.O_PATH)
+    for name in Path.cwd().resolve().parts[1:]:
+        expected = os.stat(name, dir_fd=directory, follow_symlinks=False)
+        directory = os.open(name, os.O_PATH | os.O_NOFOLLOW | os.O_DIRECTORY, dir_fd=directory)
+        assert os.path.samestat(os.fstat(directory), expected), name
+    equal(os.read(os.open("table", os.O_RDONLY, dir_fd=directory), 9), b"rows")
+
+
+@case
+def the_directory_survives_closing_every_file() -> None:
+    fd, library = os.open("kept", os.O_CREAT), ctypes.CDLL(None)
+    getattr(library, "closefrom", lambda first: os.closerange(first, 2_000))(3)
+    with fails(errno.EBADF):
+        os.fstat(fd)
+    Path("kept").absolute().read_bytes()
+
+
+@case
+def a_new_file_can_be_executed() -> None:
+    Path("script").write_text("#!/bin/sh\nexit 3\n")
+    os.chmod("script", 0o700)
+    equal(os.spawnl(os.P_WAIT, "./script", "script"), 3)
 
 
 main()

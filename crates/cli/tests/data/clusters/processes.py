@@ -4,12 +4,14 @@ import errno
 import fcntl
 import mmap
 import os
+import resource
 import signal
 import subprocess
 import threading
 import time
 from collections.abc import Callable
 from functools import partial
+from pathlib import Path
 
 from cases import case, equal, fails, fork, join, main
 
@@ -139,6 +141,29 @@ def locks_wait_for_their_holder() -> None:
                 lock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             lock(file, fcntl.LOCK_EX)
             equal(join(child), 0)
+
+
+@case
+def proc_describes_a_child() -> None:
+    child = sleeper()
+    assert str(child) in os.listdir("/proc")
+    fields = Path(f"/proc/{child}/stat").read_text().split()
+    equal((fields[0], fields[3]), (str(child), str(os.getpid())))
+    equal((os.readlink(f"/proc/{child}/cwd"), os.listdir(f"/proc/{child}/task")), (os.getcwd(), [str(child)]))
+    resource.prlimit(child, resource.RLIMIT_NOFILE, (50, 60))
+    equal(resource.prlimit(child, resource.RLIMIT_NOFILE), (50, 60))
+    os.kill(child, signal.SIGSTOP)
+    assert os.WIFSTOPPED(os.waitpid(child, os.WUNTRACED)[1])
+    os.kill(child, signal.SIGKILL)
+    join(child)
+    assert not os.path.exists(f"/proc/{child}")
+
+
+@case
+def sleeping_takes_no_cpu_time() -> None:
+    start = time.process_time()
+    time.sleep(0.2)
+    assert time.process_time() - start < 0.1
 
 
 main()

@@ -1,5 +1,6 @@
 """The behaviour of sockets on one host. These cases also pass outside the simulator."""
 
+import ctypes
 import errno
 import fcntl
 import os
@@ -11,7 +12,9 @@ import time
 from functools import partial
 from socket import (
     AF_INET,
+    AF_INET6,
     AF_UNIX,
+    IPPROTO_TCP,
     MSG_DONTWAIT,
     MSG_PEEK,
     MSG_TRUNC,
@@ -20,11 +23,20 @@ from socket import (
     SHUT_WR,
     SO_ERROR,
     SO_LINGER,
+    SO_RCVBUF,
+    SO_RCVLOWAT,
     SO_RCVTIMEO,
+    SO_SNDBUF,
     SOCK_DGRAM,
     SOCK_STREAM,
     SOL_SOCKET,
+    TCP_INFO,
+    TCP_KEEPIDLE,
+    create_connection,
     create_server,
+    has_dualstack_ipv6,
+    if_nameindex,
+    if_nametoindex,
     recv_fds,
     send_fds,
     socket,
@@ -295,6 +307,110 @@ def pass_a_connection() -> None:
     with socket(fileno=recv_fds(right, 1, 1)[1][0]) as passed:
         passed.sendall(b"passed")
     equal(read_all(client), b"passed")
+
+
+@case
+def options() -> None:
+    client, server = connected()
+    equal(client.getsockopt(IPPROTO_TCP, TCP_INFO, 1), b"\1")
+    with fails(errno.EINVAL):
+        client.setsockopt(IPPROTO_TCP, TCP_KEEPIDLE, 0)
+    with fails(errno.ENOPROTOOPT):
+        client.getsockopt(SOL_SOCKET, 5_000)
+    server.setsockopt(SOL_SOCKET, SO_RCVLOWAT, 4)
+    for expected in 0, select.POLLIN:
+        client.send(b"abc")
+        equal(poll(server, select.POLLIN), expected)
+
+
+@case
+def small_buffers_cause_short_sends() -> None:
+    listener = create_server(LOOPBACK)
+    listener.setsockopt(SOL_SOCKET, SO_RCVBUF, 8_192)
+    listener.setsockopt(SOL_SOCKET, SO_RCVTIMEO, struct.pack("ll", 0, 100_000))
+    client = create_connection(listener.getsockname())
+    client.setsockopt(SOL_SOCKET, SO_SNDBUF, 8_192)
+    assert 0 < (sent := client.send(LARGE, MSG_DONTWAIT)) < 100_000
+    # The connection inherits the timeout.
+    assert 0 < len(listener.accept()[0].recv(sent + 1, MSG_WAITALL)) <= sent
+
+
+@case
+def a_closed_connection_keeps_its_port() -> None:
+    client, server = connected()
+    address = server.getsockname()
+    server.close()
+    equal(client.recv(1), b"")
+    client.close()
+    with fails(errno.EADDRINUSE):
+        socket().bind(address)
+    create_server(address).close()
+
+
+@case
+def connect_can_be_retried() -> None:
+    listener, client = bound(), socket()
+    equal(client.connect_ex(listener.getsockname()), errno.ECONNREFUSED)
+    listener.listen()
+    equal(client.connect_ex(listener.getsockname()), 0)
+    equal(poll(listener, select.POLLIN | select.POLLOUT), select.POLLIN)
+
+
+@case
+def sigpipe() -> None:
+    client, _server = connected()
+    client.shutdown(SHUT_WR)
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
+    equal(join(fork(lambda: client.send(b"x"))), -signal.SIGPIPE)
+
+
+@case
+def send_a_file() -> None:
+    client, server = connected()
+    fd = os.open("snapshot", os.O_CREAT | os.O_RDWR)
+    size = os.write(fd, LARGE[: 2 << 20])
+    child = fork(lambda: equal(os.sendfile(client.fileno(), fd, 5, size), size - 5))
+    client.close()
+    assert read_all(server) == LARGE[5:size]
+    equal(join(child), 0)
+
+
+@case
+def dual_stack() -> None:
+    # The real machine may have no IPv6.
+    if "CLUSTER_DIR" in os.environ or has_dualstack_ipv6():
+        listener = create_server(("::", 0), family=AF_INET6, dualstack_ipv6=True)
+        client = create_connection(("127.0.0.1", listener.getsockname()[1]))
+        equal(listener.accept()[1][:2], ("::ffff:127.0.0.1", client.getsockname()[1]))
+        reserved = bound()
+        with create_server(("::", reserved.getsockname()[1]), family=AF_INET6), fails(errno.ECONNREFUSED):
+            create_connection(reserved.getsockname())
+
+
+@case
+def interfaces() -> None:
+    assert (if_nametoindex("lo"), "lo") in if_nameindex()
+    entry, found = ctypes.c_void_p(), set()
+    equal(ctypes.CDLL(None).getifaddrs(ctypes.byref(entry)), 0)
+    while entry.value:
+        entry.value, _, _, address = struct.unpack("4P", ctypes.string_at(entry, 32))
+        if address and ctypes.string_at(address, 1)[0] == AF_INET:
+            found.add(".".join(map(str, ctypes.string_at(address + 4, 4))))
+    assert {"127.0.0.1", os.environ.get("IP", "127.0.0.1")} <= found, found
+
+
+@case
+def a_socket_outside_the_disk_has_a_file() -> None:
+    path, receiver = os.environ["OUTSIDE"] + "/server.sock", socket(AF_UNIX, SOCK_DGRAM)
+    receiver.bind(path)
+    os.chmod(path, 0o700)
+    equal((receiver.getsockname(), os.stat(path).st_mode), (path, 0o140700))
+    socket(AF_UNIX, SOCK_DGRAM).sendto(b"x", path)
+    equal(receiver.recv(9), b"x")
+    with fails(errno.EADDRINUSE):
+        socket(AF_UNIX).bind(path)
+    os.unlink(path)
+    socket(AF_UNIX).bind(path)
 
 
 main()

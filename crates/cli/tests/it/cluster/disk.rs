@@ -34,6 +34,9 @@ fn a_power_loss_keeps_only_what_was_synced() {
             "rename_without_fsync_leaves_an_empty_file",
             "synced_file_in_a_renamed_directory",
             "msync_keeps_mapped_writes",
+            "permissions_do_not_affect_durability",
+            "syncs_survive_signals",
+            "a_mapping_can_become_writable",
         ],
     );
 }
@@ -92,4 +95,19 @@ fn disk_faults_cause_errors_while_they_last() {
     let schedule =
         "{ at = '1s', until = '2s', disk-full = 'h0' }, { at = '1s', until = '2s', failing-write = 'h1' }";
     assert_under_schedule(schedule, &["full_disk", "failing_write"]);
+}
+
+#[test]
+fn range_syncs_cover_exactly_their_pages() {
+    assert_under(POWER_LOSS, &["range_syncs_cover_exactly_their_pages"]);
+}
+
+#[test]
+fn a_power_loss_does_not_apply_failed_calls() {
+    assert_under(TORN, &["failed_calls_change_nothing"]);
+}
+
+#[test]
+fn reserved_space_outlasts_a_full_disk() {
+    assert_under("disk-full = HOSTS", &["reserved_space_outlasts_a_full_disk"]);
 }

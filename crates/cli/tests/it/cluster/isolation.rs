@@ -117,3 +117,21 @@ fn no_process_survives_an_interrupt_or_a_kill() {
         assert!(signal == "KILL" || fs::read_dir(dir.path()).unwrap().count() == 2);
     }
 }
+
+#[test]
+fn a_spinning_server_can_be_interrupted() {
+    let dir = TestDir::new();
+    write_cluster(&dir, &[&client("")]);
+    let Some(_) = run(&dir, "") else { return };
+    // The second file shows that the server was left to spin.
+    let script = format!(
+        "cd '{}'; : > ready; i=0; while [ $i != 2000000 ]; do i=$((i + 1)); done; : > done",
+        dir.path().display()
+    );
+    write_cluster(&dir, &[&servers("a", "", &script), &client("")]);
+    let child = spawn_piped(command(&dir, "cluster test.toml").into_command());
+    wait_until(|| dir.path().join("ready").exists());
+    send_signal(&child, "INT");
+    assert_eq!(wait_for_exit(child).0, Some(130));
+    assert!(!dir.path().join("done").exists());
+}

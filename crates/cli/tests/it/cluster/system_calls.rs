@@ -1,14 +1,45 @@
 //! Programs on a host see the same results as on Linux.
 //!
-//! To check a case against the real kernel, run its script in an empty directory, for example `python3 sockets.py`.
+//! Every case runs on the real kernel and on a simulated host. It must pass on both, and log the same results.
 
-use super::{IDLE, assert_cases_pass, client, cluster, python, servers};
+use std::process::Command;
 
-/// Runs cases on a server. `script` is the name of their file, followed by their names.
+use super::{IDLE, assert_cases_pass, client, python, results, servers, write_cluster};
+use crate::harness::{TestDir, report_skip};
+
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/clusters");
+
+/// Runs a shell command that runs cases, first natively and then on a server.
 #[track_caller]
-fn assert_like_linux(script: &str) {
-    let server = servers("a", "", &format!("{}; {IDLE}", python(script)));
-    assert_cases_pass(&cluster(&["duration = '300s'", &server, &client("")]), 1);
+fn assert_like_linux(command: &str) {
+    let dir = TestDir::new();
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", &command.replace("$CLUSTER_DIR", SCRIPTS)]).current_dir(dir.path());
+    let native = shell.env_remove("IP").env_remove("SEEDS").env("OUTSIDE", dir.path()).output().unwrap();
+    let native = String::from_utf8_lossy(&native.stderr);
+    assert!(!native.contains("failed ") && native.ends_with("finished\n"), "on the real kernel:\n{native}");
+
+    let dir = TestDir::new();
+    let settings = format!("duration = '300s'\nenv.OUTSIDE = '{}'", dir.path().display());
+    write_cluster(&dir, &[&settings, &servers("a", "", &format!("{command}; {IDLE}")), &client("")]);
+    let Some(simulated) = assert_cases_pass(&dir, 1) else { return };
+    let (simulated, native) = (results(&simulated), results(&native));
+    for (index, (actual, expected)) in simulated.iter().zip(&native).enumerate() {
+        assert_eq!(actual, expected, "after {:#?}", &native[index.saturating_sub(20)..index]);
+    }
+    assert_eq!(simulated.len(), native.len());
+}
+
+#[test]
+fn threads_and_interrupted_calls() {
+    let dir = TestDir::new();
+    let program = dir.path().join("threads");
+    match Command::new("cc").args(["-pthread", &format!("{SCRIPTS}/threads.c"), "-o"]).arg(&program).status()
+    {
+        Ok(status) => assert!(status.success()),
+        Err(_) => return report_skip("cc not found"),
+    }
+    assert_like_linux(&format!("\"{}\"", program.display()));
 }
 
 /// Defines a test for each group of cases.
@@ -16,7 +47,7 @@ macro_rules! cases {
     ($script:literal: $($test:ident: $($case:ident)+;)+) => {$(
         #[test]
         fn $test() {
-            assert_like_linux(concat!($script, $(" ", stringify!($case)),+));
+            assert_like_linux(&python(concat!($script, $(" ", stringify!($case)),+)));
         }
     )+};
 }
@@ -33,11 +64,16 @@ cases! { "sockets.py":
     ports_are_shared_only_on_request: a_bound_port_is_in_use reuse_port;
     unconnected_reads_fail: unconnected_reads_fail;
     udp: datagrams;
-    unix_sockets: unix_streams pass_a_connection;
+    unix_sockets: unix_streams pass_a_connection a_socket_outside_the_disk_has_a_file;
+    socket_options: options small_buffers_cause_short_sends;
+    ended_connections: a_closed_connection_keeps_its_port connect_can_be_retried sigpipe;
+    sendfile: send_a_file;
+    interfaces_and_ipv6: interfaces dual_stack;
 }
 
 cases! { "processes.py":
     fork_and_wait: process_ids spawn wait_options orphans_get_another_parent;
+    process_information: proc_describes_a_child sleeping_takes_no_cpu_time;
     signals: sigchld blocked_signals process_groups stop_and_continue;
     communication_between_processes: named_pipe shared_memory locks_wait_for_their_holder;
     a_blocking_pipe_write_is_complete: a_blocking_pipe_write_is_complete;
@@ -47,5 +83,12 @@ cases! { "files.py":
     file_metadata: listing identity;
     link_counts: link_counts;
     the_real_directory_stays_hidden: links_in_proc;
+    the_disk_is_an_ordinary_directory: a_path_opens_one_component_at_a_time the_directory_survives_closing_every_file
+        a_new_file_can_be_executed;
     symbolic_links: absolute_symbolic_link parent_of_a_symbolic_link;
+}
+
+cases! { "sequences.py":
+    random_file_calls: files;
+    random_socket_calls: sockets;
 }
