@@ -24,9 +24,9 @@ const WALL: usize = 1;
 const READS_LEFT: usize = 2;
 const CPU_TIME: usize = 3;
 /// Holds the index of the word that the CPU-time clocks read.
-const CPU_CLOCK: usize = 4;
+pub(crate) const CPU_CLOCK: usize = 4;
 /// The number of calls that Go's stub may still make directly at this instant.
-const DIRECT_CALLS_LEFT: usize = 5;
+pub(crate) const DIRECT_CALLS_LEFT: usize = 5;
 /// The number of mutexes that a thread on a host may still lock before it is assumed to be busy-waiting.
 pub(crate) const LOCKS_LEFT: usize = 6;
 

@@ -463,7 +463,7 @@ global_asm!(
     "ja 3f",
     // A CPU-time clock.
     "7: movabs rax, {page}",
-    "mov ecx, [rax + 32]",
+    "mov ecx, [rax + {cpu_clock}]",
     "3: mov r8d, 228",
     "call 6f",
     "mov [rsi], rax",
@@ -553,6 +553,7 @@ global_asm!(
     "anachron_cell_end:",
     ".popsection",
     page = const CLOCK_PAGE,
+    cpu_clock = const 8 * super::clock::CPU_CLOCK,
     tick = const CLOCK_TICK_NS,
     wall_clocks = const WALL_CLOCKS,
 );
@@ -630,7 +631,7 @@ global_asm!(
     "mov rsi, r9",
     "cmp eax, {flags}",
     "jne 3f",
-    "dec qword ptr [r12 + 40]",
+    "dec qword ptr [r12 + {calls_left}]",
     "js 3f",
     "xor eax, eax",
     "mov r9d, {mark}",
@@ -647,7 +648,7 @@ global_asm!(
     "4: mov ecx, r10d",
     "or rcx, r8",
     "jnz 6f",
-    "dec qword ptr [r12 + 40]",
+    "dec qword ptr [r12 + {calls_left}]",
     "js 6f",
     "mov r9d, {mark}",
     "syscall",
@@ -659,6 +660,7 @@ global_asm!(
     ".popsection",
     page = const CLOCK_PAGE,
     flags = const libc::O_RDWR | libc::O_NONBLOCK | DIRECT_READ_FLAG,
+    calls_left = const 8 * super::clock::DIRECT_CALLS_LEFT,
     mark = const DIRECT_CALL_MARK,
 );
 

@@ -23,7 +23,7 @@ const FUNCTION_BYTES: u64 = 2_048;
 
 const LIBRARY: &str = "libstdc++.so";
 
-/// The device, inode, modification time and offset of a file's code.
+/// The device, inode, change time and offset of a file's code.
 type CodeKey = (u64, u64, [i64; 2], u64);
 
 /// The offsets of the vendor names in the code that has been searched.

@@ -1,6 +1,6 @@
 //! Passes each system call of a program on a host to its [handler](super::table).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::{self, PipeWriter};
 use std::os::fd::AsFd;
@@ -19,7 +19,7 @@ use super::{DATA_FD, HostState, LIFELINE_FD};
 use crate::Supervisor;
 use crate::linux::arguments::{Argument, Fd, Pointer};
 use crate::linux::buffers::message_flags;
-use crate::linux::kernel::{FdSlot, Syscall, kill_group_on_hangup};
+use crate::linux::kernel::{FdSlot, Response, Syscall, kill_group_on_hangup};
 use crate::linux::signals::Signal;
 use crate::linux::syscalls::{Decision, succeed};
 use crate::linux::threads::{Process, State, Thread};
@@ -40,6 +40,8 @@ pub(crate) struct Guest {
     /// The recent directory listings, by number.
     pub(super) listings: BTreeMap<u64, Listing>,
     pub(super) last_listing: u64,
+    /// The listings that have not been read to the end, whose numbers are reused last.
+    pub(super) unfinished_listings: BTreeSet<u64>,
     /// The new and the old group for each time that a process has changed its process group.
     pub(super) group_origins: Vec<(u32, u32)>,
     pub(super) child_events: Vec<ChildEvent>,
@@ -99,8 +101,11 @@ impl Supervisor {
                     *state = State::Ready { call, response }
                 }
                 // The thread must take its lock before the next one is checked.
-                (_, state) => {
-                    *state = State::InSyscall(call);
+                (decision, state) => {
+                    *state = match decision {
+                        Decision::PassThrough => State::Ready { call, response: Response::Continue },
+                        _ => State::InSyscall(call),
+                    };
                     return true;
                 }
             }

@@ -16,7 +16,7 @@ use crate::linux::syscalls::succeed;
 
 impl Context<'_> {
     fn locate_entry(&self, base: Fd, path: Pointer) -> Result<Location, Errno> {
-        self.locate(base, &path.read_path()?, LastLink::Keep)
+        self.locate_for_change(base, &path.read_path()?, LastLink::Keep)
     }
 
     pub(super) fn create_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
@@ -40,6 +40,9 @@ impl Context<'_> {
         let Location { path, place, .. } = self.locate_entry(base, name)?;
         match place {
             Place::Disk => self.host.disk.expect(EntryChange::Remove(path)),
+            Place::Private
+                if !path.exists()
+                    && self.host.usage.outside_writes.contains(&self.host.virtual_path(path.clone())) => {}
             Place::Private => return fs::remove_file(path).map(|()| succeed(0)).map_err(to_errno),
             Place::System => return Err(Errno::EACCES),
             Place::Outside => self.host.record_outside_access(&path, fs::symlink_metadata(&path).is_ok()),
@@ -50,7 +53,7 @@ impl Context<'_> {
     pub(super) fn link(&mut self, from: (Fd, Pointer), to: (Fd, Pointer), flags: i32) -> Outcome {
         let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { LastLink::Keep } else { LastLink::Follow };
         let (source, target) =
-            (self.locate(from.0, &from.1.read_path()?, last)?, self.locate_entry(to.0, to.1)?);
+            (self.locate_for_change(from.0, &from.1.read_path()?, last)?, self.locate_entry(to.0, to.1)?);
         match target.place {
             place if place != source.place => Err(Errno::EXDEV),
             Place::Private => fs::hard_link(source.path, target.path).map(|()| succeed(0)).map_err(to_errno),

@@ -40,7 +40,11 @@ impl Context<'_> {
         let last =
             if is_exclusive || flags.contains(OFlag::O_NOFOLLOW) { LastLink::Keep } else { LastLink::Follow };
         let name = name.read_path()?;
-        let Location { path, place, is_redirected } = self.locate(base, &name, last)?;
+        let Location { path, place, is_redirected } = if flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC) {
+            self.locate_for_change(base, &name, last)?
+        } else {
+            self.locate(base, &name, last)?
+        };
         match place {
             Place::Disk if flags.contains(OFlag::O_TMPFILE) => return Err(Errno::EOPNOTSUPP),
             Place::Disk if flags.contains(OFlag::O_PATH) || names_directory(&name) => {}
@@ -154,8 +158,10 @@ impl Context<'_> {
 
     pub(super) fn truncate_path(&mut self, name: Pointer, size: i64) -> Outcome {
         let (size, name) = (u64::try_from(size).map_err(|_| Errno::EINVAL)?, name.read_path()?);
-        let Location { path, place, .. } = self.locate(CWD, &name, LastLink::Follow)?;
-        if place != Place::Disk {
+        let Location { path, place, .. } = self.locate_for_change(CWD, &name, LastLink::Follow)?;
+        if place == Place::Private {
+            return nix::unistd::truncate(&path, size.cast_signed()).map(|()| succeed(0));
+        } else if place != Place::Disk {
             self.host.record_outside_access(&self.host.virtual_path(path), true);
             return Ok(PassThrough);
         }

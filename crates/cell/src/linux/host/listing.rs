@@ -56,7 +56,12 @@ impl Context<'_> {
                 self.list(&directory).map_err(to_errno)?
             };
             let guest = &mut self.program.guest;
-            guest.last_listing = guest.last_listing % MAX_LISTINGS + 1;
+            let next = guest.last_listing % MAX_LISTINGS + 1;
+            guest.last_listing = (next..=MAX_LISTINGS)
+                .chain(1..next)
+                .find(|number| !guest.unfinished_listings.contains(number))
+                .unwrap_or(next);
+            guest.unfinished_listings.insert(guest.last_listing);
             guest.listings.insert(guest.last_listing, listing);
             position = guest.last_listing * MAX_ENTRIES;
         }
@@ -76,6 +81,9 @@ impl Context<'_> {
             bytes.extend([*inode, position].map(u64::to_ne_bytes).as_flattened());
             bytes.extend([&(length as u16).to_ne_bytes()[..], &[*kind], name].concat());
             bytes.resize(end, 0);
+        }
+        if bytes.is_empty() {
+            self.program.guest.unfinished_listings.remove(&(position / MAX_ENTRIES));
         }
         output.write(&bytes)?;
         lseek(&directory, position.cast_signed(), Whence::SeekSet)?;

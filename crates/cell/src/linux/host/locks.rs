@@ -10,7 +10,7 @@ use super::dispatch::{Context, Outcome};
 use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::syscalls::Decision::{self, PassThrough};
 use crate::linux::syscalls::succeed;
-use crate::linux::threads::{State, to_nix_errno};
+use crate::linux::threads::{State, Threads, to_nix_errno};
 use crate::linux::wait::{Condition, Deadline, Wait};
 
 /// Converts the result of an attempt to lock an open file description, which the supervisor shares with the program.
@@ -21,7 +21,38 @@ fn wait_if_held(attempt: Result<(), Errno>) -> Outcome {
     }
 }
 
+/// Returns a process other than `caller` that has a conflicting POSIX lock on a file. `F_GETLK` finds only one lock, which may be
+/// the caller's own.
+fn other_holder(threads: &Threads, caller: u32, inode: u64, wanted: &libc::flock) -> Option<u32> {
+    let end = if wanted.l_len == 0 { i64::MAX } else { wanted.l_start.saturating_add(wanted.l_len) };
+    let conflict = |line: &str| {
+        let [_, "POSIX", _, kind, pid, file, first, last] = line.split_whitespace().collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
+        let overlaps = first.parse::<i64>().ok()? < end && wanted.l_start <= last.parse().unwrap_or(i64::MAX);
+        let excludes = kind == "WRITE" || i32::from(wanted.l_type) == libc::F_WRLCK;
+        threads.process(pid.parse().ok()?).filter(|holder| {
+            holder.id != caller && overlaps && excludes && file.ends_with(&format!(":{inode}"))
+        })
+    };
+    Some(
+        std::fs::read_to_string("/proc/locks")
+            .ok()?
+            .lines()
+            .filter_map(conflict)
+            .min_by_key(|holder| holder.virtual_pid)?
+            .id,
+    )
+}
+
 impl Context<'_> {
+    /// Returns whether this is a new request, and older ones must be retried first.
+    fn must_queue(&mut self) -> bool {
+        !matches!(self.thread().state, State::Blocked(_))
+            && self.program.threads.waits().any(|wait| matches!(wait.condition, Condition::Lock { .. }))
+    }
+
     /// Handles `flock`.
     pub(super) fn lock_file(&mut self, fd: Fd, operation: i32) -> Outcome {
         let attempt = match operation {
@@ -29,6 +60,9 @@ impl Context<'_> {
             libc::LOCK_EX => FlockOperation::NonBlockingLockExclusive,
             _ => return Ok(PassThrough),
         };
+        if self.must_queue() {
+            return wait_if_held(Err(Errno::EAGAIN));
+        }
         wait_if_held(flock(self.file(fd)?, attempt).map_err(to_nix_errno))
     }
 
@@ -42,13 +76,21 @@ impl Context<'_> {
             l_len: length.cast_signed(),
             l_pid: pid as i32,
         };
-        if command == libc::F_OFD_SETLKW {
+        let wanted = lock;
+        if command != libc::F_GETLK && i32::from(lock.l_type) != libc::F_UNLCK && self.must_queue() {
+            return wait_if_held(Err(Errno::EAGAIN));
+        } else if command == libc::F_OFD_SETLKW {
             return wait_if_held(fcntl(&file, FcntlArg::F_OFD_SETLK(&lock)).map(drop));
         }
         // Only the process itself can take a POSIX lock, so the supervisor just looks for a conflict.
         let is_free =
             fcntl(&file, FcntlArg::F_GETLK(&mut lock)).is_err() || i32::from(lock.l_type) == libc::F_UNLCK;
-        let (caller, holder) = (self.thread().process, lock.l_pid.cast_unsigned());
+        let (caller, mut holder) = (self.thread().process, lock.l_pid.cast_unsigned());
+        if !is_free && holder == caller && command == libc::F_SETLKW && wanted.l_whence == 0 {
+            holder =
+                other_holder(&self.program.threads, caller, nix::sys::stat::fstat(&file)?.st_ino, &wanted)
+                    .unwrap_or(caller);
+        }
         if is_free || holder == caller {
             return Ok(PassThrough);
         }

@@ -131,7 +131,9 @@ impl Context<'_> {
     /// Fails unless a file exists.
     fn require(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Result<Subject, Errno> {
         let subject = self.find_subject(base, name, flags)?;
-        if let Subject::Outside(location) = &subject {
+        if let Subject::Outside(location) = &subject
+            && name.is_some()
+        {
             lstat(&location.path)?;
         }
         Ok(subject)

@@ -26,6 +26,12 @@ pub(super) enum LastLink {
     Keep,
 }
 
+/// The symbolic links that the rest of a lookup may follow.
+struct Links {
+    left: u32,
+    follows_outside: bool,
+}
+
 /// The file system that a path belongs to.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Place {
@@ -55,6 +61,27 @@ pub(super) fn names_directory(path: &Path) -> bool {
 impl Context<'_> {
     /// Resolves a path argument. A relative path starts at the file descriptor `base`.
     pub(super) fn locate(&self, base: Fd, path: &Path, last: LastLink) -> Result<Location, Errno> {
+        self.locate_with(base, path, last, Links { left: MAX_LINKS, follows_outside: false })
+    }
+
+    /// Like [`locate`](Self::locate), but also finds a file that is reached through a symbolic link from outside the disk. That is
+    /// slower, and matters only if the file is about to change.
+    pub(super) fn locate_for_change(&self, base: Fd, path: &Path, last: LastLink) -> Result<Location, Errno> {
+        let location = self.locate(base, path, last)?;
+        if location.place != Place::Outside {
+            return Ok(location);
+        }
+        let linked = self.locate_with(base, path, last, Links { left: MAX_LINKS, follows_outside: true });
+        Ok(linked.ok().filter(|linked| linked.place == Place::Disk).unwrap_or(location))
+    }
+
+    fn locate_with(
+        &self,
+        base: Fd,
+        path: &Path,
+        last: LastLink,
+        mut links: Links,
+    ) -> Result<Location, Errno> {
         let thread = self.call.thread;
         let start = match base {
             _ if path.as_os_str().is_empty() => return Err(Errno::ENOENT),
@@ -63,20 +90,20 @@ impl Context<'_> {
             Fd(fd) => fs::read_link(format!("/proc/{thread}/fd/{fd}")).map_err(|_| Errno::EBADF)?,
         };
         let mut location = self.host.locate_real(start);
-        self.resolve(&mut location, path, last, &mut { MAX_LINKS })?;
+        self.resolve(&mut location, path, last, &mut links)?;
         let Location { path, is_redirected, .. } = location;
         let mut location = self.host.locate_real(self.host.private_path(&path).unwrap_or(path));
         location.is_redirected |= is_redirected;
         Ok(location)
     }
 
-    /// Appends `path` to a location, following at most `links_left` symbolic links on the host's disk and in `/proc`.
+    /// Appends `path` to a location, following the symbolic links on the host's disk and in `/proc`.
     fn resolve(
         &self,
         at: &mut Location,
         mut path: &Path,
         last: LastLink,
-        links_left: &mut u32,
+        links: &mut Links,
     ) -> Result<(), Errno> {
         let root = self.host.disk.root();
         if let Some(rest) = path.strip_prefix(DATA_DIRECTORY).ok().filter(|rest| !rest.as_os_str().is_empty())
@@ -113,13 +140,12 @@ impl Context<'_> {
                 {
                     at.path = target;
                 }
-            } else if self.host.has_symlinks
-                && at.path.starts_with(root)
+            } else if (links.follows_outside || self.host.has_symlinks && at.path.starts_with(root))
                 && let Ok(target) = fs::read_link(&at.path)
             {
-                *links_left = links_left.checked_sub(1).ok_or(Errno::ELOOP)?;
+                links.left = links.left.checked_sub(1).ok_or(Errno::ELOOP)?;
                 at.path.pop();
-                self.resolve(at, &target, LastLink::Follow, links_left)?;
+                self.resolve(at, &target, LastLink::Follow, links)?;
                 // The kernel follows a link to the root of the disk in the same way.
                 at.is_redirected &= at.path != root;
             }

@@ -225,6 +225,7 @@ handlers! { other_handler(cx):
     SYS_setpgid(pid, group) => cx.set_group(pid, group),
     SYS_getsid | SYS_getpgid(pid) => cx.group(pid),
     SYS_getpgrp() => cx.group(0),
+    // `SYS_PREEMPT`
     SYS_tuxcall() => Ok(cx.delay_mutex_loop()),
     SYS_gettid() => Ok(succeed(cx.thread().virtual_id.into())),
     SYS_prctl(option, argument) => cx.control_process(option, argument),

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::FileExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
@@ -66,9 +66,11 @@ impl UnsyncedFile {
         Ok(Self { durable_size: file.metadata()?.len(), file, changes: VecDeque::new(), copy: None })
     }
 
-    /// Returns whether the file has no unsynced changes and has not been mapped, so that it does not need tracking.
+    /// Returns whether the file has no unsynced changes and has not been mapped or is gone for good, so that it does not need
+    /// tracking.
     pub(super) fn is_clean(&self) -> bool {
-        self.changes.is_empty() && self.copy.is_none()
+        self.changes.is_empty()
+            && (self.copy.is_none() || self.file.metadata().is_ok_and(|file| file.nlink() == 0))
     }
 
     pub(super) fn is_empty(&self) -> io::Result<bool> {

@@ -336,6 +336,17 @@ def a_mapping_can_become_writable() -> None:
     equal(contents(), {"old": OLD})
 
 
+@case
+def changes_through_an_outside_link_are_lost() -> None:
+    if is_first_boot():
+        link = Path(os.environ["OUTSIDE"], "link")
+        link.symlink_to(Path.cwd())
+        for name in "old", "new":
+            (link / name).write_bytes(b"lost")
+        await_crash()
+    equal(contents(), {"old": OLD})
+
+
 def change_and_sync_ranges(name: str, random: Random) -> bytes:
     """Change a file, and return what a model of the page cache says is on the disk."""
     fd, synchronous = (os.open(name, os.O_CREAT | os.O_RDWR | flag) for flag in (0, os.O_DSYNC))

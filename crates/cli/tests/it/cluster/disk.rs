@@ -1,6 +1,7 @@
 //! What a disk holds after a crash, and how it fails.
 
-use super::{IDLE, assert_cases_pass, client, cluster, python, servers};
+use super::{IDLE, assert_cases_pass, client, python, servers, write_cluster};
+use crate::harness::TestDir;
 
 const POWER_LOSS: &str = "crash = { nodes = HOSTS }";
 const KILL: &str = "crash = { nodes = HOSTS, unsynced = 'keep' }";
@@ -15,7 +16,10 @@ fn assert_under_schedule(schedule: &str, cases: &[&str]) -> Option<String> {
         servers(host, "setup = 'head -c 16384 /dev/zero > old'", &run)
     });
     let schedule = format!("schedule = [{}]", schedule.replace("HOSTS", &format!("{hosts:?}")));
-    assert_cases_pass(&cluster(&[&schedule, &tables.collect::<String>(), &client("")]), cases.len())
+    let dir = TestDir::new();
+    let variables = format!("env.OUTSIDE = '{}'", dir.path().display());
+    write_cluster(&dir, &[&schedule, &variables, &tables.collect::<String>(), &client("")]);
+    assert_cases_pass(&dir, cases.len())
 }
 
 /// Like [`assert_under_schedule`], with one fault from 1 s to 2 s.
@@ -63,7 +67,10 @@ fn msync_works_after_the_mapped_name_is_removed() {
 
 #[test]
 fn a_power_loss_undoes_changes_through_symbolic_links() {
-    assert_under(POWER_LOSS, &["unsynced_create_through_a_symbolic_link"]);
+    assert_under(
+        POWER_LOSS,
+        &["unsynced_create_through_a_symbolic_link", "changes_through_an_outside_link_are_lost"],
+    );
 }
 
 #[test]
