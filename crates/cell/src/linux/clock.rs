@@ -22,10 +22,24 @@ const MAX_LEAD_NS: u64 = 1_000_000;
 const MONOTONIC: usize = 0;
 const WALL: usize = 1;
 const READS_LEFT: usize = 2;
+const CPU_TIME: usize = 3;
+/// Holds the index of the word that the CPU-time clocks read.
+pub(crate) const CPU_CLOCK: usize = 4;
+/// The number of calls that Go's stub may still make directly at this instant.
+pub(crate) const DIRECT_CALLS_LEFT: usize = 5;
+/// The number of mutexes that a thread on a host may still lock before it is assumed to be busy-waiting.
+pub(crate) const LOCKS_LEFT: usize = 6;
 
-/// Returns whether a clock ID names a wall clock. All other clocks follow the monotonic clock.
+const LOCKS_BETWEEN_CALLS: u64 = 50_000;
+const DIRECT_CALLS_PER_INSTANT: u64 = 64;
+
+/// Returns whether a clock ID names a wall clock.
 pub(crate) fn is_wall_clock(clock: u64) -> bool {
     WALL_CLOCKS.checked_shr(clock as u32).is_some_and(|bits| bits & 1 == 1)
+}
+
+pub(crate) fn is_cpu_clock(clock: u64) -> bool {
+    matches!(clock as i32, ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
 pub(crate) struct Clock {
@@ -44,6 +58,11 @@ impl Clock {
         Ok(clock)
     }
 
+    /// Makes the CPU-time clocks advance only when they are read. By default, they follow the monotonic clock.
+    pub(crate) fn separate_cpu_time(&self) {
+        self.page.words()[CPU_CLOCK].store(CPU_TIME as u64, Relaxed);
+    }
+
     /// Returns the values that the program would read next.
     pub(crate) fn now(&self) -> Clocks {
         let words = self.page.words();
@@ -58,17 +77,27 @@ impl Clock {
         let merge = |new: u64, base: u64, old: u64| if new < base { new } else { new.max(old) };
         words[MONOTONIC].store(merge(now.monotonic, self.base.monotonic, old.monotonic), Relaxed);
         words[WALL].store(merge(now.wall, self.base.wall, old.wall), Relaxed);
+        words[DIRECT_CALLS_LEFT].store(DIRECT_CALLS_PER_INSTANT, Relaxed);
         self.base = now;
     }
 
     /// Reads a clock on behalf of the program. Returns `None` if no reads are left at this instant.
-    pub(crate) fn read(&self, is_wall: bool) -> Option<u64> {
-        let word = &self.page.words()[if is_wall { WALL } else { MONOTONIC }];
+    pub(crate) fn read(&self, clock: u64) -> Option<u64> {
+        let words = self.page.words();
+        let is_cpu_time = is_cpu_clock(clock) && words[CPU_CLOCK].load(Relaxed) != 0;
+        let word = &words[if is_cpu_time {
+            CPU_TIME
+        } else if is_wall_clock(clock) {
+            WALL
+        } else {
+            MONOTONIC
+        }];
         (self.reads_left() > 0).then(|| word.fetch_add(CLOCK_TICK_NS, Relaxed))
     }
 
-    /// Lets the program read the clocks at most `count` times before it has to make a system call.
+    /// Lets the program read the clocks at most `count` times before it has to make a system call. Also resets [`LOCKS_LEFT`].
     pub(crate) fn allow_reads(&self, count: u64) {
+        self.page.words()[LOCKS_LEFT].store(LOCKS_BETWEEN_CALLS, Relaxed);
         self.page.words()[READS_LEFT].store(count.min(self.reads_left()), Relaxed);
     }
 

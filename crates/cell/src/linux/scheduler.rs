@@ -50,7 +50,7 @@ const SHORT_STALL_NS: u64 = 300_000;
 
 /// The sleep between two checks of Go's monitor thread, which preempts goroutines and replaces threads that are
 /// blocked in system calls.
-const MONITOR_SLEEP_NS: u64 = 20_000;
+pub(crate) const MONITOR_SLEEP_NS: u64 = 20_000;
 /// The length to which the monitor thread's sleep is extended while no thread is delayed. Go's own backoff reaches
 /// twice this value.
 const IDLE_MONITOR_SLEEP_NS: u64 = 5 * MS;
@@ -236,14 +236,24 @@ impl Supervisor {
             }
             State::Blocked(wait) => {
                 let call = wait.call;
+                wait.update_timeout(self.clock.now());
                 let is_ready =
                     is_file_ready || matches!(&wait.condition, Condition::Files(files) if any_ready(files));
-                match wait.condition {
+                match &wait.condition {
                     Condition::Files(_) if is_ready && wait.is_poll() => {
                         self.respond(index, &call, Response::Continue);
                     }
                     Condition::Files(_) | Condition::Input if is_ready => self.handle_syscall(index, call),
-                    _ => self.respond(index, &call, wait.time_out()),
+                    Condition::Aio => self.handle_syscall(index, call),
+                    Condition::Disk(sync) if let Some(host) = &self.host => {
+                        let result = sync.finish(&mut host.lock());
+                        self.respond(index, &call, result.map_or_else(Response::Error, Response::Value));
+                    }
+                    _ => {
+                        let timed_out = wait.time_out();
+                        let response = self.threads.all[index].take_partial_count().unwrap_or(timed_out);
+                        self.respond(index, &call, response);
+                    }
                 }
             }
             State::Running | State::Sleeping | State::InVfork => unreachable!("the thread is runnable"),
@@ -365,6 +375,12 @@ impl Supervisor {
     fn delay(&mut self, index: usize, call: Syscall, length: u64) {
         let now = self.clock.now();
         self.block(index, call, Condition::Delay, Deadline::after(now, length));
+        self.wake_monitors();
+    }
+
+    /// Ends the extended sleeps of Go's monitor threads.
+    pub(crate) fn wake_monitors(&mut self) {
+        let now = self.clock.now();
         for thread in &mut self.threads.all {
             if std::mem::take(&mut thread.is_idle_monitor)
                 && let State::Blocked(wait @ Wait { condition: Condition::Time, .. }) = &mut thread.state
@@ -387,7 +403,11 @@ impl Supervisor {
         condition: &Condition,
         deadline: Deadline,
     ) -> Deadline {
-        let is_any_delayed = self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay));
+        if let Some(adjusted) = self.adjust_go_wait(index, call, condition, deadline) {
+            return adjusted;
+        }
+        let is_any_delayed =
+            self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay | Condition::Disk(_)));
         let (now, thread) = (self.clock.now(), &mut self.threads.all[index]);
         thread.is_idle_monitor = false;
         let count = &mut thread.short_sleeps;
