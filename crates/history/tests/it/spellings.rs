@@ -377,6 +377,21 @@ fn logger_name_in_an_event_is_not_a_prefix() {
 }
 
 #[test]
+fn other_fields_of_a_json_log_record_do_not_hide_its_message() {
+    let start = r#"{"message":"0 :invoke :read nil"}"#;
+    let names = ["message", "@message", "msg", "log", "text"];
+    for (event_field, other_field) in names.iter().flat_map(|first| names.map(|second| (first, second))) {
+        for value in [r#"{"level":"info"}"#, r#""stdout""#, r#""""#, "null"] {
+            let event = format!(r#""{event_field}":"0 :ok :read 9""#);
+            let other = format!(r#""{other_field}":{value}"#);
+            for fields in [format!("{event},{other}"), format!("{other},{event}")] {
+                assert_eq!(outcomes(&format!("{start}\n{{{fields}}}\n")), ["value"], "{fields}");
+            }
+        }
+    }
+}
+
+#[test]
 fn invalid_json_log_record_is_not_dropped_silently() {
     let start = "{\"message\":\"0 :invoke :read nil\"}\n";
     let next = r#"{"message":"1 :invoke :read nil"}"#;

@@ -43,7 +43,12 @@ pub(in super::super) fn unwrap_log(text: &str) -> Option<(String, Option<Note>)>
     })
 }
 
-/// Returns the message of a JSON log record, prefixed with the name of its logger if it has one.
+/// The fields that can hold a record's message, in order of preference.
+const MESSAGE_FIELDS: [&str; 5] = ["message", "@message", "msg", "log", "text"];
+
+/// Returns the message of a JSON log record, prefixed with the name of its logger if it has one. Fields that
+/// are not strings are ignored: in the Elastic Common Schema, for example, `log` is an object. If several
+/// fields could be the message, one that holds an event is preferred, so that the event is not dropped.
 fn extract_message(line: &str) -> Option<String> {
     let mut json = Json::new(line, 0);
     json.skip_space();
@@ -51,17 +56,33 @@ fn extract_message(line: &str) -> Option<String> {
         return None;
     }
     let object = json.clone();
-    let (mut logger, mut message) = (None, None);
+    let mut logger = None;
+    let mut messages = Vec::new();
     for_each_member(&mut json, |_, name: Cow<'_, str>, at| {
-        let slot = match &*normalize_name(&name) {
-            "message" | "msg" | "log" | "text" | "@message" => &mut message,
-            "logger" | "loggername" | "log.logger" => &mut logger,
-            _ => return Ok(()),
-        };
-        *slot = object.moved_to(at).string("a string").ok();
+        let name = normalize_name(&name);
+        let value = || object.moved_to(at).string("a string").ok();
+        if let Some(preference) = MESSAGE_FIELDS.iter().position(|field| *field == &*name) {
+            messages.extend(value().map(|message| (preference, message)));
+        } else if matches!(&*name, "logger" | "loggername" | "log.logger") {
+            logger = value().or(logger.take());
+        }
         Ok(())
     })
     .ok()?;
-    let message = message?.trim_end().replace('\n', " ");
-    Some(logger.map_or_else(|| message.clone(), |logger| format!("{logger}: {message}")))
+    let prefix = logger.map_or_else(String::new, |logger| format!("{logger}: "));
+    messages
+        .into_iter()
+        .map(|(preference, message)| (preference, prefix.clone() + &message.trim_end().replace('\n', " ")))
+        .min_by_key(|(preference, message)| (rank(message), *preference))
+        .map(|(_, message)| message)
+}
+
+/// Ranks a message by how much it resembles an event. Lower is closer.
+fn rank(message: &str) -> u8 {
+    match classify(message) {
+        Line::Event { has_logger_prefix: true, .. } => 0,
+        Line::Event { has_logger_prefix: false, .. } => 1,
+        Line::Malformed(_) => 2,
+        Line::Other => 3,
+    }
 }
