@@ -34,6 +34,7 @@ mod error;
 mod faults;
 mod hints;
 pub(crate) mod inference;
+mod initial;
 mod input;
 mod pipeline;
 mod report;

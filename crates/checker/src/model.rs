@@ -11,6 +11,7 @@
 
 use std::fmt;
 
+use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Operation, Value};
 
 /// The data type of the objects in a history.
@@ -130,7 +131,52 @@ impl Model {
 
     /// Returns whether the model supports `operation`.
     pub fn supports(self, operation: &Operation) -> bool {
-        self.operations().contains(&operation.name())
+        match Command::decode(operation) {
+            Some(command) => self.supports_command(&command),
+            None => self.operations().contains(&operation.name()),
+        }
+    }
+
+    fn supports_command(self, command: &Command) -> bool {
+        let Command { base, is_batch, guard, returns, entry } = command;
+        let is_size = *base == Operation::Read && *returns == Returns::Size;
+        let is_on_key = !is_size
+            && !is_batch
+            && !matches!(returns, Returns::FirstIndex | Returns::LastIndex)
+            && matches!(
+                base,
+                Operation::Read
+                    | Operation::Write(_)
+                    | Operation::Delete
+                    | Operation::Append(Value::Text(_))
+                    | Operation::Increment(_)
+            );
+        match self {
+            Self::MultiRegister => {
+                if entry.is_some() {
+                    is_on_key
+                } else {
+                    is_size
+                }
+            }
+            _ if entry.is_some() => false,
+            Self::Register | Self::CasRegister => is_on_key && self.supports(base),
+            Self::KeyValue => is_on_key,
+            Self::Counter => *base == Operation::Read && *returns == Returns::Plain,
+            Self::List
+            | Self::Queue
+            | Self::Stack
+            | Self::Deque
+            | Self::PriorityQueue
+            | Self::Set
+            | Self::Multiset => {
+                is_size
+                    || self.supports(base)
+                        && *guard == Guard::Always
+                        && !matches!(returns, Returns::Existed | Returns::Tag)
+            }
+            _ => false,
+        }
     }
 
     /// Returns the default initial value: zero for a counter, one permit for a semaphore, the empty list for

@@ -21,6 +21,7 @@ mod drains;
 
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use crate::Model;
@@ -37,13 +38,7 @@ pub fn normalize(history: &mut History, model: Model) -> bool {
                 && rewrite_each(history, |record| rewrite_deque_operation(record, model));
             drains::split(history) || was_deque
         }
-        Model::Counter => rewrite_each(history, |record| match &record.operation {
-            Operation::Add(Value::Integer(amount)) => {
-                record.operation = Operation::Increment(*amount);
-                true
-            }
-            _ => false,
-        }),
+        Model::Counter => normalize_counter(history),
         Model::MultiRegister => merge_registers(history, to_multi_register),
         Model::Transactions => merge_registers(history, Record::make_transaction),
         Model::Set | Model::Multiset => {
@@ -52,6 +47,39 @@ pub fn normalize(history: &mut History, model: Model) -> bool {
         Model::List => writes_add_elements(history) && rewrite_writes(history, Operation::Append),
         _ => false,
     }
+}
+
+/// Rewrites additions as increments, and handles reads of a counter that does not exist yet.
+///
+/// A read of `null` that no update or non-zero read precedes can be linearized before all updates, so it is
+/// equivalent to a read of 0. Any other becomes a command, which keeps its result and is illegal in every state.
+fn normalize_counter(history: &mut History) -> bool {
+    let absent = Outcome::Ok(Reply::Value(Value::Null));
+    let mut exists_from = std::collections::BTreeMap::new();
+    if history.records.iter().any(|record| record.outcome == absent) {
+        for record in &history.records {
+            let is_initial = record.operation.is_read()
+                && matches!(record.outcome, Outcome::Ok(Reply::Value(Value::Null | Value::Integer(0))));
+            if let (Outcome::Ok(_), Some(end), false) = (&record.outcome, record.end, is_initial) {
+                let earliest = exists_from.entry(record.key).or_insert(end);
+                *earliest = end.min(*earliest);
+            }
+        }
+    }
+    rewrite_each(history, |record| {
+        match record.operation {
+            Operation::Add(Value::Integer(amount)) => record.operation = Operation::Increment(amount),
+            Operation::Read if record.outcome == absent => {
+                if exists_from.get(&record.key).is_some_and(|&time| time < record.call) {
+                    record.operation = Command::new(Operation::Read).encode();
+                } else {
+                    record.outcome = Outcome::Ok(Reply::Value(0.into()));
+                }
+            }
+            _ => return false,
+        }
+        true
+    })
 }
 
 /// Applies `rewrite` to every record. Returns whether it changed any.
@@ -102,9 +130,13 @@ fn rewrite_writes(history: &mut History, insert: fn(Value) -> Operation) -> bool
 pub fn queue_or_stack(history: &History) -> Option<Model> {
     let (mut insert_end, mut remove_end) = (None, None);
     for record in &history.records {
-        let (expected_end, end) = match record.operation {
-            Operation::PushAt(end, _) => (&mut insert_end, end),
-            Operation::PopAt(end) | Operation::PeekAt(end) => (&mut remove_end, end),
+        let (expected_end, end) = match Command::decode(&record.operation)
+            .as_ref()
+            .map_or(&record.operation, |command| &command.base)
+        {
+            Operation::Read if record.operation.name() == "size" => continue,
+            &Operation::PushAt(end, _) => (&mut insert_end, end),
+            &(Operation::PopAt(end) | Operation::PeekAt(end)) => (&mut remove_end, end),
             _ => return None,
         };
         if *expected_end.get_or_insert(end) != end {
@@ -116,6 +148,12 @@ pub fn queue_or_stack(history: &History) -> Option<Model> {
 
 /// Rewrites a deque operation as the equivalent queue or stack operation.
 fn rewrite_deque_operation(record: &mut Record, model: Model) -> bool {
+    if let Some(command) = Command::decode(&record.operation) {
+        record.operation = command.base.clone();
+        let is_changed = rewrite_deque_operation(record, model);
+        record.operation = Command { base: record.operation.clone(), ..command }.encode();
+        return is_changed;
+    }
     record.operation = match (&record.operation, model) {
         (Operation::PushAt(_, element), Model::Queue) => Operation::Enqueue(element.clone()),
         (Operation::PushAt(_, element), _) => Operation::Push(element.clone()),

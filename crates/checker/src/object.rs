@@ -21,10 +21,13 @@
 //! - *An append in a transaction* creates a list if the key is absent. An absent key reads as `null` or `[]`.
 //! - *Leadership*: a claim by the current leader succeeds.
 
+mod commands;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{End, Operation, Reply, Step, Value};
 
 use crate::memory::bytes;
@@ -141,12 +144,18 @@ impl Specification for Object {
 
     fn step(&self, state: &ObjectState, operation: &Operation, reply: Option<&Reply>) -> Option<ObjectState> {
         use ObjectState::{Bag, Count, Fenced, Free, Held, HeldBy, Holds, Registers, Sequence};
+        if let Some(command) = Command::decode(operation) {
+            return commands::step(self, state, &command, reply);
+        }
         match state {
             Holds(value) if self.model == Model::LeaderRegister => {
                 step_leader(value, operation, reply).map(Holds)
             }
             Holds(owner) if self.model == Model::OwnedLock => {
                 step_owned_lock(owner, operation, reply).map(Holds)
+            }
+            Holds(value) if commands::split_tag(value).1.is_some() => {
+                commands::step_tagged(value, operation, reply).map(Holds)
             }
             Holds(value) => step_register(value, operation, reply).map(Holds),
             Free | HeldBy(..) if self.model == Model::ReentrantLock => {
@@ -189,7 +198,7 @@ impl Specification for Object {
             Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_) => {
                 reply == Some(&Reply::Value(Value::Null))
             }
-            _ => false,
+            other => Command::decode(other).is_some_and(|command| commands::is_observer(&command, reply)),
         }
     }
 

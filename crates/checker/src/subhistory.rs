@@ -8,11 +8,14 @@
 //! linearizable if and only if each subhistory is. A [`Subhistory`] borrows the history and is independent of
 //! the others, so callers may check them in parallel and [`combine`] the verdicts.
 
+mod commands;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_history::History;
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::explain::render::list;
@@ -118,7 +121,16 @@ impl fmt::Display for InvalidOperation {
                 list(&model.operations().iter().map(|name| format!("`{name}`")).collect::<Vec<_>>())
             ),
             Problem::Reply => {
-                write!(f, "invalid result for `{name}` (operation {})", id.0)
+                let hint = match (model, *name) {
+                    (Model::Counter, "read") => {
+                        "\nhint: a counter is read as an integer, or as null before its first update"
+                    }
+                    (Model::List | Model::Set | Model::Multiset, "read") => {
+                        "\nhint: a collection is read as a list"
+                    }
+                    _ => "",
+                };
+                write!(f, "invalid result for `{name}` (operation {}){hint}", id.0)
             }
             Problem::Argument => {
                 let hint = match model {
@@ -229,6 +241,12 @@ pub(crate) fn has_numeric_literal(value: &Value) -> bool {
 pub(crate) fn find_problem(model: Model, operation: &Operation, outcome: &Outcome) -> Option<Problem> {
     if !model.supports(operation) {
         return Some(Problem::Unknown);
+    }
+    if let Some(command) = Command::decode(operation) {
+        // Any reply is well-formed. One of the wrong type is illegal in every state.
+        let is_invalid =
+            |step: &Operation| find_problem(model, step, &Outcome::Unknown) == Some(Problem::Argument);
+        return command.steps().iter().any(is_invalid).then_some(Problem::Argument);
     }
     let argument_is_valid = match operation {
         Operation::Insert(element) if has_numeric_literal(element) => false,

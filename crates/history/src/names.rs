@@ -23,6 +23,9 @@ pub struct Names {
     slots: Vec<Slot>,
     /// Names that found no free slot within the probe limit.
     overflow: BTreeMap<Arc<str>, u32>,
+    /// For the clients of a history, the number of decimal places of its timestamps. All fields of `History` are
+    /// public, so adding one there would break callers.
+    pub(crate) time_decimals: u32,
 }
 
 /// A hash table slot. An empty slot has the number [`FREE`].

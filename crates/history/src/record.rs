@@ -148,6 +148,25 @@ impl History {
         Timestamp(if has_offset { first } else { 0 })
     }
 
+    /// Returns the power of ten by which the file's times were multiplied to make them integers.
+    #[doc(hidden)]
+    pub fn time_scale(&self) -> i64 {
+        10_i64.pow(self.clients.time_decimals)
+    }
+
+    pub(crate) fn set_time_scale(&mut self, scale: i64) {
+        self.clients.time_decimals = scale.ilog10();
+    }
+
+    /// Formats a time or a duration without a unit, as the file would write it.
+    #[doc(hidden)]
+    pub fn format_unitless(&self, time: i64) -> String {
+        let (scale, digits) = (self.time_scale().unsigned_abs(), self.clients.time_decimals as usize);
+        let (sign, magnitude) = (if time < 0 { "-" } else { "" }, time.unsigned_abs());
+        let text = format!("{sign}{}.{:0digits$}", magnitude / scale, magnitude % scale);
+        text.trim_end_matches('0').trim_end_matches('.').to_owned()
+    }
+
     /// Returns whether no operation succeeded, in which case the history is trivially linearizable.
     pub fn is_vacuous(&self) -> bool {
         !self.records.iter().any(|record| matches!(record.outcome, Outcome::Ok(_)))

@@ -15,6 +15,8 @@
 #[doc(hidden)]
 pub mod bytes;
 mod caption;
+#[doc(hidden)]
+pub mod command;
 mod ids;
 mod initial;
 mod operation;

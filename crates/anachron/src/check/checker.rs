@@ -9,10 +9,10 @@ use std::time::Duration;
 use anachron_checker::{CheckOptions, normalize};
 use anachron_history::{Note, Parsed};
 
-use super::inference::infer_model;
+use super::inference::{infer_model, widen_model};
 use super::{
     ConsistencyLevel, Error, FailedCas, Format, History, Input, IsolationLevel, Limits, Model, ReadOptions,
-    Report, Setting, Syntax, Value, caveats, pipeline,
+    Report, Setting, Syntax, Value, Verdict, caveats, pipeline,
 };
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -119,6 +119,8 @@ impl Checker {
 
     /// Sets the initial value of every object. The default is the value that the file format implies, or else the
     /// model's default.
+    ///
+    /// A JSON object whose names are keys of the history, as a [`Value::Literal`], gives each key its own value.
     pub fn initial(self, value: impl Into<Value>) -> Self {
         Self { initial: Some(Initial::Value(value.into())), ..self }
     }
@@ -260,9 +262,27 @@ impl Checker {
         }
         // Normalization strips the tokens unless the model uses them.
         let tokens = caveats::count_fencing_tokens(&parsed.history);
-        let options = self.prepare(&mut parsed)?;
-        notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
-        pipeline::run(self.clone(), parsed, options, notes, false)
+        // An inferred model must not ignore the tokens, so they get a check of their own.
+        let has_ignored_tokens =
+            tokens > 0 && self.model.is_none() && self.resolve_model(&parsed)? == Model::OwnedLock;
+        let with_tokens = has_ignored_tokens.then(|| Input(parsed.clone()));
+        let unchecked =
+            parsed.notes.iter().find(|note| matches!(note, Note::Unchecked(_))).map(ToString::to_string);
+        let options = self.prepare_keys(&mut parsed)?;
+        if !has_ignored_tokens {
+            notes.extend(caveats::ignored_fencing_tokens(tokens, options.model, self.syntax));
+        }
+        let report = pipeline::run(self.clone(), parsed, options, notes, false)?;
+        match (report.verdict(), unchecked, with_tokens) {
+            (Verdict::Pass, Some(reason), _) => Err(Error::Unchecked(reason)),
+            (Verdict::Pass, None, Some(input)) => {
+                let mut checker = self.clone().model(Model::FencingLock);
+                checker.limits.time = self.limits.time.map(|time| time.saturating_sub(report.elapsed()));
+                let fenced = checker.check_input(input)?;
+                Ok(if fenced.verdict() == Verdict::Pass { report } else { fenced })
+            }
+            _ => Ok(report),
+        }
     }
 
     /// Explains a violation from a normalized excerpt of a larger input, within `limits`.
@@ -281,9 +301,7 @@ impl Checker {
     pub(crate) fn prepare(&self, parsed: &mut Parsed) -> Result<CheckOptions, Error> {
         let model = self.resolve_model(parsed)?;
         normalize(&mut parsed.history, model);
-        if let Some((problem, hint)) = self.initial_problem(model) {
-            return Err(Error::InvalidInitial(format!("{problem}\nhint: {hint}")));
-        }
+        self.validate_initial(model)?;
         if let Some(level) = self.level.filter(|_| model != Model::Transactions) {
             return Err(Error::NotTransactions { level, model });
         }
@@ -308,13 +326,18 @@ impl Checker {
     /// Returns the chosen model, or infers one.
     pub(crate) fn resolve_model(&self, parsed: &Parsed) -> Result<Model, Error> {
         let infer = || infer_model(parsed, self.initial.is_some(), self.syntax).map_err(Error::UnknownModel);
-        self.model.map_or_else(infer, Ok)
+        self.model.map_or_else(infer, |model| Ok(widen_model(&parsed.history, model)))
     }
 
     pub(crate) fn notify_phase(&self, phase: Phase) {
         if let Some(Observer(observer)) = &self.observer {
             observer(phase);
         }
+    }
+
+    pub(super) fn validate_initial(&self, model: Model) -> Result<(), Error> {
+        self.initial_problem(model)
+            .map_or(Ok(()), |(problem, hint)| Err(Error::InvalidInitial(format!("{problem}\nhint: {hint}"))))
     }
 
     /// Returns an error message and a hint if the initial value does not suit the model.

@@ -60,6 +60,9 @@ pub enum Error {
         /// The flaw that the verifier found.
         flaw: Flaw,
     },
+    /// The history has no violation of its model, but it has a result that the model does not check and that may be wrong.
+    #[error("{0}")]
+    Unchecked(String),
 }
 
 impl From<ParseError> for Error {

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use anachron_checker::{CheckOptions, HistoryVerdict, Model, VerdictKind, normalize};
 use anachron_history::{History, Record};
 use anachron_report::jsonl::json_value;
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::analysis::OptionalChecks;
@@ -149,13 +150,14 @@ impl Hints<'_> {
             return None;
         }
         let (subhistory, counterexample) = self.verdict.first_violation(self.history)?;
-        let [operation] = counterexample.operations.as_slice() else { return None };
-        let read = self.history.record(operation.id);
+        // A later write of the same value may also be part of the counterexample.
+        let records = counterexample.operations.iter().map(|operation| self.history.record(operation.id));
+        let read = records.filter(|record| record.operation.is_read()).min_by_key(|record| record.call)?;
         let Outcome::Ok(Reply::Value(observed)) = &read.outcome else { return None };
         let is_earlier_update = |other: &Record| {
             other.key == subhistory.key && !other.operation.is_read() && other.precedes(read)
         };
-        if !read.operation.is_read() || self.history.records.iter().any(is_earlier_update) {
+        if Command::is_encoded_in(&read.operation) || self.history.records.iter().any(is_earlier_update) {
             return None;
         }
         let result = self.checks.check(self.history, &self.options.clone().initial(observed.clone()))?;
@@ -285,7 +287,9 @@ fn is_blind_update(record: &Record) -> bool {
             | Operation::ReleasePermits(_)
             | Operation::ReleaseToken(_)
     );
-    record.outcome == Outcome::Ok(Reply::Done) && !is_lock_operation
+    record.outcome == Outcome::Ok(Reply::Done)
+        && !is_lock_operation
+        && !Command::is_encoded_in(&record.operation)
 }
 
 /// Returns the values that an operation writes.

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 
 use anachron_checker::{Model, queue_or_stack, writes_add_elements};
 use anachron_history::{History, Parsed, Record};
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
 use super::{Setting, Syntax};
@@ -90,6 +91,19 @@ pub(crate) fn infer_model(parsed: &Parsed, has_initial: bool, syntax: Syntax) ->
     })
 }
 
+/// Returns the model that checks a history for which the caller chose `model`. A counter that is also written is a
+/// key, and the keys of a store with a size form one object.
+pub(super) fn widen_model(history: &History, model: Model) -> Model {
+    let mut commands = history.records.iter().filter_map(|record| Command::decode(&record.operation));
+    match model {
+        Model::Counter if commands.any(|command| matches!(command.base, Operation::Increment(_))) => {
+            Model::KeyValue
+        }
+        Model::KeyValue if commands.any(|command| command.entry.is_some()) => Model::MultiRegister,
+        model => model,
+    }
+}
+
 /// Returns whether `anachron test -w unique-ids` wrote the history. Checked as a queue, every ID in it would be
 /// a violation, because nothing is enqueued.
 fn is_unique_ids_test(history: &History) -> bool {
@@ -138,7 +152,7 @@ fn lock_model(history: &History, syntax: Syntax) -> Option<Result<Model, String>
         let model = |name| syntax.quote(Setting::Model, name);
         Err(format!(
             "the argument of `acquire` could be a number of permits or an owner\nhint: for permits, pass `{} {}`\n\
-             hint: for owners, pass {} or {}\nhint: to ignore the argument, pass {}",
+             hint: for owners, pass {} or {}\nhint: if only one client may hold the lock and any may release it, pass {}",
             syntax.spell(Setting::Model, "semaphore"),
             syntax.spell(Setting::Initial, "N"),
             model("owned-lock"),
@@ -222,7 +236,7 @@ fn only_reads_collections(history: &History) -> bool {
 fn appends_elements(history: &History) -> bool {
     history.records.iter().any(|record| match (&record.operation, &record.outcome) {
         (Operation::Append(tail), _) => !matches!(tail, Value::Text(_)),
-        (Operation::Read, Outcome::Ok(Reply::Value(result))) => matches!(result, Value::List(_)),
+        (_, Outcome::Ok(Reply::Value(result))) => matches!(result, Value::List(_)),
         _ => false,
     })
 }
@@ -232,12 +246,14 @@ fn is_counter(history: &History) -> bool {
     let is_number = |value: &Value| matches!(value, Value::Integer(_));
     let is_compatible = |record: &Record| match (&record.operation, &record.outcome) {
         (Operation::Add(amount), _) => is_number(amount),
-        (Operation::Read, Outcome::Ok(Reply::Value(result))) => is_number(result),
+        (Operation::Read, Outcome::Ok(Reply::Value(result))) => is_number(result) || *result == Value::Null,
         (operation, _) => *operation == Operation::Read,
     };
     let adds = |record: &Record| matches!(record.operation, Operation::Add(_));
-    let reads =
-        |record: &Record| record.operation == Operation::Read && matches!(record.outcome, Outcome::Ok(_));
+    let reads = |record: &Record| {
+        record.operation == Operation::Read
+            && matches!(record.outcome, Outcome::Ok(Reply::Value(Value::Integer(_))))
+    };
     let records = &history.records;
     let returns_sum =
         |record: &Record| adds(record) && matches!(record.outcome, Outcome::Ok(Reply::Value(_)));

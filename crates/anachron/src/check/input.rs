@@ -68,7 +68,8 @@ impl Input {
     /// [`Report::notes`]: super::Report::notes
     pub fn notes(&self) -> Vec<String> {
         // Omit the note on failed compare-and-sets. The report adds one if the verdict depends on them.
-        let notes = self.0.notes.iter().filter(|note| !matches!(note, Note::FailedCas(_)));
+        let notes =
+            self.0.notes.iter().filter(|note| !matches!(note, Note::FailedCas(_) | Note::Unchecked(_)));
         notes.map(ToString::to_string).collect()
     }
 }

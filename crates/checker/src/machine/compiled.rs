@@ -24,6 +24,7 @@ pub(crate) enum Compiled {
 /// read, and a compare-and-set whose expected and new values are equal.
 pub(crate) fn compile(subhistory: &Subhistory<'_>) -> (Compiled, Vec<TimedOperation>) {
     match subhistory.model {
+        _ if subhistory.has_commands() => compile_generic(subhistory),
         Model::Register | Model::CasRegister | Model::Mutex => compile_register(subhistory),
         Model::Set if is_single_element(subhistory) => compile_register(subhistory),
         Model::List => compile_list(subhistory),

@@ -3,11 +3,14 @@
 //! This is a second specification of the models, independent of [`Object`](crate::Object). Tests check that
 //! the two agree.
 
+mod commands;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use anachron_history::Record;
 use anachron_sorted::SortedSet;
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{End, Operation, Outcome, Reply, Step, Value};
 
 use crate::{CheckOptions, Model};
@@ -19,6 +22,10 @@ pub(super) enum ReplayState {
     Value(Value),
     /// A string value. Strings always use this variant, so that appends can modify them in place.
     Text(String),
+    /// A value whose entity tag is known.
+    Tagged { value: Value, tag: Value },
+    /// The value and entity tag of each key that commands have accessed, and the value of all others.
+    Map { slots: BTreeMap<Arc<str>, (Value, Option<Value>)>, others: Value },
     /// A mutex.
     Lock { held: bool },
     /// A fencing lock. The next grant's token must be at least `floor`.
@@ -108,7 +115,12 @@ impl ReplayState {
     /// Applies an operation. Returns whether it is legal and consistent with `reply`, if that is known. The
     /// state is unspecified if this returns `false`.
     pub(super) fn apply(&mut self, operation: &Operation, reply: Option<&Reply>) -> bool {
+        if let Some(command) = Command::decode(operation) {
+            return self.apply_command(&command, reply);
+        }
         match self {
+            Self::Tagged { .. } => self.apply_command(&Command::new(operation.clone()), reply),
+            Self::Map { .. } => false,
             Self::Value(_) | Self::Text(_) => self.apply_to_value(operation, reply),
             Self::Lock { held } => match operation {
                 Operation::Acquire => !std::mem::replace(held, true),

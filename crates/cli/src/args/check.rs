@@ -30,6 +30,8 @@ pub(crate) struct CheckArgs {
     /// With `any`, each object may start with any value consistent with its history. In a history of transactions, `any` makes
     /// the checker infer each key's initial value from a read that returns a value that no transaction wrote.
     ///
+    /// An object such as `{"x":100,"y":50}` gives each key its own value, and its entry `*` applies to all other keys.
+    ///
     /// For a semaphore, the initial value is the number of permits. For Jepsen's bank workload, it is the sum of all balances.
     ///
     /// Two formats have their own default: the empty string for Porcupine's key-value histories, and 0 for files in the
@@ -202,8 +204,9 @@ pub(crate) struct InputArgs {
     /// In each pair, put the name that Anachron expects on the left, and the name that your file uses on the right. Use dots
     /// for nested fields, as in `arg=input.value`.
     ///
-    /// `if-version=FIELD` treats each write as conditional on the version in FIELD. If a write has another field that looks
-    /// like a condition, such as `if_absent`, the command reports an error. To ignore that field, pass `ignore=FIELD`.
+    /// A condition or result that cannot be checked is an error. To declare what a field holds, pass `if-version`, `if-match`,
+    /// `if-value`, `if-absent`, `previous`, `current`, `length`, `etag`, `applied` or `existed`, as in `previous=old`. To check
+    /// the history without a field, pass `ignore=FIELD`.
     #[arg(long, value_name = "NAMES", default_value = "", hide_default_value = true, help_heading = "Input")]
     pub names: Naming,
     /// Whether Jepsen values are `[key value]` pairs: auto, tuples or none

@@ -40,7 +40,8 @@ pub(crate) const FLAGS: Syntax = Syntax::new(|setting, value| {
     };
     match value {
         "" => flag.to_owned(),
-        "[]" => format!("{flag} '[]'"),
+        // Without quotes, a shell would turn the string `"5"` into the number 5.
+        _ if value.starts_with(['[', '{', '"']) => format!("{flag} '{}'", value.replace('\'', r"'\''")),
         _ => format!("{flag} {value}"),
     }
 });
@@ -252,6 +253,10 @@ fn check_file(
     output: &mut Output,
 ) -> Result<(), CliError> {
     let input = read_history(path, buffered_stdin, &args.input, output)?;
+    if args.certificate.is_some() && checker(args, output.format).has_initial_per_key(&input) {
+        return Err(CliError::usage("a certificate cannot record an initial value for each key")
+            .with_hint("pass `--verify` to verify the verdict without writing a certificate"));
+    }
     let printed_notes = input.notes().len();
     // Open the outputs first, so that a bad path does not waste a long check.
     let mut outputs = Outputs::new(&[path]);

@@ -112,11 +112,11 @@ fn conditions_on_writes_are_checked_or_rejected() {
              {{\"client\":1,\"f\":\"put\",\"arg\":\"b\",{field},\"ret\":true,\"call\":3,\"return\":4}}\n"
         )
     };
-    for field in
-        [r#""version":0"#, r#""if_match":"e1""#, r#""ifNotExists":true"#, r#""prev_value":"z""#, r#""ttl":5"#]
-    {
+    for field in [r#""version":0"#, r#""prev_value":"z""#, r#""ttl":5"#] {
         check(&puts(field), "").assert_code(2).assert_stderr_has("may change its meaning");
     }
+    check(&puts(r#""if_match":"e1""#), "").assert_code(2).assert_stderr_has("`if_match`");
+    check(&puts(r#""ifNotExists":true"#), "").assert_code(1);
     check(&puts(r#""version":0"#), "--names if-version=version").assert_code(1);
     check(&puts(r#""version":0"#), "--names ignore=version").assert_code(0);
     check(&puts(r#""nx":false,"version":null"#), "").assert_code(0);

@@ -210,7 +210,8 @@ fn unknown_initial_value_does_not_excuse_a_negative_balance() {
 #[test]
 fn tokens_granted_to_named_owners_are_checked_or_mentioned() {
     let (first, second) = (r#""f":"acquire","arg":"a","ret":5"#, r#""f":"acquire","arg":"b","ret":3"#);
-    check("", &[first, r#""f":"release","arg":"a""#, second])
+    check("", &[first, r#""f":"release","arg":"a""#, second]).assert_code(1);
+    check("--model owned-lock", &[first, r#""f":"release","arg":"a""#, second])
         .assert_code(0)
         .assert_stderr_has("ignored 2 tokens");
     check("", &[first, r#""f":"release","arg":5"#])

@@ -65,7 +65,7 @@ const FIELD_ALIASES: [FieldAliases; Field::COUNT] = [
         strong: "outcome status",
         weak: "ok success succeeded successful failed failure error err exception timeout timedout unknown \
                 indeterminate uncertain ambiguous found exists exist present missing notfound absent empty isempty type \
-                result state",
+                result state statuscode httpstatus httpcode",
     },
     FieldAliases { field: Field::Event, strong: "event", weak: "" },
     FieldAliases {
@@ -266,6 +266,19 @@ pub(super) enum OutcomeHint {
     Unrecognized,
 }
 
+/// Interprets an HTTP status (RFC 9110, section 15). A request may still take effect after 202, a timeout or a
+/// server error.
+pub(super) fn http_outcome(status: &str) -> Option<OutcomeHint> {
+    Some(OutcomeHint::Outcome(match status.parse::<u16>().ok()? {
+        202 | 408 | 499..=599 => ReportedOutcome::Unknown,
+        200..=299 => ReportedOutcome::Ok,
+        404 => return Some(OutcomeHint::Found(false)),
+        412 => ReportedOutcome::Mismatch,
+        400..=498 => ReportedOutcome::Fail,
+        _ => return None,
+    }))
+}
+
 /// What `true` means in a field whose name is an alias of [`Field::Outcome`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum FlagMeaning {
@@ -343,7 +356,10 @@ pub(super) fn parse_outcome_hint(
         (FlagMeaning::Word | FlagMeaning::Success, None, _) if means_not_found(&text) => {
             OutcomeHint::Found(false)
         }
-        (FlagMeaning::Word, None, _) => OutcomeHint::Unrecognized,
+        (FlagMeaning::Word, None, _) => {
+            let is_status = ["status", "http"].iter().any(|prefix| normalize_name(name).starts_with(prefix));
+            http_outcome(&text).filter(|_| is_status).unwrap_or(OutcomeHint::Unrecognized)
+        }
         (_, _, Some(flag)) => meaning.hint(flag),
         (FlagMeaning::Success, Some(outcome), _) => OutcomeHint::Outcome(outcome),
         (FlagMeaning::Error, outcome, _) => match outcome {

@@ -8,7 +8,8 @@
 //!
 //! A read's completion contains the value that was read. The completion of a write, append or compare-and-set
 //! repeats the invocation's value or is a bare acknowledgement such as `nil`. A different value is an error,
-//! because it would be unclear which of the two took effect. A compare-and-set may also return `true` or
+//! unless most completions have one: see [`updates`](super::updates).
+//! A compare-and-set may also return `true` or
 //! `false`. A transaction's completion repeats its steps, with the result of each read. Other operations
 //! return the same results as in [`json_lines`](super::json_lines), such as a dequeued element or a boolean.
 
@@ -22,7 +23,6 @@ use super::disambiguate::is_release;
 use super::edn::set_elements;
 use super::error::{ParseResult, RawError};
 use super::json_fields::ReportedOutcome;
-use super::note::UncheckedResults;
 use super::offsets::is_log_transaction;
 use super::pairing::{ClientEvent, EventType};
 use super::registers::Registers;
@@ -52,6 +52,8 @@ pub(super) struct Workload {
     pub(super) has_versions: bool,
     /// Whether increments return the new count instead of repeating the amount.
     returns_counts: bool,
+    /// Whether writes, appends and insertions return a result instead of repeating their argument.
+    pub(super) returns_results: bool,
     /// The interned names of the registers that transactions access.
     registers: Registers,
 }
@@ -78,6 +80,7 @@ impl Workload {
         workload.has_elements |= writes_add_to_a_set(events);
         workload.has_versions &= !has_unversioned_reads;
         workload.returns_counts = returns_counts(events);
+        workload.returns_results = !workload.has_versions && returns_results(events);
         workload
     }
 
@@ -87,6 +90,17 @@ impl Workload {
         let is_absent =
             self.has_appends && matches!(step.value, Value::List(elements) if elements.is_empty());
         if step.kind == StepKind::Read && !is_absent { step.value.clone() } else { Value::Null }
+    }
+
+    /// Returns the version in a register's `[version value]`.
+    pub(super) fn version(&self, verb: Verb, value: Option<&Value>) -> Option<Value> {
+        let is_register = matches!(verb, Verb::Read | Verb::Write | Verb::CompareAndSet);
+        match value {
+            Some(Value::List(pair)) if self.has_versions && is_register && pair.len() == 2 => {
+                Some(pair[0].clone())
+            }
+            _ => None,
+        }
     }
 
     /// Strips the version from a register's `[version value]`. Other values are returned unchanged.
@@ -108,6 +122,28 @@ fn writes_add_to_a_set(events: &[ClientEvent]) -> bool {
         |event: &ClientEvent| matches!(&event.value, Some(Value::Literal(text)) if text.starts_with("#{"));
     events.iter().any(|event| event.verb == Verb::Read && has_set(event))
         && events.iter().all(|event| event.verb == Verb::Read || event.verb == Verb::Write && !has_set(event))
+}
+
+/// Returns whether, for some kind of update, at least two completions and at least half of them differ from their
+/// invocations. An occasional difference is more likely a mistake in the recording.
+fn returns_results(events: &[ClientEvent]) -> bool {
+    let mut arguments: Vec<Option<&Value>> = Vec::new();
+    let mut counts: SortedMap<Verb, [usize; 2]> = SortedMap::new();
+    let mut has_result = false;
+    for event in events.iter().filter(|event| event.verb == Verb::Write || event.verb.adds_elements()) {
+        arguments.resize(arguments.len().max(event.client.index() + 1), None);
+        let argument = &mut arguments[event.client.index()];
+        match (event.kind, &event.value) {
+            (EventType::Invoke, value) => *argument = value.as_ref(),
+            (EventType::Ok, Some(value)) => {
+                let differs = *argument != Some(value);
+                counts.entry(event.verb).or_default()[usize::from(differs)] += 1;
+                has_result = has_result || differs && !is_ack(value);
+            }
+            _ => {}
+        }
+    }
+    has_result && counts.values().any(|&[same, different]| different >= same.max(2))
 }
 
 /// Returns whether any increment returns an integer other than its amount.
@@ -311,7 +347,6 @@ pub(super) fn parse_result(
     at: EventOffsets,
     call_at: usize,
     workload: &mut Workload,
-    unchecked: &mut UncheckedResults,
 ) -> ParseResult<Outcome> {
     let ok = |reply: Reply| Ok(Outcome::Ok(reply));
     let Some(value) = workload.strip_version(verb, value) else { return default_result(operation, at) };
@@ -402,12 +437,7 @@ pub(super) fn parse_result(
                     RawError::expected(at.value, expected)
                 })
         }
-        Operation::Delete => {
-            if matches!(value, Value::Integer(_) | Value::Literal(_)) {
-                unchecked.add(verb, &value);
-            }
-            ok(Reply::Done)
-        }
+        Operation::Delete => ok(Reply::Done),
         Operation::MultiRead(_) | Operation::MultiWrite(_) | Operation::Interactive(_) => {
             unreachable!("rejected at invocation")
         }

@@ -31,8 +31,12 @@ impl Condition {
         let name = normalize_name(name);
         let stem = PREFIXES.iter().find_map(|prefix| name.strip_prefix(prefix));
         Some(match (stem.unwrap_or(&name), stem.is_some()) {
-            ("version" | "ver" | "revision" | "rev" | "etag" | "cas" | "casid" | "casunique", _)
-            | ("match" | "generation" | "generationmatch" | "modifyindex", true) => Self::Version,
+            (
+                "version" | "ver" | "revision" | "rev" | "etag" | "cas" | "casid" | "casunique"
+                | "resourceversion",
+                _,
+            )
+            | ("match" | "generation" | "generationmatch" | "modifyindex" | "index", true) => Self::Version,
             ("" | "value" | "val" | "equal" | "equals" | "eq", true) if name != "mod" && name != "base" => {
                 Self::Value
             }
@@ -52,6 +56,11 @@ impl Condition {
                 | "onlyif"
                 | "conditionexpression"
                 | "createonly"
+                | "overwrite"
+                | "replace"
+                | "where"
+                | "require"
+                | "requires"
                 | "fence"
                 | "fencingtoken",
                 false,
@@ -75,10 +84,12 @@ impl Condition {
         };
         !is_unset
             && match verb {
-                Verb::Write | Verb::Append | Verb::Delete | Verb::MultiWrite => true,
+                _ if verb.takes_conditions() => true,
+                Verb::MultiWrite => true,
                 Verb::CompareAndSet => self != Self::Value,
                 Verb::WriteIfVersion => self != Self::Version,
-                _ => false,
+                Verb::Transaction | Verb::Add | Verb::Remove | Verb::Send => self != Self::Expiry,
+                _ => (verb.adds_elements() || verb.sign().is_some()) && self != Self::Expiry,
             }
     }
 
@@ -87,20 +98,29 @@ impl Condition {
     #[cold]
     pub(super) fn reject(self, name: &str, at: usize, verb: Verb, can_rename: bool) -> RawError {
         let hint = match (self, verb) {
-            (Self::Version, Verb::Write) if can_rename => {
+            (Self::Version, Verb::Write) => {
+                let counted = if can_rename {
+                    format!("pass `--names if-version={name}`")
+                } else {
+                    "record the write as `put-if-version [value version]`".to_owned()
+                };
                 format!(
-                    "if it is the integer version that the write requires, pass `--names if-version={name}`"
+                    "if the write requires this version, and versions count each key's writes from 0, {counted}; \
+                     if it requires an opaque tag, pass `--names if-match={name}`"
                 )
             }
-            (Self::Version, Verb::Write) => {
-                "record a conditional write as `put-if-version [value version]`".to_owned()
+            (Self::Value, _) if verb.takes_conditions() => format!(
+                "if the `{verb}` requires this value, pass `--names if-value={name}`; if it returned this value, \
+                 pass `--names previous={name}`"
+            ),
+            (Self::Other, Verb::Write) => {
+                "record a conditional write as a `cas` or a `put-if-absent`".to_owned()
             }
-            (Self::Value | Self::Other, Verb::Write) => "record a conditional write as a `cas`".to_owned(),
             (Self::Expiry, _) => "no model supports values that expire".to_owned(),
             _ => format!("no model supports this condition on `{verb}`"),
         };
         RawError::expected(at, format!("an unconditional `{verb}`"))
             .found(format!("the field {}, which may change its meaning", quoted(name)))
-            .note(format!("{hint}; to check the history without this field, pass `--names ignore={name}`"))
+            .note(format!("{hint}; if the field does not affect the operation, pass `--names ignore={name}`"))
     }
 }

@@ -7,7 +7,7 @@
 //! A non-standard field is used in place of a missing standard field if its name is a known alias and its
 //! value has a suitable type. The line is rejected, with an error that names the field, if the field looks
 //! like one that affects the verdict (the key, argument, result or outcome) but contradicts it or cannot be
-//! parsed as one. It is also rejected if the field is an unsupported [`Condition`] on a write. Other unused
+//! parsed as one. Conditions and additional results are passed to [`Details`]. Other unused
 //! fields are ignored and listed by [`Dialect::notes`].
 //!
 //! Arguments and results may be nested in `Input` and `Output` objects, as in Porcupine's operations
@@ -18,16 +18,17 @@
 //!
 //! Each distinct name is classified once per file. Lines with only standard names incur no overhead.
 
+mod remaining;
 mod resolve;
 
 use super::aliases::{Ranks, means_not_found, normalize_name, parse_outcome_word, ranks};
-use super::conditions::Condition;
+use super::details::{self, Details, Role, Side};
 use super::error::ParseResult;
 use super::json::Json;
 use super::json_fields::{Field, ReportedOutcome};
 use super::json_steps::StepReader;
 use super::naming::Naming;
-use super::note::{Note, UncheckedResults};
+use super::note::Note;
 use super::timestamp::TimeFormat;
 use super::verb::Verb;
 use crate::Names;
@@ -53,6 +54,14 @@ impl Scope {
         })
     }
 
+    fn side(self) -> Side {
+        match self {
+            Self::Line => Side::Line,
+            Self::Input => Side::Request,
+            Self::Output => Side::Response,
+        }
+    }
+
     /// Returns whether `field` may appear in this scope.
     fn allows(self, field: Field) -> bool {
         match self {
@@ -76,8 +85,12 @@ struct NameInfo {
     nested_scope: Option<Scope>,
     /// The kind of version that the field holds, if any.
     version: Option<Version>,
-    /// How the field may change the meaning of a write.
-    condition: Option<Condition>,
+    /// The condition or result that the field holds, if it is not mapped to a standard field.
+    role: Option<Role>,
+    /// Whether the field may be a condition or a result even if its value is a scalar.
+    is_relevant: bool,
+    /// Whether the field has held a condition or a result that is checked.
+    was_checked: bool,
     /// The standard field that the name was mapped to, for reporting in a note.
     mapped_to: Option<Field>,
     was_ignored: bool,
@@ -107,6 +120,7 @@ impl Version {
 
 /// A non-standard field of a line that may be an alias of a standard field, a version, a condition or a
 /// nested object.
+#[derive(Debug)]
 pub(super) struct ExtraField {
     /// The index of the field's name in `Dialect::names`.
     name: u32,
@@ -129,6 +143,7 @@ pub(super) enum Timing {
 
 /// The field names and conventions of a file, inferred as it is read.
 #[derive(Default, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 pub(super) struct Dialect {
     naming: Naming,
     /// The non-standard field names seen so far. Nested names are stored as paths, such as `Input.Key`.
@@ -155,8 +170,14 @@ pub(super) struct Dialect {
     pub(super) has_versions: bool,
     /// The offset of the current line's `node` value, if it has one.
     pub(super) node: Option<usize>,
-    /// Results that no model checks.
-    pub(super) unchecked: UncheckedResults,
+    /// The fields of the current line that may be conditions or results, or contain some.
+    remaining: Vec<ExtraField>,
+    /// The name of the current line's result, if it is an alias.
+    result_name: Option<u32>,
+    /// The conditions and additional results of the current line.
+    pub(super) details: Details,
+    /// Whether the reader takes `details` after each line. Otherwise, a line that has any is an error.
+    pub(super) takes_details: bool,
 }
 
 impl Dialect {
@@ -176,15 +197,22 @@ impl Dialect {
     /// Records a field with a non-standard name. Returns the field if it needs to be resolved, or `None` if
     /// it can be ignored.
     #[inline]
-    pub(super) fn record_field(&mut self, name: &str, name_at: usize, at: usize) -> Option<ExtraField> {
+    pub(super) fn record_field(
+        &mut self,
+        text: &str,
+        name: &str,
+        name_at: usize,
+        at: usize,
+    ) -> Option<ExtraField> {
         if name == NODE {
             self.node = Some(at);
         }
-        self.record_field_in(Scope::Line, name, name, name_at, at)
+        self.record_field_in(text, Scope::Line, name, name, name_at, at)
     }
 
     fn record_field_in(
         &mut self,
+        text: &str,
         scope: Scope,
         path: &str,
         name: &str,
@@ -201,20 +229,25 @@ impl Dialect {
             });
             let nested_scope = if scope == Scope::Line { Scope::for_object(name) } else { None };
             let is_ignored = self.naming.ignores(path);
-            let version = Version::classify(scope, name).filter(|_| !is_ignored);
-            let condition = Condition::from_name(name).filter(|_| scope != Scope::Output && !is_ignored);
+            let has_role = self.naming.role(path).is_some();
+            let version = Version::classify(scope, name).filter(|_| !is_ignored && !has_role);
             self.name_info.push(NameInfo {
                 scope,
                 ranks,
                 nested_scope,
                 version,
-                condition,
+                role: Role::classify(path, scope.side(), &self.naming),
+                is_relevant: details::is_relevant(path, scope.side(), None, &self.naming),
+                was_checked: false,
                 mapped_to: None,
                 was_ignored: false,
             });
         }
         let info = &mut self.name_info[id as usize];
-        if info.version.is_some() || info.condition.is_some() && info.ranks.is_none() {
+        if info.is_relevant || details::is_container(text.as_bytes().get(at).copied()) {
+            self.remaining.push(ExtraField { name: id, name_at, at, is_used: false });
+        }
+        if info.version.is_some() {
             info.was_ignored = true;
         } else if info.ranks.is_none() && info.nested_scope.is_none() {
             info.was_ignored = true;
@@ -244,15 +277,16 @@ impl Dialect {
         let mapped: Vec<_> = names_where(|info| info.mapped_to.is_some())
             .filter_map(|(name, info)| Some((name.to_owned(), info.mapped_to?.name())))
             .collect();
-        let ignored: Vec<_> = names_where(|info| info.was_ignored && info.mapped_to.is_none())
-            .filter(|(name, info)| {
-                // `node` is used in reports, so it does not count as ignored.
-                *name != NODE
-                    && !self.naming.has_field_under(name)
-                    && !(self.has_versions && info.version.is_some())
-            })
-            .map(|(name, _)| name.to_owned())
-            .collect();
+        let ignored: Vec<_> =
+            names_where(|info| info.was_ignored && !info.was_checked && info.mapped_to.is_none())
+                .filter(|(name, info)| {
+                    // `node` is used in reports, so it does not count as ignored.
+                    *name != NODE
+                        && !self.naming.has_field_under(name)
+                        && !(self.has_versions && info.version.is_some())
+                })
+                .map(|(name, _)| name.to_owned())
+                .collect();
         let mut notes: Vec<Note> = Vec::new();
         notes.extend((!mapped.is_empty()).then_some(Note::Understood(mapped)));
         notes.extend((!ignored.is_empty()).then_some(Note::NotRead(ignored)));
@@ -260,7 +294,6 @@ impl Dialect {
         notes.extend((self.annotation_count > 0).then_some(Note::Remarks(self.annotation_count)));
         let count = self.ambiguous_results;
         notes.extend((count > 0).then_some(Note::ResultsAsOutcomes(count)));
-        notes.extend(self.unchecked.notes());
         notes
     }
 
@@ -274,6 +307,7 @@ impl Dialect {
                 json.skip()?;
                 json.text_since(start).into()
             }
+            Some(b'-' | b'0'..=b'9') => return Err(Verb::unknown_code_error(start)),
             _ => json.string("an operation name as a string")?,
         };
         Ok(Verb::from_alias(self.naming.translate(&name)))

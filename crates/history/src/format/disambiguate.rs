@@ -6,8 +6,8 @@
 //! dequeue → "empty"                         the queue was empty, if "empty" was never enqueued
 //! ```
 //!
-//! A rejected acquire therefore never counts as a grant. It becomes a failed operation. Whether the lock was
-//! held at that time is not checked, and a note reports this.
+//! A rejected acquire therefore never counts as a grant. It becomes a failed operation. Whether the lock may
+//! have been held at that time is checked by [`check_rejections`].
 
 use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
@@ -15,6 +15,8 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 use super::Note;
 use super::aliases::normalize_name;
 use super::error::{ParseResult, RawError};
+use super::naming::Naming;
+use super::unmodelled::check_rejections;
 use crate::{History, Record};
 
 /// Returns whether the meaning of this operation's result may depend on other results.
@@ -96,20 +98,24 @@ fn resolve_echoes(records: &mut [Record], is_selected: fn(&Operation) -> bool) {
 }
 
 /// Interprets the ambiguous results of an entire history.
-pub(super) fn disambiguate_results(history: &mut History) -> Vec<Note> {
+pub(super) fn disambiguate_results(history: &mut History, naming: &Naming) -> Vec<Note> {
     let records = &mut history.records;
     let mut notes = Vec::new();
-    let (mut rejected, mut has_numeric_booleans) = (0, false);
+    let (mut rejected, mut has_numeric_booleans) = (Vec::new(), false);
     for is_selected in [is_acquire, is_release] {
         resolve_echoes(records, is_selected);
         let convention = LockConvention::infer(records, is_selected);
         has_numeric_booleans |= convention.numeric_booleans;
-        rejected += resolve_lock_results(records, is_selected, &convention);
+        rejected.extend(resolve_lock_results(records, is_selected, &convention));
     }
     notes.extend(has_numeric_booleans.then_some(Note::OneAndZero));
-    notes.extend((rejected > 0).then_some(Note::Refused(rejected)));
+    notes.extend((!rejected.is_empty()).then_some(Note::Refused(rejected.len())));
     resolve_set_results(records);
     notes.extend(resolve_empty_markers(records));
+    if !naming.ignores("rejections") {
+        rejected.retain(|&index| is_acquire(&records[index].operation));
+        notes.extend(check_rejections(history, &rejected));
+    }
     notes
 }
 
@@ -159,14 +165,15 @@ impl LockConvention {
 }
 
 /// Normalizes the results of lock operations: rejected ones become failures, and granted ones become
-/// [`Reply::Done`] unless they return a token. Returns the number of rejected operations.
+/// [`Reply::Done`] unless they return a token. Returns the indices of the rejected operations.
 fn resolve_lock_results(
     records: &mut [Record],
     is_selected: fn(&Operation) -> bool,
     convention: &LockConvention,
-) -> usize {
-    let mut rejected = 0;
-    for record in records.iter_mut().filter(|record| is_selected(&record.operation)) {
+) -> Vec<usize> {
+    let mut rejected = Vec::new();
+    for (index, record) in records.iter_mut().enumerate().filter(|(_, record)| is_selected(&record.operation))
+    {
         let Outcome::Ok(reply) = &record.outcome else { continue };
         let is_granted = match reply {
             Reply::Answer(granted) => *granted,
@@ -175,7 +182,7 @@ fn resolve_lock_results(
             Reply::Value(_) if is_acquire(&record.operation) => continue,
             Reply::Value(_) => true,
         };
-        rejected += usize::from(!is_granted);
+        rejected.extend((!is_granted).then_some(index));
         record.outcome = if is_granted { Outcome::Ok(Reply::Done) } else { Outcome::Failed };
     }
     rejected

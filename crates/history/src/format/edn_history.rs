@@ -15,7 +15,8 @@
 //! - `:key` and `:value` are optional.
 //! - `:index` and `:time` determine the order of events (see [`order`](super::order)).
 //!
-//! Most other keys are ignored. A map may have a tag (`#jepsen.history.Op{…}`). An event without `:f` is a
+//! Other keys are passed to [`details`](super::details).
+//! A map may have a tag (`#jepsen.history.Op{…}`). An event without `:f` is a
 //! transaction if its value is a list of steps. Otherwise, if it also has no `:process`, it is skipped as an
 //! annotation. See [`pairing`](super::pairing) for how events become operations.
 //!
@@ -137,7 +138,8 @@ struct Fields {
     time: Option<usize>,
     /// Whether the event has an `:error` or `:exception` other than `nil`.
     has_reason: bool,
-    extras: Extras,
+    /// The offsets of the key and the value of each field that may be one of the [`Extras`].
+    extras: Vec<(usize, usize)>,
 }
 
 impl<'a> Reader<'a> {
@@ -195,6 +197,16 @@ impl<'a> Reader<'a> {
             Some(value) if !self.events.has_invocations() => value.ok(),
             _ => None,
         };
+        let (mut extras, side) = (Extras::default(), kind.side(self.events.has_invocations()));
+        for &(name_at, at) in fields.extras.iter().filter(|_| process != Process::Nemesis) {
+            let name = Edn::new(text, name_at).token().trim_start_matches(':');
+            match Edn::new(text, at).value() {
+                Ok(value) => extras.add(name, side, value, name_at, self.names),
+                Err(error) if Extras::wants(name, None, self.names) => return Err(error),
+                // Metadata only needs to be well-formed.
+                Err(_) => {}
+            }
+        }
         self.events.push(Event {
             at: open,
             process,
@@ -208,7 +220,7 @@ impl<'a> Reader<'a> {
             // Knossos uses -1 for events without an index.
             index: fields.index.and_then(|offset| parse_integer(text, offset)).filter(|index| *index >= 0),
             time: fields.time.and_then(|offset| parse_integer(text, offset)),
-            extras: fields.extras,
+            extras,
         })
     }
 
@@ -261,8 +273,8 @@ impl<'a> Reader<'a> {
                 Some("time") => fields.time = offset,
                 Some("error" | "exception") => fields.has_reason |= edn.clone().token() != "nil",
                 Some(name) if fields.time.is_none() && timestamp_rank(name).is_some() => fields.time = offset,
-                Some(name) if Extras::wants(name) && !self.names.ignores(name) => {
-                    fields.extras.add(name, Edn::new(edn.text, edn.at).value()?, at);
+                Some(name) if !name.is_empty() && Extras::wants(name, edn.peek(), self.names) => {
+                    fields.extras.push((at, edn.at))
                 }
                 _ => {}
             }
@@ -357,7 +369,7 @@ fn standard_name<'a>(names: &Naming, key: &'a str) -> &'a str {
         return field;
     }
     // If the user mapped a field to another key, ignore its standard key.
-    if names.field(key).is_some() { "" } else { key }
+    if FIELDS.contains(&key) && names.field(key).is_some() { "" } else { key }
 }
 
 /// Parses a keyword or string as a name.

@@ -141,7 +141,7 @@ fn parse_event<'a>(text: &'a str, at: usize, names: &Naming) -> ParseResult<Even
     if is_auxiliary(&event.f) || bank::is_transfer(&event.f) {
         return Ok(event);
     }
-    let verb = Verb::from_name(&event.f).ok_or_else(|| Verb::unknown_name_error(f_at))?;
+    let verb = Verb::from_alias(&event.f).ok_or_else(|| Verb::unknown_name_error(f_at))?;
     let should_parse_value = match kind {
         EventType::Invoke | EventType::Ok => true,
         // The value is either a reason or the repeated argument.

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use anachron_vocabulary::{Operation, Value};
 
 use super::aliases::ranks;
-use super::error::{ParseResult, RawError};
+use super::conditions::Condition;
+use super::error::{ParseResult, RawError, quoted};
 use super::json::Json;
 use super::json_fields::{Field, Fields, for_each_member};
 use super::json_steps::StepReader;
@@ -209,6 +210,11 @@ fn parse_named_pair(mut json: Json<'_>) -> ParseResult<Option<(Value, Value)>> {
         let slot = if ranks[Field::Expected as usize].is_some() { &mut expected } else { &mut new };
         if ranks[Field::Expected as usize].or(ranks[Field::New as usize]).is_some() {
             *slot = Some(object.moved_to(at).value()?);
+        } else if let Some(condition) = Condition::from_name(&name)
+            && condition.affects(Verb::CompareAndSet, &object.moved_to(at).value()?)
+        {
+            return Err(RawError::expected(at, "only the expected value and the new value")
+                .found(format!("the condition {}", quoted(&name))));
         }
         Ok(())
     })?;

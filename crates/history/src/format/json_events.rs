@@ -20,6 +20,7 @@ use super::aliases::{
     timestamp_rank,
 };
 use super::arguments::is_transaction;
+use super::details::is_container;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
 use super::json_fields::{ReportedOutcome, find, for_each_member};
@@ -133,8 +134,9 @@ struct EventParser {
     time_format: TimeFormat,
     /// For each name, whether it is one of the [`Extras`].
     is_extra: Vec<bool>,
-    /// The extra fields of the current event.
-    extras: Extras,
+    /// The name ID, name offset and value offset of each field of the current event that may be one of them.
+    extras: Vec<(usize, usize, usize)>,
+    has_invocations: bool,
 }
 
 impl EventParser {
@@ -145,6 +147,7 @@ impl EventParser {
     /// Returns a note that lists the field names that match no event field, if there are any.
     fn unread_fields_note(&self) -> Option<Note> {
         let names = self.names.iter().zip(&self.ranks).filter(|(_, ranks)| ranks.iter().all(Option::is_none));
+        let names = names.filter(|(name, _)| !Extras::wants(name, None, &self.naming));
         let names: Vec<String> = names.map(|(name, _)| name.to_owned()).collect();
         (!names.is_empty()).then_some(Note::NotRead(names))
     }
@@ -152,6 +155,7 @@ impl EventParser {
     /// Reads an object and returns the offset of the best match for each event field.
     fn locate_fields(&mut self, text: &str, json: &mut Json<'_>) -> ParseResult<FieldOffsets> {
         let start = json.at;
+        self.extras.clear();
         let mut offsets = FieldOffsets::default();
         let mut best = [usize::MAX; NAMES.len()];
         let mut duplicates: Vec<(EventField, usize, usize)> = Vec::new();
@@ -159,8 +163,8 @@ impl EventParser {
         let naming = self.naming.clone();
         for_each_member(json, |name_at, name, at| {
             let id = self.intern_name(&name);
-            if self.is_extra[id] {
-                self.extras.add(&name, Json::new(text, at).value()?, name_at);
+            if self.is_extra[id] || is_container(text.as_bytes().get(at).copied()) {
+                self.extras.push((id, name_at, at));
             }
             for (field, rank) in self.ranks[id].into_iter().enumerate() {
                 let Some(rank) = rank else { continue };
@@ -263,7 +267,10 @@ impl EventParser {
                             EventType::Ok
                         }
                         (Some(stated), _) if stated != EventType::Invoke => stated,
-                        (_, OutcomeHint::Outcome(ReportedOutcome::NotOk)) => EventType::Info,
+                        (_, OutcomeHint::Outcome(ReportedOutcome::NotOk | ReportedOutcome::Unknown)) => {
+                            EventType::Info
+                        }
+                        (_, OutcomeHint::Outcome(ReportedOutcome::Fail)) => EventType::Fail,
                         (_, OutcomeHint::Unrecognized) if !is_blank_or_success(text, at) => {
                             return Err(RawError::expected(at, "an outcome (`ok`, `fail` or `unknown`)")
                                 .note(format!(
@@ -281,6 +288,20 @@ impl EventParser {
         Ok((kind, found_nothing && is_lookup != Some(false)))
     }
 
+    /// Reads the fields of the current event that are not among its standard fields.
+    fn read_extras(&mut self, text: &str, kind: EventType, offsets: &FieldOffsets) -> ParseResult<Extras> {
+        self.has_invocations |= kind == EventType::Invoke;
+        let (mut extras, side) = (Extras::default(), kind.side(self.has_invocations));
+        for &(id, name_at, at) in &self.extras {
+            // A second field for the value has already been compared with the first.
+            if !offsets.contains(&Some(at)) && self.ranks[id][EventField::Value as usize].is_none() {
+                let name = self.names.name(u32::try_from(id).expect("an interned name"));
+                extras.add(name, side, Json::new(text, at).value()?, name_at, &self.naming);
+            }
+        }
+        Ok(extras)
+    }
+
     /// Returns the ID of a field name, and classifies the name if it is new.
     fn intern_name(&mut self, name: &str) -> usize {
         let id = self.names.intern(name) as usize;
@@ -288,7 +309,7 @@ impl EventParser {
             let normalized = normalize_name(name);
             self.has_call_or_return |= is_call_or_return(name);
             let is_renamed = NAMES.iter().any(|(_, canonical, _)| self.naming.field(canonical) == Some(name));
-            self.is_extra.push(Extras::wants(name) && !is_renamed && !self.naming.ignores(name));
+            self.is_extra.push(Extras::wants(name, None, &self.naming) && !is_renamed);
             self.ranks.push(NAMES.map(|(field, _, names)| match field {
                 EventField::Time => timestamp_rank(name),
                 _ => names.iter().position(|alias| *alias == normalized),
@@ -306,7 +327,6 @@ impl EventParser {
     ) -> ParseResult<Result<Event<'a>, RawError>> {
         let start = json.at;
         let offsets = self.locate_fields(text, json)?;
-        let extras = std::mem::take(&mut self.extras);
         let end = json.at - 1;
         let missing = |field: EventField| {
             RawError::expected(
@@ -358,6 +378,7 @@ impl EventParser {
         let key = offsets[EventField::Key as usize].map_or(Ok(None), |offset| parse_key(text, offset))?;
         let has_reason = parser_at(EventField::Error).is_some_and(|mut json| !json.token("null"));
         let index = parser_at(EventField::Index).and_then(|mut json| json.integer("an index").ok());
+        let extras = self.read_extras(text, kind, &offsets)?;
         let previous_format = self.time_format;
         let time =
             parser_at(EventField::Time).and_then(|mut json| self.time_format.read(&mut json, "a time").ok());

@@ -159,6 +159,7 @@ impl Fields {
     /// Reads one object and records the offsets of its fields.
     pub(super) fn read<'a>(text: &'a str, json: &mut Json<'a>, dialect: &mut Dialect) -> ParseResult<Self> {
         let (start, name_count) = (json.at, dialect.name_count());
+        dialect.start_line();
         let mut fields = Self::default();
         // This does not allocate unless a name is non-standard.
         let mut extra_fields: Vec<ExtraField> = Vec::new();
@@ -197,7 +198,7 @@ impl Fields {
                 Name::Other(name) if name == VERSION && text[start + 1..name_at].trim().is_empty() => {
                     version = Some((name_at, at));
                 }
-                Name::Other(name) => extra_fields.extend(dialect.record_field(&name, name_at, at)),
+                Name::Other(name) => extra_fields.extend(dialect.record_field(text, &name, name_at, at)),
             }
             if json.at == at {
                 json.skip()?;
@@ -214,7 +215,7 @@ impl Fields {
             {
                 validate_format_version(&text[at..], at)?;
             } else {
-                extra_fields.extend(dialect.record_field(VERSION, name_at, at));
+                extra_fields.extend(dialect.record_field(text, VERSION, name_at, at));
             }
         }
         if fields.is_fault {

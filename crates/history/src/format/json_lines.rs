@@ -10,7 +10,7 @@
 //! | `key` | An integer or string. If missing or `null`, the key is the empty string. |
 //! | `f` | registers: `read` (`get`), `write` (`put`), `cas`, `append`, `delete`, `multi-read`, `multi-write`; transactions: `txn`; locks: `acquire`, `release`, with an owner `acquire-as`, `release-as`; semaphores: `acquire-permits`, `release-permits`; leadership: `claim`, `resign`; collections: `enqueue`, `dequeue`, `drain`, `push`, `pop`, `add`, `remove`, `contains`, `insert`, `extract-min`; counters: `increment`, `decrement`. See [`verb`](super::verb) for the other operations and for aliases. |
 //! | `arg` | The value to write or add; `[expected,new]` for `cas`; `["x","y"]` for `multi-read`; `{"x":1}` for `multi-write`; the candidate for `claim` and `resign`; steps such as `[["r","x",null],["w","y",1],["append","z",2]]` for `txn`; the owner for `acquire-as` and `release-as`; the amount or number of permits (1 if missing or `null`); an optional owner for `acquire`; an optional fencing token (an integer) or owner for `release`. Otherwise ignored. |
-//! | `ret` | The value read or removed (`null` if empty); the values of `multi-read`, in the order of `arg`; one value per step of `txn` (`null` for writes); the list of elements for `drain`; a boolean for `cas`, `contains`, `claim` and `resign`, and optionally for `add` and `remove`; optionally the count for `increment` and the fencing token for `acquire`. See [`results`](super::results) and [`disambiguate`](super::disambiguate) for other lock results. Results that are not checked produce a note. |
+//! | `ret` | The value read or removed (`null` if empty); the values of `multi-read`, in the order of `arg`; one value per step of `txn` (`null` for writes); the list of elements for `drain`; a boolean for `cas`, `contains`, `claim` and `resign`, and optionally for `add` and `remove`; optionally the count for `increment` and the fencing token for `acquire`. See [`results`](super::results) and [`disambiguate`](super::disambiguate) for other lock results. See [`updates`](super::updates) for the results of writes. |
 //! | `call`, `return` | 64-bit integers or decimals in the same unit, or RFC 3339 dates. `"return":null` means that the outcome is unknown. |
 //! | `outcome` | `ok`, `fail` (certainly did not take effect) or `unknown`. If missing, it is inferred from `return`. |
 //! | `time_unit` | `ns` on the first line causes times to be displayed with units, such as `22.1 ms`. |
@@ -29,7 +29,7 @@
 //!
 //! If no operation has `call` or `return`, the history has no clock: see [`clockless`].
 //!
-//! Blank lines and unknown fields are ignored. Duplicate fields are errors. A missing `return` is also an
+//! Blank lines and metadata are ignored. Duplicate fields are errors. A missing `return` is also an
 //! error, unless the line states that the operation did not succeed. If it were accepted, a misspelled
 //! `return` would make the outcome unknown and could turn a violation into a pass.
 //!
@@ -39,6 +39,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
+use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{ClientId, Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::dialect::{Dialect, Timing};
@@ -50,6 +51,7 @@ use super::json_operation::{Invocation, Line, parse_line, parse_name};
 use super::nemesis::FaultEvent;
 use super::pairing::PairedHistory;
 use super::rewrite::Rewriter;
+use super::updates::{Updates, empty_strings_to_null};
 use super::verb::Verb;
 use super::{Note, ReadOptions, clockless};
 use crate::record::{ClientOrder, OrderCheck};
@@ -85,10 +87,12 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
         first_annotation: None,
         has_ambiguous_results: false,
         rewriter: Rewriter::default(),
+        updates: Updates::default(),
         faults: Vec::new(),
         servers: Servers::default(),
     };
     reader.dialect.timing = Timing::Undetermined;
+    reader.dialect.takes_details = true;
     let truncated = for_each(text, layout, |json| reader.read_object(json))?;
     if reader.history.records.is_empty() {
         let no_operation = || RawError::expected(text.len(), "at least one operation");
@@ -116,6 +120,7 @@ struct Reader<'a> {
     /// Whether any result can be interpreted only together with other results.
     has_ambiguous_results: bool,
     rewriter: Rewriter,
+    updates: Updates,
     faults: Vec<FaultEvent>,
     servers: Servers,
 }
@@ -172,6 +177,7 @@ impl<'a> Reader<'a> {
                 }
                 record.end = end.map(Timestamp);
                 record.outcome = outcome;
+                self.updates.record(id, verb, start, &mut self.dialect.details);
                 if let Some(version) = completion.version(self.text, verb) {
                     self.rewriter.record_version(id, version);
                 }
@@ -211,6 +217,7 @@ impl<'a> Reader<'a> {
         let key = Key(self.history.keys.intern(&invocation.key));
         self.has_ambiguous_results |= has_ambiguous_result(&invocation.operation);
         self.rewriter.record_call(self.history.records.len(), invocation.verb, &invocation.operation, start);
+        self.updates.record(self.history.records.len(), invocation.verb, start, &mut self.dialect.details);
         let record = Record {
             client,
             key,
@@ -294,22 +301,27 @@ impl<'a> Reader<'a> {
         if self.dialect.is_in_nanoseconds && self.dialect.time_format.scale() == 1 {
             self.history.time_unit = TimeUnit::Nanoseconds;
         }
+        self.history.set_time_scale(self.dialect.time_format.scale());
         let mut notes = self.dialect.notes();
+        notes.extend(std::mem::take(&mut self.updates).finish(&mut self.history)?);
         let is_clockless = self.dialect.timing == Timing::Clockless;
         if is_clockless {
             self.convert_clockless(&mut notes)?;
         } else {
-            notes.extend(self.rewriter.finish(&mut self.history)?);
+            notes.extend(self.rewriter.finish(&mut self.history, self.dialect.naming(), "ret")?);
         }
         if is_clockless || clockless::has_only_zero_times(&self.history) {
             notes.push(Note::NoClock);
         }
         if self.has_ambiguous_results {
-            notes.extend(disambiguate_results(&mut self.history));
+            notes.extend(disambiguate_results(&mut self.history, self.dialect.naming()));
         }
         self.faults.sort_by_key(|fault| fault.at);
         let initial_hint =
             (self.dialect.is_porcupine && is_key_value(&self.history)).then(|| Value::from(""));
+        if self.dialect.is_porcupine && initial_hint.is_none() {
+            empty_strings_to_null(&mut self.history);
+        }
         let paired = PairedHistory { history: self.history, faults: self.faults, notes, initial_hint };
         Ok(JsonFile { paired, servers: self.servers, truncated })
     }
@@ -325,6 +337,13 @@ pub(super) fn is_key_value(history: &History) -> bool {
             && match (&record.operation, &record.outcome) {
                 (Operation::Read, Outcome::Ok(Reply::Value(value)))
                 | (Operation::Write(value) | Operation::Append(value), _) => is_text(value),
+                (operation, outcome) if let Some(command) = Command::decode(operation) => {
+                    is_text(&command.argument())
+                        && matches!(command.base, Operation::Write(_) | Operation::Append(_))
+                        && command.guard == Guard::Always
+                        && command.returns != Returns::Existed
+                        && *outcome != Outcome::Ok(Reply::Value(Value::Null))
+                }
                 (operation, _) => *operation == Operation::Read,
             }
     })

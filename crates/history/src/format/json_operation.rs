@@ -7,12 +7,15 @@ use std::borrow::Cow;
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
+use super::conditions::Condition;
+use super::details::{Role, is_zero_value};
 use super::dialect::{Dialect, Timing};
 use super::error::{ParseResult, RawError, quoted};
 use super::json::Json;
 use super::json_argument::parse_operation;
 use super::json_fields::{Field, Fields, ReportedOutcome, for_each_member};
-use super::json_result::parse_outcome;
+use super::json_result::{add_write_results, parse_outcome};
+use super::keys::key_name;
 use super::nemesis::FaultEvent;
 use super::timestamp::TimeFormat;
 use super::verb::{ResultShape, Verb};
@@ -107,6 +110,7 @@ pub(super) fn parse_line<'a>(
             return Err(RawError::expected(offset, expected));
         }
     }
+    dialect.collect_details(text, &fields)?;
     if is_event("return") && fields.at(Field::Call).is_none() {
         return Ok(Line::Return { client, completion: Completion { fields, end, start } });
     }
@@ -118,6 +122,7 @@ pub(super) fn parse_line<'a>(
     let verb_at = fields.at(Field::F).ok_or_else(|| missing_field_error(end, "f"))?;
     let verb = dialect.read_verb(parser_at(verb_at))?;
     let verb = verb.ok_or_else(|| Verb::unknown_name_error(verb_at))?.refine(&fields);
+    let verb = refine_key_operation(text, verb, &key, &fields, dialect)?;
     dialect.has_versions |= verb == Verb::WriteIfVersion;
     let operation = parse_operation(text, verb, &mut fields, end, &mut dialect.step_reader)?;
     let (call, call_offset) = match call_time_offset(&fields, event.is_some(), end, dialect)? {
@@ -129,12 +134,38 @@ pub(super) fn parse_line<'a>(
     };
     let invocation = Invocation { key, verb, operation, call, call_offset };
     if is_event("call") && fields.at(Field::Return).is_none() && fields.at(Field::Outcome).is_none() {
+        dialect.screen(verb, &invocation.operation, &mut Outcome::Unknown)?;
         return Ok(Line::Call { client, invocation });
     }
     let completion = Completion { fields, end, start };
     let (return_time, outcome) = completion.read(text, verb, &invocation.operation, call, dialect)?;
     let version = completion.version(text, verb);
     Ok(Line::Complete { client, invocation, end: return_time, outcome, version })
+}
+
+/// Recognizes a map's `remove` and `contains`, which take only a key, and a delete that also takes a value.
+#[inline]
+fn refine_key_operation(
+    text: &str,
+    verb: Verb,
+    key: &str,
+    fields: &Fields,
+    dialect: &mut Dialect,
+) -> ParseResult<Verb> {
+    Ok(match (verb, fields.at(Field::Arg)) {
+        (Verb::Remove, None) if !key.is_empty() => Verb::Delete,
+        (Verb::Contains, None) if !key.is_empty() => Verb::Exists,
+        (Verb::Delete, Some(at)) => {
+            let (value, naming) = (Json::new(text, at).value()?, dialect.naming());
+            let path = naming.field("arg").unwrap_or("arg").to_owned();
+            if !is_zero_value(&value) && key_name(&value) != key && !naming.ignores(&path) {
+                let role = naming.role(&path).unwrap_or(Role::Unsupported(Condition::Value));
+                dialect.details.push(&path, role, value, at);
+            }
+            verb
+        }
+        _ => verb,
+    })
 }
 
 /// Returns the offset of the call time, or `None` if the history has no timestamps.
@@ -237,8 +268,31 @@ impl Completion {
                     .note("write `\"return\":null` if the outcome is unknown"));
             }
         };
+        let mut outcome = self.outcome(text, verb, operation, (stated, returned), dialect)?;
+        if matches!(stated, Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch))
+            && verb.takes_conditions()
+        {
+            dialect.details.push("outcome", Role::Rejected, Value::Null, self.start);
+        }
+        add_write_results(operation, &outcome, fields.at(Field::Ret).unwrap_or(end), dialect);
+        dialect.screen(verb, operation, &mut outcome)?;
+        Ok((returned, outcome))
+    }
+
+    /// Determines the outcome from the stated outcome, the return time and the result.
+    #[inline]
+    fn outcome(
+        &self,
+        text: &str,
+        verb: Verb,
+        operation: &Operation,
+        (stated, returned): (Option<ReportedOutcome>, Option<i64>),
+        dialect: &mut Dialect,
+    ) -> ParseResult<Outcome> {
+        let (fields, end) = (&self.fields, self.end);
+        let parser_at = |offset: usize| Json::new(text, offset);
         let ret = fields.at(Field::Ret);
-        let outcome = match (stated, returned) {
+        Ok(match (stated, returned) {
             // For an operation with a boolean result, `"ok":false` or a mismatch is the result `false`.
             (Some(ReportedOutcome::NotOk | ReportedOutcome::Mismatch), Some(_))
                 if verb.result_shape() == ResultShape::Bool
@@ -272,23 +326,39 @@ impl Completion {
                 let offset = fields.at(Field::Return).unwrap_or(end);
                 return Err(RawError::expected(offset, "a return time for a successful operation"));
             }
+            (Some(ReportedOutcome::Ok) | None, Some(_))
+                if verb.result_shape() == ResultShape::Bool
+                    && ret.is_none_or(|ret| parser_at(ret).token("null"))
+                    && let Some(answer) = dialect.details.answer(verb) =>
+            {
+                Outcome::Ok(Reply::Answer(answer))
+            }
+            // Like any other put, a versioned put that reports nothing has succeeded.
+            (Some(ReportedOutcome::Ok) | None, Some(_))
+                if verb == Verb::WriteIfVersion
+                    && fields.found.is_none()
+                    && (fields.versions[0].is_some() || fields.at(Field::F).is_none())
+                    && ret.is_none_or(|ret| parser_at(ret).token("null")) =>
+            {
+                Outcome::Ok(Reply::Answer(true))
+            }
             (Some(ReportedOutcome::Ok), Some(_))
                 if ret.is_none()
                     && verb.result_shape() == ResultShape::Bool
                     && fields.implied_outcome.is_some() =>
             {
-                Outcome::Ok(Reply::Answer(true))
+                Outcome::Ok(Reply::Answer(verb != Verb::Contains || fields.found != Some(false)))
             }
             (Some(ReportedOutcome::Ok) | None, Some(_)) => match (fields.found, verb.result_shape(), ret) {
                 (Some(found), ResultShape::Bool, None) => Outcome::Ok(Reply::Answer(found)),
+                (Some(true), _, None) if verb == Verb::Exists => Outcome::Ok(Reply::Answer(true)),
                 (Some(false), ResultShape::Value, _) => self.not_found_outcome(text)?,
                 _ => match self.transaction_results(text, operation, dialect)? {
                     Some(results) => Outcome::Ok(Reply::Value(results)),
                     None => parse_outcome(text, verb, operation, ret, end, dialect)?,
                 },
             },
-        };
-        Ok((returned, outcome))
+        })
     }
 
     /// Returns the results of a transaction if they have already been parsed or are part of its steps.

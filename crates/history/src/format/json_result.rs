@@ -1,12 +1,12 @@
 //! Parses the result of an operation from the `ret` field of a JSON object.
 
-use anachron_vocabulary::{Operation, Outcome, Reply, Value};
+use anachron_vocabulary::{Operation, Outcome, Reply, Step, Value};
 
+use super::details::word;
 use super::dialect::Dialect;
 use super::disambiguate::is_release;
 use super::error::{ParseResult, RawError};
 use super::json::Json;
-use super::json_fields::ReportedOutcome;
 use super::results;
 use super::verb::{ResultShape, Verb};
 
@@ -63,6 +63,10 @@ pub(super) fn parse_outcome(
                 .ok_or_else(|| RawError::expected(at, format!("`true` or `false` as the result of `{verb}`")))
         }
         (_, None) => ok(Reply::Done),
+        (ResultShape::Ack, Some(offset)) => {
+            dialect.add_result(value(offset)?, offset);
+            ok(Reply::Done)
+        }
         (_, Some(offset)) if Json::new(text, offset).token("null") => ok(Reply::Done),
         (ResultShape::OptionalBool, Some(offset)) => {
             // A boolean is the result, even if the element is a boolean too.
@@ -99,53 +103,25 @@ pub(super) fn parse_outcome(
                     .note("map other results with `--names ok=WORD,fail=WORD`")
             })
         }
-        (ResultShape::Ack, Some(offset)) => parse_ack(value(offset)?, offset, verb, operation, dialect),
     }
 }
 
-/// Interprets the result of an operation that normally returns only an acknowledgement. `offset` is the
-/// position of the result, for error messages.
-fn parse_ack(
-    result: Value,
-    offset: usize,
-    verb: Verb,
-    operation: &Operation,
-    dialect: &mut Dialect,
-) -> ParseResult<Outcome> {
-    // An integer may be the element's index in the list.
-    if verb == Verb::Append && matches!(result, Value::Integer(_)) {
-        return Ok(Outcome::Ok(Reply::Value(result)));
-    }
-    let is_rejection = matches!(&result, Value::Literal(text) if &**text == "false");
-    let is_insertion =
-        matches!(verb, Verb::Enqueue | Verb::Push | Verb::Insert | Verb::PushFront | Verb::PushBack);
-    if is_rejection && !is_insertion && verb != Verb::Delete {
-        return Err(unexpected_false_error(verb, offset));
-    }
-    if !is_bare_ack(&result, operation, dialect) {
-        dialect.unchecked.add(verb, &result);
-        if let Value::Text(word) | Value::Literal(word) = &result {
-            match dialect.outcome(word.trim_start_matches(':')) {
-                None | Some(ReportedOutcome::Ok) => {}
-                Some(ReportedOutcome::Fail) if is_insertion => return Ok(Outcome::Failed),
-                // A write or delete may return the previous value, so a word such as `failed` does not prove
-                // that it had no effect.
-                Some(_) => return Ok(Outcome::Unknown),
-            }
+/// Records the results of a transaction's writes that are more than acknowledgements. No model checks them.
+#[inline]
+pub(super) fn add_write_results(operation: &Operation, outcome: &Outcome, at: usize, dialect: &mut Dialect) {
+    let (Operation::Transaction(steps), Outcome::Ok(Reply::Value(Value::List(results)))) =
+        (operation, outcome)
+    else {
+        return;
+    };
+    for (step, result) in steps.iter().zip(results.iter()) {
+        if let Step::Write(_, value) | Step::Append(_, value) = step
+            && *result != Value::Null
+            && result != value
+            && word(result) != Some("true")
+        {
+            dialect.add_result(result.clone(), at);
         }
-    }
-    // `false` from an insertion means that the collection was full. From a delete it means that the
-    // key was absent, which still counts as success.
-    if is_rejection && verb != Verb::Delete { Ok(Outcome::Failed) } else { Ok(Outcome::Ok(Reply::Done)) }
-}
-
-/// Returns whether a result only acknowledges the operation.
-fn is_bare_ack(result: &Value, operation: &Operation, dialect: &Dialect) -> bool {
-    match result {
-        Value::Null => true,
-        Value::Literal(text) if &**text == "true" => !matches!(operation, Operation::Delete),
-        Value::Text(text) if text.is_empty() || dialect.outcome(text) == Some(ReportedOutcome::Ok) => true,
-        result => operation.arguments() == [result.clone()],
     }
 }
 
@@ -157,10 +133,4 @@ fn parse_json_bool(mut json: Json<'_>) -> Option<bool> {
     } else {
         None
     }
-}
-
-#[cold]
-fn unexpected_false_error(verb: Verb, offset: usize) -> RawError {
-    RawError::expected(offset, format!("`null` as the result of `{verb}`"))
-        .note("if the operation was rejected and had no effect, record it with `\"outcome\":\"fail\"`")
 }

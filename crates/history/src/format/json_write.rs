@@ -9,9 +9,11 @@
 
 use std::io;
 
+use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::canonical::quote;
+use super::details::boolean;
 use super::disambiguate::is_acquire;
 use super::json::{Json, LITERAL};
 use crate::{History, Record, TimeUnit};
@@ -75,17 +77,23 @@ fn write(history: &History, header: &str, explicit_grants: bool, mut out: impl i
 fn write_fields(history: &History, record: &Record, explicit_grants: bool, out: &mut String) {
     out.push_str("\"client\":");
     write_name(history.client_name(record.client), out);
-    let key = history.key_name(record.key);
+    let command = Command::decode(&record.operation);
+    let key =
+        command.as_ref().and_then(|command| command.entry.as_deref()).unwrap_or(history.key_name(record.key));
     if !key.is_empty() {
         out.push_str(",\"key\":");
         quote(key, out);
     }
     out.push_str(",\"f\":\"");
-    out.push_str(record.operation.name());
+    out.push_str(match &command {
+        Some(Command { base: Operation::Append(_), is_batch: true, .. }) => "append-all",
+        _ => record.operation.name(),
+    });
     out.push_str("\",\"arg\":");
-    write_argument(&record.operation, out);
+    write_argument(command.as_ref().map_or(&record.operation, |command| &command.base), out);
+    let outcome = command.as_ref().and_then(|command| write_command_fields(command, &record.outcome, out));
     out.push_str(",\"ret\":");
-    match &record.outcome {
+    match outcome.as_ref().unwrap_or(&record.outcome) {
         Outcome::Ok(Reply::Value(value)) => write_value(value, out),
         Outcome::Ok(Reply::Answer(result)) => out.push_str(if *result { "true" } else { "false" }),
         Outcome::Ok(Reply::Done) if explicit_grants && is_acquire(&record.operation) => out.push_str("true"),
@@ -102,6 +110,38 @@ fn write_fields(history: &History, record: &Record, explicit_grants: bool, out: 
         Outcome::Unknown if record.end.is_some() => out.push_str(",\"outcome\":\"unknown\""),
         Outcome::Unknown => {}
     }
+}
+
+/// Writes the condition of a command, and a result that has a field of its own. In that case, returns the outcome
+/// that remains to be written.
+fn write_command_fields(command: &Command, outcome: &Outcome, out: &mut String) -> Option<Outcome> {
+    let mut field = |object: &str, name: &str, value: &Value| {
+        push_fmt(out, format_args!(",\"{object}\":{{\"{name}\":"));
+        write_value(value, out);
+        out.push('}');
+    };
+    match &command.guard {
+        Guard::Always => {}
+        Guard::Absent | Guard::Equals(Value::Null) => field("options", "if_absent", &boolean(true)),
+        Guard::Present => field("options", "if_present", &boolean(true)),
+        Guard::Equals(value) => field("options", "if_value", value),
+        Guard::Tag { tag, .. } => field("options", "if_match", tag),
+    }
+    let Outcome::Ok(reply) = outcome else { return None };
+    match (&command.base, command.returns, reply) {
+        (Operation::Read, Returns::Tag, Reply::Value(Value::List(pair))) if pair.len() == 2 => {
+            field("output", "etag", &pair[1]);
+            return Some(Outcome::Ok(Reply::Value(pair[0].clone())));
+        }
+        (Operation::Read, ..) => return None,
+        (_, Returns::Previous, Reply::Value(value)) => field("output", "previous", value),
+        (_, Returns::Size, Reply::Value(value)) => field("output", "length", value),
+        (_, Returns::Tag, Reply::Value(value)) => field("output", "etag", value),
+        (_, Returns::Existed, Reply::Answer(flag)) => field("output", "existed", &boolean(*flag)),
+        (_, _, Reply::Answer(flag)) => field("output", "applied", &boolean(*flag)),
+        _ => return None,
+    }
+    Some(Outcome::Ok(Reply::Done))
 }
 
 fn write_argument(operation: &Operation, out: &mut String) {

@@ -136,7 +136,7 @@ pub(super) fn uses_key_tuples(events: &[ClientEvent], choice: Keys) -> ParseResu
 /// the value 2 of key 1, provided that no other operation observes the object. This holds for set operations,
 /// for example, because the elements of a set are independent of each other.
 fn is_key_agnostic(verb: Verb) -> bool {
-    verb.result_shape() == ResultShape::Ack
+    verb.result_shape() == ResultShape::Ack && !verb.is_command()
         || matches!(verb, Verb::Add | Verb::Remove | Verb::Contains)
         || matches!(verb, Verb::Release | Verb::ReleaseAs | Verb::AcquirePermits | Verb::ReleasePermits)
 }

@@ -32,6 +32,7 @@ mod clockless;
 mod completions;
 mod conditions;
 mod dbcop;
+mod details;
 mod dialect;
 mod disambiguate;
 mod edn;
@@ -67,6 +68,8 @@ mod rewrite;
 mod stream;
 mod table;
 mod timestamp;
+mod unmodelled;
+mod updates;
 mod verb;
 mod versions;
 
@@ -219,6 +222,12 @@ pub fn parse_with(bytes: &[u8], options: &ReadOptions) -> Result<Parsed, ParseEr
     Ok(parsed)
 }
 
+/// Returns the names and values of a JSON object or an EDN map, or `None` for any other value.
+#[doc(hidden)]
+pub fn members(map: &Value) -> Option<Vec<(String, Value)>> {
+    Some(edn::map_entries(map)?.into_iter().map(|(name, value)| (keys::key_name(&name), value)).collect())
+}
+
 /// Parses decoded text with the appropriate reader. Plume files, dbcop files and tables have no [`Format`] of
 /// their own, so they can only be detected from the content.
 fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
@@ -280,6 +289,7 @@ impl PairedHistory {
         // A log with offsets starts empty, so no other initial value should be suggested for the register
         // that represents it.
         let initial_hint = initial_hint.or_else(|| notes.contains(&Note::Log).then_some(Value::Null));
+        let initial_hint = initial_hint.or_else(|| updates::implied_zero(&history));
         Parsed { history, format, initial_hint, notes, faults, servers: Servers::default() }
     }
 }

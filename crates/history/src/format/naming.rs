@@ -8,6 +8,7 @@
 use std::borrow::Cow;
 use std::str::FromStr;
 
+use super::details::{ROLES, Role};
 use super::verb::Verb;
 
 /// The fields that can be mapped: those of an operation, those that only Jepsen's events have, and
@@ -50,7 +51,21 @@ impl Naming {
 
     /// Returns whether the user asked to ignore the field at this path.
     pub(super) fn ignores(&self, path: &str) -> bool {
-        self.fields.iter().any(|(name, ignored)| *name == IGNORE && ignored == path)
+        let covers = |ignored: &str| {
+            path.strip_prefix(ignored).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
+        self.fields.iter().any(|(name, ignored)| *name == IGNORE && covers(ignored))
+    }
+
+    /// Returns the role that the user assigned to the field at this path.
+    pub(super) fn role(&self, path: &str) -> Option<Role> {
+        let mut mappings = self.fields.iter().filter(|(_, mapped)| mapped == path);
+        mappings.find_map(|(name, _)| ROLES.iter().find(|(other, _)| other == name)).map(|(_, role)| *role)
+    }
+
+    /// Returns whether the user mapped a standard field to this path.
+    pub(super) fn is_standard_field(&self, path: &str) -> bool {
+        self.fields.iter().any(|(name, mapped)| mapped == path && FIELDS.contains(name))
     }
 
     /// Returns whether a mapped field is nested in the object at `path`.
@@ -94,6 +109,8 @@ impl FromStr for Naming {
             let (standard, custom) = (standard.trim(), custom.trim());
             if standard == IGNORE {
                 naming.fields.push((IGNORE, custom.to_owned()));
+            } else if let Some((role, _)) = ROLES.into_iter().find(|(role, _)| *role == standard) {
+                naming.fields.push((role, custom.to_owned()));
             } else if let Some(field) = FIELDS.into_iter().find(|field| *field == standard) {
                 if naming.field(field).is_some() {
                     return Err(NamingError(format!("field `{field}` is mapped more than once")));
@@ -110,12 +127,13 @@ impl FromStr for Naming {
                 }
                 // If the file's word is itself a known counter operation with the same sign, keep its
                 // meaning. For example, `increment=add-and-get` maps to `add-and-get`, which is more
-                // specific.
+                // specific. Likewise, `write=putIfAbsent` does not discard the condition.
                 let specific =
                     Verb::from_name(standard).zip(Verb::from_alias(custom)).filter(|(standard, custom)| {
-                        !standard.always_returns_count()
-                            && standard.sign().is_some()
-                            && standard.sign() == custom.sign()
+                        *standard == Verb::Write && matches!(custom, Verb::PutIfAbsent | Verb::GetAndSet)
+                            || !standard.always_returns_count()
+                                && standard.sign().is_some()
+                                && standard.sign() == custom.sign()
                     });
                 let standard = specific.map_or_else(|| standard.to_owned(), |(_, custom)| custom.to_string());
                 naming.words.push((standard, custom.to_owned()));
@@ -123,7 +141,7 @@ impl FromStr for Naming {
                 return Err(NamingError(format!(
                     "unknown field, operation or outcome `{standard}`\nhint: use an operation such as `write`, \
                      an outcome such as `ok`, or one of the fields {}",
-                    FIELDS.join(", ")
+                    [&FIELDS[..], &ROLES.map(|(role, _)| role)].concat().join(", ")
                 )));
             }
         }

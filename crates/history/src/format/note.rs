@@ -2,10 +2,9 @@
 
 use std::fmt;
 
-use anachron_vocabulary::{OperationId, Outcome, Reply, Value};
+use anachron_vocabulary::{OperationId, Outcome, Reply};
 
 use super::error::quoted;
-use super::verb::Verb;
 use crate::History;
 
 /// Something that was inferred, ignored, rewritten or detected while reading a history.
@@ -36,7 +35,7 @@ pub enum Note {
     ResultsAsOutcomes(usize),
     /// A compressed file is truncated. Only the intact part was read.
     PackedFileCut,
-    /// Register values have versions, which were ignored.
+    /// Register values have versions, which are checked separately.
     Versions,
     /// No event specifies a process, so all were assigned to one.
     OneProcess,
@@ -59,7 +58,7 @@ pub enum Note {
         /// The first such result.
         example: String,
     },
-    /// This many lock operations were rejected. They count as failed, and the rejections are not checked.
+    /// This many lock operations were rejected. They count as failed.
     Refused(usize),
     /// Lock results 1 and 0 were interpreted as success and failure.
     OneAndZero,
@@ -96,6 +95,16 @@ pub enum Note {
     SingleStepTransactions,
     /// A description of the first poll that skipped messages or went backwards.
     PollAnomaly(String),
+    /// The meaning that was inferred for the results of an update.
+    ResultsAs {
+        /// The name of the operation.
+        operation: String,
+        /// What each result is, such as "the previous value".
+        meaning: &'static str,
+    },
+    /// A result that the history does not represent and that may be wrong, so the history must not pass. The text
+    /// names the result and ends with a hint.
+    Unchecked(String),
 }
 
 impl fmt::Display for Note {
@@ -122,7 +131,7 @@ impl fmt::Display for Note {
                 write!(f, "interpreted {count} results as outcomes; pass `--names ret=FIELD` if they are stored values")
             }
             Self::PackedFileCut => f.write_str("the compressed file is truncated; only the intact part was read"),
-            Self::Versions => f.write_str("values are read as `[version value]`; versions are not checked"),
+            Self::Versions => f.write_str("values are read as `[version value]`"),
             Self::OneProcess => f.write_str("no event specifies a process, so all are assigned to one process"),
             Self::Runs(runs) => write!(f, "the file contains {runs} test runs, each with separate objects"),
             Self::Unclosed => f.write_str("the file ends before the history's closing bracket"),
@@ -133,8 +142,8 @@ impl fmt::Display for Note {
             Self::NotJudged { operation, answers: count, example } => {
                 write!(f, "the results of `{operation}` are not checked ({count} in total, starting with {example})")
             }
-            Self::Refused(1) => f.write_str("1 lock operation was rejected; the rejection is not checked"),
-            Self::Refused(count) => write!(f, "{count} lock operations were rejected; rejections are not checked"),
+            Self::Refused(1) => f.write_str("1 lock operation was rejected, and counts as failed"),
+            Self::Refused(count) => write!(f, "{count} lock operations were rejected, and count as failed"),
             Self::OneAndZero => f.write_str("lock results 1 and 0 are read as success and failure"),
             Self::Empty(word) => {
                 write!(f, "{} was returned but never inserted, so it is read as \"empty\"", quoted(word))
@@ -170,7 +179,8 @@ impl fmt::Display for Note {
                 "operations are checked as single-step transactions, which tests sequential consistency rather than \
                  linearizability",
             ),
-            Self::PollAnomaly(description) => f.write_str(description),
+            Self::ResultsAs { operation, meaning } => write!(f, "the result of `{operation}` is read as {meaning}"),
+            Self::PollAnomaly(description) | Self::Unchecked(description) => f.write_str(description),
         }
     }
 }
@@ -193,28 +203,4 @@ fn format_list(names: &[String]) -> String {
     const MAX_SHOWN: usize = 12;
     let shown = names[..names.len().min(MAX_SHOWN)].join(", ");
     if names.len() > MAX_SHOWN { format!("{shown} and {} more", names.len() - MAX_SHOWN) } else { shown }
-}
-
-/// The number of results that no model checks, by operation.
-#[derive(Clone, Debug, Default)]
-pub(super) struct UncheckedResults {
-    /// The verb, the number of results and the first result.
-    by_verb: Vec<(Verb, usize, String)>,
-}
-
-impl UncheckedResults {
-    pub(super) fn add(&mut self, verb: Verb, result: &Value) {
-        match self.by_verb.iter_mut().find(|(other, ..)| *other == verb) {
-            Some((_, count, _)) => *count += 1,
-            None => self.by_verb.push((verb, 1, quoted(&result.to_string()))),
-        }
-    }
-
-    pub(super) fn notes(&self) -> impl Iterator<Item = Note> {
-        self.by_verb.iter().map(|(verb, count, example)| Note::NotJudged {
-            operation: verb.to_string(),
-            answers: *count,
-            example: example.clone(),
-        })
-    }
 }

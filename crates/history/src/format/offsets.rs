@@ -40,6 +40,9 @@ use super::verb::Verb;
 use crate::{History, Record, Timestamp};
 pub(super) use polls::Consumer;
 
+/// The description of polls that cannot be checked.
+pub(super) const UNREADABLE_POLLS: &str = "polls whose result is not a list of `[offset, message]` pairs";
+
 /// One operation's access to one log.
 #[derive(Debug)]
 enum LogAccess {
@@ -208,8 +211,7 @@ fn note_unreadable_polls(history: &History, operations: &[(usize, Verb)]) -> Opt
             && matches!(&history.records[index].outcome, Outcome::Ok(Reply::Value(polled)) if !is_readable(polled))
     };
     let count = operations.iter().filter(is_unreadable).count();
-    let what = "polls whose result is not a list of `[offset, message]` pairs";
-    (count > 0).then_some(Note::LeftOut { count, what })
+    (count > 0).then_some(Note::LeftOut { count, what: UNREADABLE_POLLS })
 }
 
 /// Returns the record index, log name and access for each log that each operation uses.

@@ -33,11 +33,12 @@ use anachron_vocabulary::{ClientId, Key, Value};
 use super::aliases::{normalize_name, parse_outcome_word};
 use super::arguments::{EventOffsets, Workload, is_transaction};
 use super::bank::Transfers;
-use super::conditions::Condition;
+use super::details::{self, Details, Side};
 use super::error::{ParseResult, RawError};
 use super::json_fields::ReportedOutcome;
 use super::json_lines::is_key_value;
 use super::keys::{extract_key, uses_key_tuples};
+use super::naming::Naming;
 use super::nemesis::{EventPositions, FaultEvent, PendingFault};
 use super::offsets::Consumer;
 use super::order::{Order, determine_order};
@@ -77,6 +78,15 @@ impl EventType {
                 ReportedOutcome::Unknown | ReportedOutcome::Maybe | ReportedOutcome::Error => Self::Info,
             }),
         })
+    }
+
+    /// Returns the part of an operation that an event of this type describes.
+    pub(super) fn side(self, has_invocations: bool) -> Side {
+        match self {
+            Self::Invoke => Side::Request,
+            _ if has_invocations => Side::Completion,
+            _ => Side::Line,
+        }
     }
 
     fn name(self) -> &'static str {
@@ -132,25 +142,26 @@ pub(super) struct Event<'a> {
     pub(super) extras: Extras,
 }
 
-/// Rarely used fields of an event: Kafka's rebalance log, and conditions on a write.
+/// Rarely used fields of an event: Kafka's rebalance log, conditions and additional results.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Extras {
     /// Whether a consumer group was rebalanced during the operation.
     was_rebalanced: bool,
-    /// Fields that may change the meaning of a write, with their names, values and byte offsets.
-    conditions: Vec<(Condition, String, Value, usize)>,
+    details: Details,
 }
 
 impl Extras {
-    /// Returns whether a field with this name should be passed to [`Self::add`].
-    pub(super) fn wants(name: &str) -> bool {
-        matches!(name, "rebalance-log" | "rebalance_log") || Condition::from_name(name).is_some()
+    /// Returns whether a field, whose value starts with `first`, should be passed to [`Self::add`].
+    pub(super) fn wants(name: &str, first: Option<u8>, naming: &Naming) -> bool {
+        !naming.ignores(name)
+            && (name.starts_with("rebalance") || details::is_relevant(name, Side::Line, first, naming))
     }
 
-    pub(super) fn add(&mut self, name: &str, value: Value, at: usize) {
-        match Condition::from_name(name) {
-            Some(condition) => self.conditions.push((condition, name.to_owned(), value, at)),
-            None => self.was_rebalanced = matches!(value, Value::List(log) if !log.is_empty()),
+    pub(super) fn add(&mut self, name: &str, side: Side, value: Value, at: usize, naming: &Naming) {
+        if matches!(name, "rebalance-log" | "rebalance_log") {
+            self.was_rebalanced = matches!(value, Value::List(log) if !log.is_empty());
+        } else {
+            self.details.add(name, side, value, at, naming);
         }
     }
 }
@@ -233,6 +244,8 @@ pub(super) struct EventCollector {
     /// append.
     has_non_key_value_event: bool,
     transfers: Transfers,
+    /// The conditions and additional results of the events that have any, by offset.
+    details: BTreeMap<usize, Details>,
     /// The consumer of each process that has been assigned logs, subscribed to them or crashed.
     consumers: BTreeMap<String, Consumer>,
     has_invocations: bool,
@@ -338,15 +351,8 @@ impl EventCollector {
         if event.kind == EventType::Invoke {
             *last_invoked = Some(verb);
         }
-        // Reject unsupported conditions on a write. A completion is exempt if the file has invocations,
-        // because a version or an old value on a completion is part of the result.
-        if event.kind == EventType::Invoke || !self.has_invocations {
-            let mut conditions = event.extras.conditions.iter();
-            if let Some((condition, name, _, at)) =
-                conditions.find(|(condition, _, value, _)| condition.affects(verb, value))
-            {
-                return Err(condition.reject(name, *at, verb, false));
-            }
+        if !event.extras.details.fields.is_empty() {
+            self.details.insert(event.at, event.extras.details);
         }
         let consumer = self.consumers.get(&*process).copied().unwrap_or_default();
         self.has_non_key_value_event |= event.key.is_none()
@@ -413,7 +419,8 @@ impl EventCollector {
             }
             self.notes.push(Note::Remarks(self.annotation_count));
         }
-        let mut builder = HistoryBuilder::new(self.clients, options.failed_cas, !self.consumers.is_empty());
+        let mut builder =
+            HistoryBuilder::new(self.clients, options, self.details, !self.consumers.is_empty());
         let mut faults = Vec::new();
         let mut has_keys = false;
         // Split the runs off from last to first, so that each event is moved only once.

@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
 use super::error::{ParseResult, RawError};
-use super::note::{Note, UncheckedResults};
+use super::naming::Naming;
+use super::note::Note;
 use super::offsets::Consumer;
 use super::verb::Verb;
 use super::{offsets, versions};
@@ -45,8 +46,10 @@ impl Rewriter {
     pub(super) fn record_call(&mut self, index: usize, verb: Verb, operation: &Operation, at: usize) {
         match (verb, operation) {
             (Verb::Read | Verb::CompareAndSet, _) => {}
-            (Verb::Append, _) => self.has_appends = true,
-            (Verb::Write, _) => _ = self.unversioned_write_at.get_or_insert(at),
+            (Verb::Append | Verb::AppendAll | Verb::GetAndAppend, _) => self.has_appends = true,
+            (Verb::Write | Verb::GetAndSet | Verb::PutIfAbsent, _) => {
+                _ = self.unversioned_write_at.get_or_insert(at)
+            }
             (Verb::Generate, _) => self.id_operations.push(index),
             (Verb::WriteIfVersion, _) => self.puts.push(index),
             (_, Operation::Append(_)) => self.log_operations.push((index, verb)),
@@ -75,7 +78,24 @@ impl Rewriter {
     ///
     /// # Errors
     /// If only some puts have an expected version.
-    pub(super) fn finish(mut self, history: &mut History) -> ParseResult<Vec<Note>> {
+    pub(super) fn finish(
+        self,
+        history: &mut History,
+        naming: &Naming,
+        result_field: &str,
+    ) -> ParseResult<Vec<Note>> {
+        let mut notes = self.rewrite(history)?;
+        let unchecked = notes.iter().find_map(|note| match note {
+Note::LeftOut { what: what @ (offsets::UNREADABLE_POLLS | versions::AMBIGUOUS_READS), .. } => Some(Note::Unchecked(format!(
+"the field `{result_field}` cannot be checked for {what}\nhint: to check only the other operations, \
+                     which can hide a violation, pass `--names ignore={result_field}`"))),
+_ => None,
+});
+        notes.extend(unchecked.filter(|_| !naming.ignores(result_field)));
+        Ok(notes)
+    }
+
+    fn rewrite(mut self, history: &mut History) -> ParseResult<Vec<Note>> {
         let records = &mut history.records;
         for index in self.id_operations {
             let record = &mut records[index];
@@ -97,15 +117,11 @@ impl Rewriter {
         }
         let mut notes = Vec::new();
         if self.log_operations.is_empty() {
-            if self.has_appends && records.iter().any(|record| append_result(record).is_some()) {
-                if appends_return_offsets(records) {
-                    let verb = |record: &Record| {
-                        if record.operation == Operation::Read { Verb::Read } else { Verb::Append }
-                    };
-                    self.log_operations = records.iter().map(verb).enumerate().collect();
-                } else {
-                    notes = discard_append_results(records);
-                }
+            if self.has_appends && records.iter().any(returns_offset) {
+                let verb = |record: &Record| {
+                    if record.operation == Operation::Read { Verb::Read } else { Verb::Append }
+                };
+                self.log_operations = records.iter().map(verb).enumerate().collect();
             }
         } else {
             // `poll` was parsed as a dequeue, but in a history with logs it is a log operation.
@@ -121,37 +137,7 @@ impl Rewriter {
     }
 }
 
-/// Returns the element and the result of an append that returned a value.
-fn append_result(record: &Record) -> Option<(&Value, &Value)> {
-    match (&record.operation, &record.outcome) {
-        (Operation::Append(element), Outcome::Ok(Reply::Value(result))) => Some((element, result)),
-        _ => None,
-    }
-}
-
-/// Returns whether appends return list indices: the history has only appends and reads, every successful
-/// append returns a number, every read returns an entire list, and the numbers do not all just echo the
-/// elements.
-fn appends_return_offsets(records: &[Record]) -> bool {
-    records.iter().all(|record| match (&record.operation, &record.outcome) {
-        (Operation::Append(_), outcome) => !matches!(outcome, Outcome::Ok(Reply::Done)),
-        (Operation::Read, Outcome::Ok(Reply::Value(result))) => {
-            matches!(result, Value::List(_) | Value::Null)
-        }
-        (operation, _) => *operation == Operation::Read,
-    }) && !records.iter().filter_map(append_result).all(|(element, result)| element == result)
-}
-
-/// Discards the results of appends. Returns a note about those that do not echo the element.
-fn discard_append_results(records: &mut [Record]) -> Vec<Note> {
-    let mut unchecked = UncheckedResults::default();
-    for record in records {
-        if let Some((element, result)) = append_result(record) {
-            if element != result {
-                unchecked.add(Verb::Append, result);
-            }
-            record.outcome = Outcome::Ok(Reply::Done);
-        }
-    }
-    unchecked.notes().collect()
+/// Returns whether a record is an append whose result [`updates`](super::updates) identified as an offset.
+fn returns_offset(record: &Record) -> bool {
+    matches!((&record.operation, &record.outcome), (Operation::Append(_), Outcome::Ok(Reply::Value(_))))
 }

@@ -9,7 +9,7 @@ use super::error::RawError;
 use super::json_fields::Fields;
 
 /// The kind of an operation, without its argument.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Verb {
     Read,
     Write,
@@ -64,10 +64,20 @@ pub(super) enum Verb {
     CommitOffsets,
     /// Reads the committed offsets.
     ListCommittedOffsets,
+    GetAndSet,
+    GetAndDelete,
+    GetAndAppend,
+    PutIfAbsent,
+    /// Appends several elements atomically.
+    AppendAll,
+    /// Returns the number of elements of a collection, or of keys in a store.
+    Size,
+    /// Returns whether a key has a value.
+    Exists,
 }
 
 /// The standard names of each verb. The first is the canonical one.
-const NAMES: [(Verb, &[&str]); 44] = [
+const NAMES: [(Verb, &[&str]); 51] = [
     (Verb::Read, &["read", "get"]),
     (Verb::Write, &["write", "put"]),
     (Verb::CompareAndSet, &["cas", "compare-and-set"]),
@@ -112,10 +122,17 @@ const NAMES: [(Verb, &[&str]); 44] = [
     (Verb::Send, &["send"]),
     (Verb::CommitOffsets, &["commit-offsets"]),
     (Verb::ListCommittedOffsets, &["list-committed-offsets"]),
+    (Verb::GetAndSet, &["get-and-set"]),
+    (Verb::GetAndDelete, &["get-and-delete"]),
+    (Verb::GetAndAppend, &["get-and-append"]),
+    (Verb::PutIfAbsent, &["put-if-absent"]),
+    (Verb::AppendAll, &["append-all"]),
+    (Verb::Size, &["size"]),
+    (Verb::Exists, &["exists"]),
 ];
 
 /// Abbreviations and other aliases, which only [`Verb::from_alias`] accepts.
-const ALIASES: [(Verb, &[&str]); 25] = [
+const ALIASES: [(Verb, &[&str]); 31] = [
     (Verb::Read, &["r", "rd", "load"]),
     (Verb::Write, &["w", "wr", "set", "store"]),
     (Verb::CompareAndSet, &["compareandswap", "compareexchange"]),
@@ -147,6 +164,25 @@ const ALIASES: [(Verb, &[&str]); 25] = [
         &["fetch-and-sub", "fetch-sub", "fetch-and-subtract", "fetch-and-decrement", "get-and-dec"],
     ),
     (Verb::Generate, &["generate-id", "next-id", "new-id", "unique-id"]),
+    (Verb::GetAndSet, &["getset", "get-and-put", "swap", "xchg"]),
+    (Verb::GetAndDelete, &["getdel", "get-and-remove", "load-and-delete"]),
+    (
+        Verb::PutIfAbsent,
+        &[
+            "setnx",
+            "set-if-absent",
+            "write-if-absent",
+            "insert-if-absent",
+            "create-if-absent",
+            "put-if-not-exists",
+            "set-if-not-exists",
+            "load-or-store",
+            "setdefault",
+        ],
+    ),
+    (Verb::AppendAll, &["append-batch", "batch-append", "append-many"]),
+    (Verb::Size, &["len", "length", "count", "llen", "scard", "dbsize"]),
+    (Verb::Exists, &["contains-key", "has-key"]),
 ];
 
 /// The shape of a verb's argument.
@@ -236,7 +272,45 @@ impl Verb {
     #[cold]
     pub(super) fn unknown_name_error(at: usize) -> RawError {
         RawError::expected(at, "an operation name such as `read`, `write` or `cas`")
-            .note("map it to a supported operation with `--names`; for example, `--names write=upsert` treats `upsert` as `write`")
+            .note("if it behaves exactly like a supported operation, map it with `--names`, as in `--names write=upsert`; \
+                   a conditional write is a `cas`, `put-if-absent` or `put-if-version`, not a `write`")
+    }
+
+    /// Returns the error for an operation that is identified by a number.
+    #[cold]
+    pub(super) fn unknown_code_error(at: usize) -> RawError {
+        RawError::expected(at, "an operation name as a string")
+            .note("map each number to the operation that it stands for, as in `--names read=0,write=1`")
+    }
+
+    /// Returns whether [`updates`](super::updates) must interpret the operation, even without additional fields.
+    pub(super) fn is_command(self) -> bool {
+        self.returns_previous_value()
+            || matches!(self, Self::PutIfAbsent | Self::AppendAll | Self::Size | Self::Exists)
+    }
+
+    pub(super) fn returns_previous_value(self) -> bool {
+        matches!(self, Self::GetAndSet | Self::GetAndDelete | Self::GetAndAppend)
+    }
+
+    /// Returns whether the operation updates one key, and can therefore depend on its value.
+    pub(super) fn takes_conditions(self) -> bool {
+        self.returns_previous_value()
+            || matches!(self, Self::Write | Self::Delete | Self::Append | Self::AppendAll | Self::PutIfAbsent)
+    }
+
+    /// Returns whether the operation makes a string or a sequence longer.
+    pub(super) fn adds_elements(self) -> bool {
+        matches!(
+            self,
+            Self::Append
+                | Self::AppendAll
+                | Self::Enqueue
+                | Self::Push
+                | Self::Insert
+                | Self::PushFront
+                | Self::PushBack
+        )
     }
 
     /// Turns a write into a conditional write if `fields` has an expected version.
@@ -267,22 +341,25 @@ impl Verb {
     /// Returns whether the operation must be rewritten, which is possible only after the entire history has
     /// been read.
     pub(super) fn needs_full_history(self) -> bool {
-        matches!(
-            self,
-            Self::WriteIfVersion
-                | Self::Send
-                | Self::CommitOffsets
-                | Self::ListCommittedOffsets
-                | Self::Generate
-        )
+        self.is_command()
+            || matches!(
+                self,
+                Self::WriteIfVersion
+                    | Self::Send
+                    | Self::CommitOffsets
+                    | Self::ListCommittedOffsets
+                    | Self::Generate
+            )
     }
 
     /// Builds the operation for a verb that takes one value. Log operations become a placeholder append,
     /// which `offsets` rewrites later.
     pub(super) fn unary_operation(self, value: Value) -> Operation {
         match self {
-            Self::Write => Operation::Write(value),
-            Self::Append | Self::Send | Self::CommitOffsets => Operation::Append(value),
+            Self::Write | Self::GetAndSet | Self::PutIfAbsent => Operation::Write(value),
+            Self::Append | Self::GetAndAppend | Self::AppendAll | Self::Send | Self::CommitOffsets => {
+                Operation::Append(value)
+            }
             Self::Claim => Operation::Claim(value),
             Self::Resign => Operation::Resign(value),
             Self::Enqueue => Operation::Enqueue(value),
@@ -303,8 +380,8 @@ impl Verb {
     /// placeholders, which `rewrite` replaces later.
     pub(super) fn nullary_operation(self) -> Operation {
         match self {
-            Self::Read | Self::Generate => Operation::Read,
-            Self::Delete => Operation::Delete,
+            Self::Read | Self::Generate | Self::Size | Self::Exists => Operation::Read,
+            Self::Delete | Self::GetAndDelete => Operation::Delete,
             Self::Acquire => Operation::Acquire,
             Self::Dequeue => Operation::Dequeue,
             Self::Pop => Operation::Pop,
@@ -335,7 +412,10 @@ impl Verb {
             | Self::PeekFront
             | Self::PeekBack
             | Self::Generate
-            | Self::ListCommittedOffsets => ArgumentShape::Ignored,
+            | Self::ListCommittedOffsets
+            | Self::GetAndDelete
+            | Self::Size
+            | Self::Exists => ArgumentShape::Ignored,
             Self::Write
             | Self::Append
             | Self::Claim
@@ -351,7 +431,11 @@ impl Verb {
             | Self::PushFront
             | Self::PushBack
             | Self::Send
-            | Self::CommitOffsets => ArgumentShape::Value,
+            | Self::CommitOffsets
+            | Self::GetAndSet
+            | Self::GetAndAppend
+            | Self::PutIfAbsent
+            | Self::AppendAll => ArgumentShape::Value,
             Self::CompareAndSet | Self::WriteIfVersion => ArgumentShape::Pair,
             Self::MultiRead => ArgumentShape::Names,
             Self::MultiWrite => ArgumentShape::Assignments,
@@ -382,7 +466,9 @@ impl Verb {
             | Self::PeekBack
             | Self::Send
             | Self::Generate
-            | Self::ListCommittedOffsets => ResultShape::Value,
+            | Self::ListCommittedOffsets
+            | Self::Size
+            | Self::Exists => ResultShape::Value,
             Self::CompareAndSet | Self::WriteIfVersion | Self::Claim | Self::Resign | Self::Contains => {
                 ResultShape::Bool
             }
@@ -409,7 +495,12 @@ impl Verb {
             | Self::Push
             | Self::PushFront
             | Self::PushBack
-            | Self::Insert => ResultShape::Ack,
+            | Self::Insert
+            | Self::GetAndSet
+            | Self::GetAndDelete
+            | Self::GetAndAppend
+            | Self::PutIfAbsent
+            | Self::AppendAll => ResultShape::Ack,
         }
     }
 }

@@ -20,7 +20,11 @@ use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, Key, Operation, Outcome, Reply, Value};
 
 use super::Note;
+use super::details::is_zero_value;
 use crate::{History, Record};
+
+/// The description of reads that cannot be checked.
+pub(super) const AMBIGUOUS_READS: &str = "unversioned reads of a value that was written more than once";
 
 /// The value of each key at each version.
 type ValuesByVersion = SortedMap<(Key, i64), Value>;
@@ -126,9 +130,9 @@ pub(super) fn rewrite_versions(history: &mut History, puts: &[usize]) -> Vec<Not
         }
     }
     push_mismatches(history, mismatches);
-    let description = "unversioned reads of a value that was written more than once";
+
     let left_out =
-        (ambiguous_reads > 0).then_some(Note::LeftOut { count: ambiguous_reads, what: description });
+        (ambiguous_reads > 0).then_some(Note::LeftOut { count: ambiguous_reads, what: AMBIGUOUS_READS });
     std::iter::once(Note::PutIfVersion).chain(left_out).collect()
 }
 
@@ -169,16 +173,6 @@ fn confirm_unversioned_reads(history: &History, written: &VersionsByValue, confi
         if let [version] = candidate_versions(record.key, value, written, confirmed)[..] {
             confirmed.entry((record.key, version)).or_insert(value.clone());
         }
-    }
-}
-
-fn is_zero_value(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Integer(number) => *number == 0,
-        Value::Text(text) => text.is_empty(),
-        Value::List(elements) => elements.is_empty(),
-        Value::Literal(text) => matches!(&**text, "false" | "{}"),
     }
 }
 

@@ -115,7 +115,7 @@ fn rejects_contradictory_fields() {
         (r#""object":"users""#, "for the key, found a second one, `object`"),
         (r#""value":2"#, "for the argument, found a second one, `value`"),
         (r#""status":"leader""#, "expected a valid outcome in `status`, found `\"leader\"`"),
-        (r#""status":503"#, "pass `--names outcome=`"),
+        (r#""status":7"#, "pass `--names ignore=status`"),
         (
             r#""ok":true,"error":"timeout""#,
             "expected a single outcome, found `\"ok\":true` and `\"error\":\"timeout\"`",

@@ -238,13 +238,16 @@ fn has_non_native_result(text: &str) -> bool {
     let ret = &json["ret"];
     let is_null_or_true = ret.is_null() || *ret == Json::Bool(true);
     match &*f {
+        "remove" | "contains" if json.get("arg").is_none() => true,
         "dequeue" | "pop" | "extractmin" => ret.is_string() || value(ret) == Value::Integer(-1),
         "cas" | "claim" | "resign" | "contains" => ret.is_number() || ret.is_string(),
         "add" | "remove" => !(ret.is_null() || ret.is_boolean()),
         "increment" | "decrement" => ret.is_array(),
-        "append" => ret.is_number(),
+        "delete" => !ret.is_null() || !json["arg"].is_null(),
         "acquire" => !is_null_or_true && (integer(ret).is_none() || ret == &json["arg"]),
-        "release" | "push" | "enqueue" | "insert" | "delete" => !is_null_or_true,
+        "release" | "push" | "enqueue" | "insert" | "append" | "write" | "put" | "set" | "multiwrite" => {
+            !is_null_or_true
+        }
         _ => false,
     }
 }

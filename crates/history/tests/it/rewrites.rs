@@ -156,11 +156,11 @@ fn append_can_return_its_index() {
     assert_eq!(actual[2], "2 : read → [2, blue]");
     let duplicate_index = summarize(&read(&history([0, 0], both)).history);
     assert_eq!(duplicate_index[..2], ["0 : cas null [0, red] → true", "1 : cas null [0, blue] → true"]);
-    // String lengths are not checked.
+    // For a string, the number is its length.
     let string_appends = read(&history([3, 7], r#""redblue""#));
-    assert_eq!(summarize(&string_appends.history)[0], "0 : append red");
+    assert_eq!(summarize(&string_appends.history)[0], "0 : append red → 3");
     assert!(
-        matches!(&*string_appends.notes, [Note::NotJudged { answers: 2, .. }]),
+        matches!(&*string_appends.notes, [Note::ResultsAs { meaning: "the new length", .. }]),
         "{:?}",
         string_appends.notes
     );

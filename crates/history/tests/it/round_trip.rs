@@ -106,7 +106,8 @@ fn any_operation() -> impl Strategy<Value = (Operation, Outcome)> {
                     Reply::Value(Value::from_iter([read_value]))
                 }
                 Operation::Transaction(steps) => {
-                    Reply::Value(steps.iter().map(|_| read_value.clone()).collect())
+                    let result = |step: &Step| step.value().map_or(read_value.clone(), |_| Value::Null);
+                    Reply::Value(steps.iter().map(result).collect())
                 }
                 Operation::MultiRead(names) => {
                     Reply::Value(names.iter().map(|_| read_value.clone()).collect())

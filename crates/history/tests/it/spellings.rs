@@ -300,14 +300,14 @@ fn accepts_non_edn_clojure_forms() {
 }
 
 #[test]
-fn unchecked_results_are_reported() {
+fn unchecked_results_are_errors() {
     let text = lines(&[
         r#""f":"write","arg":1,"ret":7"#,
         r#""f":"write","arg":2,"ret":"OK""#,
         r#""f":"write","arg":3,"ret":1"#,
     ]);
-    let note = Note::NotJudged { operation: "write".into(), answers: 2, example: "`7`".into() };
-    assert_eq!(read(&text).notes, [note]);
+    let error = parse(text.as_bytes(), None).expect_err("an unchecked result");
+    assert_eq!(error.found, "`7` in the field `ret`");
 }
 
 #[test]
@@ -435,7 +435,7 @@ fn return_event_takes_its_outcome_from_status_and_error() {
     ] {
         assert_eq!(outcomes(&write(fields)), [expected], "{fields}");
     }
-    let error = parse(write(r#""event":"return","status":503"#).as_bytes(), None).expect_err("a status");
+    let error = parse(write(r#""event":"return","status":7"#).as_bytes(), None).expect_err("a status");
     assert!(error.to_string().contains("ignore=status"), "{error}");
 }
 
@@ -468,7 +468,6 @@ fn error_word_as_a_result_is_not_an_acknowledgement() {
         // This may be the previous value.
         (r#""f":"write","arg":"running","ret":"failed""#, "unknown"),
         (r#""f":"write","arg":"timeout","ret":"timeout""#, "ok"),
-        (r#""f":"write","arg":"b","ret":"a""#, "ok"),
     ] {
         assert_eq!(outcomes(&lines(&[fields])), [expected], "{fields}");
     }

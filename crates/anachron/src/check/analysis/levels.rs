@@ -192,7 +192,8 @@ impl Levels<'_> {
         match self.history.time_unit {
             TimeUnit::Nanoseconds => VirtualDuration(value).to_string(),
             TimeUnit::EventIndex => count(value, "event"),
-            TimeUnit::Unstated => value.to_string(),
+            TimeUnit::Unstated => i64::try_from(value)
+                .map_or_else(|_| value.to_string(), |value| self.history.format_unitless(value)),
         }
     }
 

@@ -4,6 +4,7 @@ use anachron_vocabulary::Value;
 
 use super::{Dialect, ExtraField, Scope, Version};
 use crate::format::aliases::{OutcomeHint, Rank, normalize_name, parse_outcome_hint, parse_outcome_word};
+use crate::format::details::{Detail, Flag, Role, boolean};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json::Json;
 use crate::format::json_fields::{Field, Fields, ReportedOutcome, find, for_each_member};
@@ -41,7 +42,7 @@ impl Dialect {
         line.find_argument(verb);
         line.find_result(verb);
         line.find_outcome(verb)?;
-        line.reject_conditions(verb)?;
+        line.select_remaining(verb)?;
         line.reject_contradictions(verb)
     }
 }
@@ -94,10 +95,11 @@ impl<'a> Line<'a, '_> {
             }
             let parent = self.dialect.names.name(name).to_owned();
             let mut inner = Vec::new();
-            let dialect = &mut *self.dialect;
+            let (text, dialect) = (self.text, &mut *self.dialect);
+            dialect.remaining.retain(|field| field.at != at);
             for_each_member(&mut json, |name_at, name, at| {
                 let path = format!("{parent}.{name}");
-                inner.extend(dialect.record_field_in(scope, &path, &name, name_at, at));
+                inner.extend(dialect.record_field_in(text, scope, &path, &name, name_at, at));
                 Ok(())
             })?;
             self.fields.has_nested_input |= scope == Scope::Input;
@@ -140,21 +142,50 @@ impl<'a> Line<'a, '_> {
         }
     }
 
-    /// Rejects an unmapped field that changes the meaning of a write, such as a precondition or a time to
-    /// live.
-    fn reject_conditions(&self, verb: Option<Verb>) -> ParseResult<()> {
-        let Some(verb) = verb else { return Ok(()) };
-        for extra in &self.extras {
-            let Some(condition) = self.dialect.name_info[extra.name as usize].condition else { continue };
-            let value = self.json(extra.at).value()?;
-            // Go writes every field of a struct, with 0 for those that are unset.
-            let is_unset = self.fields.has_nested_input && value == Value::Integer(0);
-            let is_mapped = Field::ALL.into_iter().any(|field| self.fields.at(field) == Some(extra.at));
-            if !is_unset && !is_mapped && condition.affects(verb, &value) {
-                return Err(condition.reject(self.dialect.names.name(extra.name), extra.name_at, verb, true));
+    /// Adjusts the fields that may be conditions or results, now that the operation is known.
+    fn select_remaining(&mut self, verb: Option<Verb>) -> ParseResult<()> {
+        let is_update = verb.is_none_or(|verb| verb.result_shape() == ResultShape::Ack);
+        let has_outcome = self.is_explicit(Field::Outcome);
+        let has_result = self.dialect.naming.field("ret").is_some_and(|path| path.is_empty() || !is_update);
+        let version = self.fields.versions[0].filter(|_| verb == Some(Verb::WriteIfVersion));
+        let Dialect { remaining, name_info, .. } = &mut *self.dialect;
+        remaining.retain(|field| {
+            let info = &name_info[field.name as usize];
+            let is_outcome = info.ranks.is_some_and(|ranks| ranks[Field::Outcome as usize].is_some());
+            // By naming the result or the outcome, the user has dismissed its aliases.
+            let is_dismissed =
+                if info.role == Some(Role::Result) { has_result } else { has_outcome && is_outcome };
+            !is_dismissed && Some(field.at) != version
+        });
+        // A delete has no argument, so its `value` is what it returned.
+        if matches!(verb, Some(Verb::Delete | Verb::GetAndDelete)) && !self.fields.has_nested_input {
+            for extra in self.extras.iter().filter(|extra| !extra.is_used) {
+                let Dialect { names, details, naming, .. } = &mut *self.dialect;
+                let path = names.name(extra.name);
+                if path.eq_ignore_ascii_case("value") && naming.role(path).is_none() {
+                    details.add_result(path, Json::new(self.text, extra.at).value()?, extra.at, naming);
+                }
             }
         }
         Ok(())
+    }
+
+    /// Records a field that says whether the key of an update existed, or that the update failed because it did not.
+    fn record_found(&mut self, index: usize, found: bool) {
+        let ExtraField { name, at, .. } = self.extras[index];
+        let Dialect { names, name_info, details, naming, .. } = &mut *self.dialect;
+        let (path, info) = (names.name(name), &name_info[name as usize]);
+        let is_flag =
+            matches!(info.role, Some(Role::Flag(Flag::Existed))) || self.text[at..].starts_with(['t', 'f']);
+        let (role, value) = if is_flag {
+            (Role::Flag(Flag::Existed), boolean(found))
+        } else {
+            (Role::Status, "not found".into())
+        };
+        if !naming.ignores(path) {
+            let side = info.scope.side();
+            details.fields.push(Detail { path: path.to_owned(), role, side, value, at });
+        }
     }
 
     /// If `field` is missing, maps the best-ranked candidate with a suitable value to it. Returns whether a
@@ -191,6 +222,9 @@ impl<'a> Line<'a, '_> {
         extra.is_used = true;
         self.fields.set(field, Some(extra.at));
         self.dialect.name_info[extra.name as usize].mapped_to = Some(field);
+        if field == Field::Ret {
+            self.dialect.result_name = Some(extra.name);
+        }
         true
     }
 
@@ -215,6 +249,17 @@ impl<'a> Line<'a, '_> {
     }
 
     fn find_argument(&mut self, verb: Option<Verb>) {
+        if verb == Some(Verb::Acquire) {
+            // A `value` names the owner if it cannot be the result.
+            self.map_field_where(Field::Arg, |line, extra| {
+                let is_result = |other: &ExtraField| {
+                    line.rank(other, Field::Ret).is_some() && line.rank(other, Field::Arg).is_none()
+                };
+                line.rank(extra, Field::Arg).is_some_and(|rank| !rank.is_weak)
+                    && line.json(extra.at).string("an owner").is_ok_and(|owner| !owner.is_empty())
+                    && (line.scope(extra) == Scope::Input || line.extras.iter().any(is_result))
+            });
+        }
         let Some(verb) = verb.filter(|verb| verb.argument_shape() != ArgumentShape::Ignored) else { return };
         if verb.argument_shape() == ArgumentShape::Pair
             && self.fields.at(Field::Arg).is_none()
@@ -229,6 +274,21 @@ impl<'a> Line<'a, '_> {
     fn find_result(&mut self, verb: Option<Verb>) {
         let result_shape = verb.map_or(ResultShape::Value, Verb::result_shape);
         if result_shape == ResultShape::Ack {
+            // In `"result":false`, the boolean is the outcome, unless the update has something else to report.
+            let has_role = |field: &ExtraField| self.dialect.name_info[field.name as usize].role;
+            let is_conditional = self.dialect.remaining.iter().any(|field| {
+                has_role(field).is_some_and(Role::is_condition) && !self.json(field.at).token("null")
+            });
+            if is_conditional || verb.is_some_and(|verb| verb == Verb::Delete || verb.is_command()) {
+                self.map_field_where(Field::Ret, |line, extra| {
+                    line.rank(extra, Field::Outcome).is_some()
+                        && (line.json(extra.at).peek() != Some(b'"')
+                            || matches!(
+                                line.outcome_hint(extra),
+                                None | Some(OutcomeHint::Outcome(ReportedOutcome::Ok))
+                            ))
+                });
+            }
             return;
         }
         self.map_field_where(Field::Ret, |line, extra| {
@@ -286,7 +346,12 @@ impl<'a> Line<'a, '_> {
         let mut is_outcome_known = false;
         for index in 0..self.extras.len() {
             let extra = &self.extras[index];
-            if extra.is_used || self.rank(extra, Field::Outcome).is_none() {
+            let (naming, path) = (&self.dialect.naming, self.dialect.names.name(extra.name));
+            if extra.is_used
+                || self.rank(extra, Field::Outcome).is_none()
+                || naming.ignores(path)
+                || naming.role(path).is_some()
+            {
                 continue;
             }
             let (name, name_at) = (extra.name, extra.name_at);
@@ -298,11 +363,22 @@ impl<'a> Line<'a, '_> {
                 hint = OutcomeHint::Found(false);
             }
             self.extras[index].is_used = true;
+            // `"result":null` may still be the previous value of an absent key.
+            if !matches!(hint, OutcomeHint::Empty)
+                || self.dialect.name_info[name as usize].role != Some(Role::Result)
+            {
+                self.dialect.remaining.retain(|field| field.name_at != name_at);
+            }
             let word = match hint {
                 OutcomeHint::Outcome(word) => word,
                 OutcomeHint::Found(found) => {
                     self.dialect.name_info[name as usize].mapped_to = Some(Field::Outcome);
                     self.fields.found = Some(found);
+                    if verb.is_none_or(|verb| {
+                        !matches!(verb.result_shape(), ResultShape::Value | ResultShape::Bool)
+                    }) {
+                        self.record_found(index, found);
+                    }
                     continue;
                 }
                 OutcomeHint::Known => {
@@ -350,7 +426,19 @@ impl<'a> Line<'a, '_> {
             let path = self.dialect.names.name(extra.name);
             let normalized_name = normalize_name(path);
             let has_no_argument = verb.is_some_and(|verb| verb.argument_shape() == ArgumentShape::Ignored);
-            if self.is_redundant(extra) || has_no_argument && self.is_request_value(extra) {
+            let is_operation = self.rank(extra, Field::F).is_some_and(|rank| !rank.is_weak);
+            if is_operation
+                && self.fields.at(Field::F).is_none()
+                && self.fields.at(Field::Call).is_some()
+                && !self.is_explicit(Field::F)
+                && self.json(extra.at).integer("a number").is_ok()
+            {
+                return Err(Verb::unknown_code_error(extra.at));
+            }
+            if self.dialect.naming.ignores(path)
+                || self.is_redundant(extra)
+                || has_no_argument && self.is_request_value(extra)
+            {
                 continue;
             }
             let field = Field::ALL.into_iter().find(|&field| {
@@ -379,6 +467,9 @@ impl<'a> Line<'a, '_> {
                     .note(format!(
                         "if {name} means something else, pass `--names {standard}={standard}` to ignore it"
                     ))
+            } else if field == Field::Outcome {
+                RawError::expected(extra.at, format!("a valid outcome in {name}")).note(format!("map its values with `--names ok=WORD,fail=WORD,unknown=WORD`; if {name} is not the outcome, \
+                     pass `--names ignore={path}`"))
             } else {
                 RawError::expected(extra.at, format!("a valid {} in {name}", field.description()))
                     .note(format!("if {name} means something else, pass `--names {standard}=` to ignore it"))

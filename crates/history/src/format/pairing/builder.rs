@@ -1,19 +1,21 @@
 //! Builds a history from ordered events by matching each completion with its process's pending invocation.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::{ClientEvent, EventType, FailedCas, PairedHistory, Span};
-use crate::format::arguments::{Workload, parse_operation, parse_result};
+use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result};
 use crate::format::bank::{self, Transfers};
+use crate::format::details::{Details, Role};
 use crate::format::disambiguate::{disambiguate_results, has_ambiguous_result};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::note::UncheckedResults;
 use crate::format::order::Order;
 use crate::format::rewrite::Rewriter;
-use crate::format::verb::Verb;
-use crate::format::{Note, clockless};
+use crate::format::updates::Updates;
+use crate::format::verb::{ResultShape, Verb};
+use crate::format::{Naming, Note, ReadOptions, clockless};
 use crate::{History, Names, Record, TimeUnit, Timestamp};
 
 /// The mapping from keys to the object names of one test run.
@@ -64,13 +66,30 @@ pub(super) struct HistoryBuilder {
     /// Whether any result can be interpreted only together with other results.
     has_ambiguous_results: bool,
     rewriter: Rewriter,
-    unchecked: UncheckedResults,
+    updates: Updates,
+    /// The value of each pending delete that was invoked with one, which its completion may echo.
+    delete_arguments: BTreeMap<usize, Value>,
+    naming: Naming,
+    /// The conditions and additional results of the events that have not been added yet, by offset.
+    details: BTreeMap<usize, Details>,
 }
 
 impl HistoryBuilder {
-    pub(super) fn new(clients: Names, failed_cas: FailedCas, has_consumers: bool) -> Self {
+    pub(super) fn new(
+        clients: Names,
+        options: &ReadOptions,
+        details: BTreeMap<usize, Details>,
+        has_consumers: bool,
+    ) -> Self {
         let history = History { time_unit: TimeUnit::EventIndex, clients, ..History::default() };
-        Self { history, has_consumers, failed_cas, ..Self::default() }
+        Self {
+            history,
+            has_consumers,
+            failed_cas: options.failed_cas,
+            naming: options.names.clone(),
+            details,
+            ..Self::default()
+        }
     }
 
     /// Moves the history into `paired`, applies the rewrites that need the entire history, and adds the
@@ -88,7 +107,7 @@ impl HistoryBuilder {
         if !self.cas_failures_without_reason.is_empty() {
             notes.push(Note::FailedCas(self.cas_failures_without_reason));
         }
-        notes.extend(self.unchecked.notes());
+        notes.extend(self.updates.finish(history)?);
         // A bank history that consists only of reads needs no conversion, because its invariant does not
         // depend on their order.
         if is_clockless
@@ -104,9 +123,9 @@ impl HistoryBuilder {
         if self.is_reordered {
             self.rewriter.consumers.clear();
         }
-        notes.extend(self.rewriter.finish(history)?);
+        notes.extend(self.rewriter.finish(history, &self.naming, "value")?);
         if self.has_ambiguous_results {
-            notes.extend(disambiguate_results(history));
+            notes.extend(disambiguate_results(history, &self.naming));
         }
         if let Some((transfers, may_be_negative)) = bank {
             *initial_hint = bank::reduce_to_totals(history, &self.spans, transfers, may_be_negative)?;
@@ -167,6 +186,10 @@ impl HistoryBuilder {
                 .note_line(format!("the pending `{pending}` was invoked"), invoked_at));
             }
             state.pending = Some((self.history.records.len(), verb, offsets.event));
+            if let Some(value) = value.as_ref().filter(|value| verb == Verb::Delete && **value != Value::Null)
+            {
+                self.delete_arguments.insert(self.history.records.len(), value.clone());
+            }
             let operation = parse_operation(verb, value, offsets, &mut self.workload)?;
             self.has_ambiguous_results |= has_ambiguous_result(&operation);
             self.rewriter.record_call(self.history.records.len(), verb, &operation, offsets.event);
@@ -177,6 +200,10 @@ impl HistoryBuilder {
             if matches!(verb, Verb::Dequeue | Verb::Transaction) && (has_steps || self.has_consumers) {
                 self.rewriter.consumers.insert(self.history.records.len(), consumer);
             }
+            // In a file without invocations, the completion has the same offset and needs the same fields.
+            let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
+            details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
+            self.updates.record(self.history.records.len(), verb, offsets.event, &mut details);
             self.spans.push(Span { call: offsets.event, end: offsets.event });
             let key = Key(self.history.keys.intern(&objects.name(key)));
             let (end, outcome) = (None, Outcome::Unknown);
@@ -212,27 +239,12 @@ impl HistoryBuilder {
         }
         record.end = Some(now);
         record.outcome = match kind {
-            EventType::Ok => parse_result(
-                verb,
-                &record.operation,
-                value,
-                offsets,
-                invoked_at,
-                &mut self.workload,
-                &mut self.unchecked,
-            )?,
+            EventType::Ok => return self.complete(index, verb, value, offsets),
             EventType::Fail
                 if verb == Verb::CompareAndSet && !has_reason && matches!(value, Some(Value::List(_))) =>
             {
-                let parsed = parse_result(
-                    verb,
-                    &record.operation,
-                    value,
-                    offsets,
-                    invoked_at,
-                    &mut self.workload,
-                    &mut self.unchecked,
-                );
+                let parsed =
+                    parse_result(verb, &record.operation, value, offsets, invoked_at, &mut self.workload);
                 if self.failed_cas == FailedCas::Observed {
                     parsed.map(|_| Outcome::Ok(Reply::Answer(false)))?
                 } else {
@@ -241,9 +253,57 @@ impl HistoryBuilder {
                     Outcome::Failed
                 }
             }
+            // A status such as 412 says more than that the operation failed.
+            EventType::Fail
+                if self.updates.contains(index)
+                    && self.details.get(&offsets.event).is_some_and(Details::is_mismatch) =>
+            {
+                return self.complete(index, verb, None, offsets);
+            }
             EventType::Fail => Outcome::Failed,
             EventType::Info | EventType::Invoke => Outcome::Unknown,
         };
+        Ok(())
+    }
+
+    /// Sets the outcome of the record at `index` from the value and the other fields of its completion.
+    fn complete(
+        &mut self,
+        index: usize,
+        verb: Verb,
+        value: Option<Value>,
+        offsets: EventOffsets,
+    ) -> ParseResult<()> {
+        let Self { history, workload, naming, updates, .. } = self;
+        let record = &mut history.records[index];
+        let mut details = self.details.remove(&offsets.event).unwrap_or_default();
+        if let Some(version) = workload.version(verb, value.as_ref()).filter(|_| !naming.ignores("version")) {
+            details.push("version", Role::Version, version, offsets.value);
+        }
+        let path = naming.field("value").unwrap_or("value");
+        let is_update = verb.result_shape() == ResultShape::Ack
+            && verb != Verb::CommitOffsets
+            && !matches!(record.operation, Operation::Transaction(_));
+        let has_result = || {
+            workload.returns_results
+                || verb == Verb::Delete
+                || updates.contains(index)
+                || naming.role(path).is_some()
+                || naming.ignores(path)
+        };
+        record.outcome = if is_update && has_result() {
+            let argument = self.delete_arguments.remove(&index);
+            if let Some(value) = value.filter(|value| argument.as_ref() != Some(value)) {
+                details.add_result(path, value, offsets.value, naming);
+            }
+            Outcome::Ok(Reply::Done)
+        } else if let (Verb::Contains, Some(answer)) = (verb, details.answer(verb)) {
+            Outcome::Ok(Reply::Answer(answer))
+        } else {
+            parse_result(verb, &record.operation, value, offsets, self.spans[index].call, workload)?
+        };
+        details.screen(verb, &record.operation, &mut record.outcome, naming, false)?;
+        updates.record(index, verb, offsets.event, &mut details);
         Ok(())
     }
 }

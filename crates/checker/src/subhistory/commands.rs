@@ -1,0 +1,119 @@
+//! Checks an object that has [`Command`]s.
+//!
+//! The object's [`Relaxation`] is checked first, with the specialized algorithms. If it has no linearization, neither
+//! does the object. If it has one, that order often satisfies the commands too. Only otherwise does the general
+//! search run.
+
+use anachron_vocabulary::command::Command;
+use anachron_vocabulary::{OperationId, Outcome, Value};
+
+use crate::decide::check_by_search;
+use crate::machine::compile_object;
+use crate::proof::Relaxation;
+use crate::{
+    Algorithm, Budget, FoundInitial, Limit, Linearization, Object, Progress, Specification, Subhistory,
+    SubhistoryVerdict, Verdict,
+};
+
+/// The limit on configurations for a relaxation, as `(factor, constant)`: `factor` times its operations, plus
+/// `constant`.
+const RELAXATION_LIMIT: (u64, u64) = (100, 200_000);
+
+impl Subhistory<'_> {
+    pub(crate) fn has_commands(&self) -> bool {
+        self.ids.iter().any(|&id| Command::is_encoded_in(&self.history.record(id).operation))
+    }
+
+    pub(crate) fn check_commands(&self, budget: &mut Budget<'_>) -> SubhistoryVerdict {
+        let mut initial = self.initial.clone();
+        if let Some(result) = self.check_relaxation(budget) {
+            initial = result.initial.as_ref().map_or(initial, |found| found.value.clone());
+            match &result.verdict {
+                Verdict::NotLinearizable(_) => return result,
+                Verdict::Linearizable(Linearization(order)) if self.accepts(order, &initial) => {
+                    return result;
+                }
+                _ => {}
+            }
+        }
+        if !self.any_initial {
+            return self.search_from(initial, budget);
+        }
+        // The initial values cannot be enumerated, so the search can only prove a pass.
+        for value in [initial, self.model.default_initial()] {
+            let result = self.search_from(value.clone(), budget);
+            if matches!(result.verdict, Verdict::Linearizable(_)) {
+                return SubhistoryVerdict {
+                    initial: Some(FoundInitial { value, others: Vec::new() }),
+                    ..result
+                };
+            }
+        }
+        let progress = Progress {
+            longest_order: Vec::new(),
+            placed: 0,
+            required: self.ids.len(),
+            limit: Limit::Configurations,
+        };
+        self.search_verdict(Verdict::Undecided(progress), 0)
+    }
+
+    fn search_from(&self, initial: Value, budget: &mut Budget<'_>) -> SubhistoryVerdict {
+        let (mut machine, operations) = compile_object(&Subhistory { initial, ..self.clone() });
+        let (verdict, _, configurations) = check_by_search(&mut machine, &operations, budget);
+        self.search_verdict(verdict, configurations)
+    }
+
+    fn search_verdict(&self, verdict: Verdict, configurations: u64) -> SubhistoryVerdict {
+        SubhistoryVerdict {
+            key: self.key,
+            operations: self.len(),
+            verdict,
+            road: Algorithm::Search,
+            configurations,
+            initial: None,
+        }
+    }
+
+    /// Returns the verdict on the relaxation, with the original IDs, if there is a relaxation and it is decided.
+    fn check_relaxation(&self, budget: &mut Budget<'_>) -> Option<SubhistoryVerdict> {
+        let records = self.ids.iter().map(|&id| (id, self.history.record(id)));
+        let Relaxation { history, ids, model } = Relaxation::new(records, self.model)?;
+        let relaxed = Subhistory {
+            history: &history,
+            model,
+            ..self.restrict((0..ids.len()).map(OperationId::from_index).collect())
+        };
+        // A relaxation can be harder than the object, so it must not use up the budget.
+        let limit = budget.configurations;
+        budget.configurations = limit.min(RELAXATION_LIMIT.0 * ids.len() as u64 + RELAXATION_LIMIT.1);
+        let mut result = relaxed.check(budget);
+        budget.configurations = limit;
+        let original = |id: OperationId| ids[id.index()];
+        result.verdict = match result.verdict {
+            Verdict::Linearizable(Linearization(order)) => {
+                Verdict::Linearizable(Linearization(order.into_iter().map(original).collect()))
+            }
+            Verdict::NotLinearizable(counterexample) => {
+                Verdict::NotLinearizable(counterexample.with_ids(original))
+            }
+            Verdict::Undecided(_) => return None,
+        };
+        for (_, counterexample) in result.initial.iter_mut().flat_map(|found| &mut found.others) {
+            *counterexample = counterexample.with_ids(original);
+        }
+        Some(SubhistoryVerdict { operations: self.len(), ..result })
+    }
+
+    /// Returns whether an order that respects real time has every successful operation and is legal.
+    fn accepts(&self, order: &[OperationId], initial: &Value) -> bool {
+        let reply = |id: OperationId| match &self.history.record(id).outcome {
+            Outcome::Ok(reply) => Some(reply),
+            Outcome::Failed | Outcome::Unknown => None,
+        };
+        let count = |ids: &[OperationId]| ids.iter().filter_map(|&id| reply(id)).count();
+        let object = Object { model: self.model, initial: initial.clone() };
+        let step = |state, &id| object.step(&state, &self.history.record(id).operation, reply(id));
+        count(order) == count(&self.ids) && order.iter().try_fold(object.initial(), step).is_some()
+    }
+}

@@ -1,0 +1,182 @@
+//! The conditions and results that a file records in addition to an operation's standard fields.
+//!
+//! ```text
+//! "headers":{"If-None-Match":"*"}     a condition
+//! "output":{"applied":false}          a result
+//! "latency_ms":3                      metadata
+//! ```
+//!
+//! Every reader passes its remaining fields to [`Details`], so that all formats follow one rule: a condition or
+//! a result is checked, or the user has ignored it, or it is an error that names the field. [`Role`] classifies
+//! a field by its name, `screen` handles what one operation can decide, and [`updates`](super::updates) handles
+//! what depends on the entire history.
+
+mod role;
+mod screen;
+
+use anachron_vocabulary::Value;
+
+use super::conditions::Condition;
+use super::edn::map_entries;
+use super::error::{RawError, quoted};
+use super::keys::key_name;
+use super::naming::Naming;
+use super::verb::Verb;
+pub(super) use role::{Flag, ROLES, Role, Side};
+pub(super) use screen::apply_status;
+
+/// A field that holds a condition or a result.
+#[derive(Clone, Debug)]
+pub(super) struct Detail {
+    /// The dotted path of the field.
+    pub(super) path: String,
+    pub(super) role: Role,
+    pub(super) side: Side,
+    pub(super) value: Value,
+    /// The offset of the field, or of the object that contains it.
+    pub(super) at: usize,
+}
+
+impl Detail {
+    /// Returns the error for a result that cannot be checked.
+    #[cold]
+    pub(super) fn unchecked(&self, verb: Verb) -> RawError {
+        let path = &self.path;
+        let advice = match (self.role, verb) {
+            (Role::Result, Verb::Write | Verb::Delete) => {
+                format!("if it is the value that the key had before, pass `--names previous={path}`; ")
+            }
+            (Role::Result | Role::Size | Role::Other, _) if verb.adds_elements() => {
+                format!("if it is the length after the operation, pass `--names length={path}`; ")
+            }
+            (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent) => {
+                format!("if it says whether the value was written, pass `--names applied={path}`; ")
+            }
+            _ => String::new(),
+        };
+        RawError::expected(self.at, format!("a result of `{verb}` that can be checked"))
+            .found(format!("{} in the field {}", quoted(&self.value.to_string()), quoted(path)))
+            .note(format!(
+                "{advice}if it depends on neither the stored data nor the outcome, pass `--names ignore={path}`"
+            ))
+    }
+}
+
+/// The additional conditions and results of one line or event.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Details {
+    pub(super) fields: Vec<Detail>,
+    /// The result of an update, if it may be a bare acknowledgement. For example, `null` is also the previous
+    /// value of an absent key.
+    pub(super) ack: Option<Value>,
+}
+
+impl Details {
+    /// Adds a field if it is a condition or a result, or else the conditions and results nested in it.
+    pub(super) fn add(&mut self, path: &str, side: Side, value: Value, at: usize, naming: &Naming) {
+        if naming.ignores(path) || naming.is_standard_field(path) {
+            return;
+        }
+        match Role::classify(path, side, naming) {
+            Some(role) if !(role == Role::Other && is_map(&value)) => {
+                self.fields.push(Detail { path: path.to_owned(), role, side, value, at });
+            }
+            _ => self.add_nested(path, side.inside(path), &value, at, naming),
+        }
+    }
+
+    fn add_nested(&mut self, path: &str, side: Side, value: &Value, at: usize, naming: &Naming) {
+        if let Some(members) = map_entries(value) {
+            for (name, value) in members {
+                let path = format!("{path}.{}", key_name(&name).trim_start_matches(':'));
+                self.add(&path, side, value, at, naming);
+            }
+        } else if let Value::List(items) = value {
+            for item in items.iter() {
+                self.add_nested(path, side, item, at, naming);
+            }
+        } else if let Some(text) = word(value).filter(|_| role::holds_options(path)) {
+            // The value itself may name a condition, as in `"flags":["NX"]` or `"If-Match: e1"`.
+            for option in text.split([' ', ':', '=', ',', '|', '#', '{', '}', '?', '&']) {
+                let role = match Role::classify(option, Side::Metadata, naming) {
+                    Some(role @ (Role::IfAbsent | Role::IfPresent)) if option == text => role,
+                    Some(role) if role.is_condition() => Role::Unsupported(Condition::Other),
+                    _ if ["create", "prevExist", "prevValue", "prevIndex", "cas"].contains(&option)
+                        && (option != "cas" || option != text) =>
+                    {
+                        Role::Unsupported(Condition::Other)
+                    }
+                    _ => continue,
+                };
+                self.fields.push(Detail { path: path.to_owned(), role, side, value: boolean(true), at });
+            }
+        }
+    }
+
+    /// Adds a result whose role the reader has determined.
+    pub(super) fn push(&mut self, path: &str, role: Role, value: Value, at: usize) {
+        self.fields.push(Detail { path: path.to_owned(), role, side: Side::Completion, value, at });
+    }
+
+    /// Adds the standard result of an update.
+    pub(super) fn add_result(&mut self, path: &str, value: Value, at: usize, naming: &Naming) {
+        if !naming.ignores(path) {
+            self.push(path, naming.role(path).unwrap_or(Role::Result), value, at);
+        }
+    }
+
+    /// Returns whether a field says that the operation's condition did not hold.
+    pub(super) fn is_mismatch(&self) -> bool {
+        self.fields.iter().any(|detail| detail.role == Role::Status && detail.value == Value::Integer(412))
+    }
+
+    /// Returns whether a field says that `verb`, which returns a boolean, returned `true` or `false`.
+    pub(super) fn answer(&self, verb: Verb) -> Option<bool> {
+        let answers = |detail: &&Detail| matches!(detail.role, Role::Flag(flag) if flag.answers(verb));
+        self.fields.iter().filter(answers).find_map(|detail| as_bool(&detail.value))
+    }
+}
+
+/// Returns whether a field whose value starts with `first` must be passed to [`Details::add`].
+pub(super) fn is_relevant(path: &str, side: Side, first: Option<u8>, naming: &Naming) -> bool {
+    is_container(first) || role::holds_options(path) || Role::classify(path, side, naming).is_some()
+}
+
+/// Returns whether a value that starts with `first` may contain other fields.
+pub(super) fn is_container(first: Option<u8>) -> bool {
+    matches!(first, Some(b'{' | b'['))
+}
+
+fn is_map(value: &Value) -> bool {
+    matches!(value, Value::Literal(text) if text.starts_with('{'))
+}
+
+/// Returns the text of a string or keyword.
+pub(super) fn word(value: &Value) -> Option<&str> {
+    let (Value::Text(text) | Value::Literal(text)) = value else { return None };
+    Some(text.trim_start_matches(':'))
+}
+
+pub(super) fn boolean(flag: bool) -> Value {
+    Value::Literal(if flag { "true" } else { "false" }.into())
+}
+
+/// Parses a boolean, which a table or a count may spell as a string or as 1 and 0.
+pub(super) fn as_bool(value: &Value) -> Option<bool> {
+    match (value, word(value)) {
+        (Value::Integer(1), _) | (_, Some("true" | "True" | "TRUE" | "yes")) => Some(true),
+        (Value::Integer(0), _) | (_, Some("false" | "False" | "FALSE" | "no")) => Some(false),
+        _ => None,
+    }
+}
+
+/// Returns whether Go would write this value for a field that was not set.
+pub(super) fn is_zero_value(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Integer(number) => *number == 0,
+        Value::Text(text) => text.is_empty(),
+        Value::List(elements) => elements.is_empty(),
+        Value::Literal(text) => matches!(&**text, "false" | "{}"),
+    }
+}

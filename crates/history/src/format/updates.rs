@@ -1,0 +1,159 @@
+//! Turns operations with a condition or an additional result into [`Command`]s.
+//!
+//! ```text
+//! put b → a                 a write that returns the previous value
+//! delete → 0                a delete that found no value
+//! put b if-match e1 → 412   a conditional write whose condition did not hold
+//! ```
+//!
+//! The meaning of a result such as `1` or `null` depends on the other results of the same kind of operation, so
+//! this runs after the entire file has been read. It never depends on whether the history would pass.
+
+mod build;
+mod meaning;
+mod store;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anachron_vocabulary::command::Command;
+use anachron_vocabulary::{Outcome, Value};
+
+use super::details::{Detail, Details, Flag, Role, Side, is_zero_value};
+use super::error::ParseResult;
+use super::verb::Verb;
+use super::{Note, unmodelled};
+use crate::History;
+pub(super) use store::{empty_strings_to_null, implied_zero};
+
+/// The conditions and results that are collected while a history is read.
+#[derive(Default)]
+pub(super) struct Updates {
+    /// The record index, verb and result of each update whose result may be a bare acknowledgement.
+    acks: Vec<(usize, Verb, Value)>,
+    /// The operations that need interpreting, by record index.
+    entries: BTreeMap<usize, Entry>,
+}
+
+/// An operation that needs interpreting.
+struct Entry {
+    verb: Verb,
+    /// The offset of the operation in the file.
+    at: usize,
+    details: Details,
+}
+
+impl Entry {
+    fn find(&self, role: Role) -> Option<&Detail> {
+        self.details.fields.iter().find(|detail| detail.role == role)
+    }
+
+    fn is_conditional(&self) -> bool {
+        self.verb == Verb::PutIfAbsent || self.details.fields.iter().any(|detail| detail.role.is_condition())
+    }
+
+    /// Returns the result whose meaning must be inferred.
+    fn result(&self) -> Option<&Value> {
+        self.find(Role::Result).map(|detail| &detail.value).or(self.details.ack.as_ref())
+    }
+}
+
+impl Updates {
+    /// Takes the screened details of the call or the return, at offset `at`, of the record at `index`.
+    #[inline]
+    pub(super) fn record(&mut self, index: usize, verb: Verb, at: usize, details: &mut Details) {
+        self.acks.extend(details.ack.take().map(|ack| (index, verb, ack)));
+        if !details.fields.is_empty() || verb.is_command() {
+            self.entry(index, verb, at).details.fields.append(&mut details.fields);
+        }
+    }
+
+    /// Returns whether the record at `index` has a condition or is otherwise known not to be a plain operation.
+    pub(super) fn contains(&self, index: usize) -> bool {
+        self.entries.contains_key(&index)
+    }
+
+    fn entry(&mut self, index: usize, verb: Verb, at: usize) -> &mut Entry {
+        self.entries.entry(index).or_insert_with(|| Entry { verb, at, details: Details::default() })
+    }
+
+    /// Rewrites the operations.
+    ///
+    /// # Errors
+    /// If a condition or a result cannot be checked.
+    pub(super) fn finish(mut self, history: &mut History) -> ParseResult<Vec<Note>> {
+        self.drop_unset_fields();
+        let has_batches = store::has_batches(history);
+        let mut notes = Vec::new();
+        if let Some(at) = self.entries.values().next().map(|entry| entry.at) {
+            for (index, verb, ack) in std::mem::take(&mut self.acks) {
+                self.entry(index, verb, at).details.ack = Some(ack);
+            }
+            let meanings = meaning::infer_all(history, &mut self.entries, has_batches, &mut notes)?;
+            let versions =
+                self.entries.iter().map(|(&index, entry)| (index, entry.verb, entry.find(Role::Version)));
+            notes.extend(unmodelled::check_versions(history, versions));
+            let has_tags = self.entries.values().any(|entry| entry.find(Role::IfMatch).is_some());
+            for (index, entry) in &self.entries {
+                let meaning = meanings.get(&meaning::group(entry)).copied().unwrap_or_default();
+                build::rewrite(&mut history.records[*index], entry, meaning, has_tags)?;
+            }
+            store::mark_effective_deletes(history, &self.entries);
+            store::resolve_tags(history, &self.entries)?;
+            store::merge_into_map(history);
+        }
+        if has_batches {
+            store::mark_batches(history);
+        }
+        store::combine_writes_and_increments(history);
+        Ok(notes)
+    }
+
+    /// Removes the results that a kind of operation never sets. Go writes every field of a struct, and a table has
+    /// every column in every row, so each put may have `"Found":false` or a previous value of `null`.
+    fn drop_unset_fields(&mut self) {
+        let (mut set, mut on_writes) = (BTreeSet::new(), BTreeSet::new());
+        for entry in self.entries.values() {
+            for detail in &entry.details.fields {
+                if !is_zero_value(&detail.value) {
+                    set.insert((entry.verb, detail.path.clone()));
+                }
+                if entry.verb == Verb::Write {
+                    on_writes.insert(detail.path.clone());
+                }
+            }
+        }
+        self.entries.retain(|_, entry| {
+            let (verb, is_conditional) = (entry.verb, entry.is_conditional());
+            entry.details.fields.retain(|detail| {
+                let may_be_unset = match detail.role {
+                    Role::Rejected => return is_conditional,
+                    Role::Flag(Flag::Applied) => false,
+                    Role::Flag(Flag::Removed) => !matches!(verb, Verb::Delete | Verb::GetAndDelete),
+                    _ if is_conditional || verb.is_command() => false,
+                    _ if verb == Verb::Delete => {
+                        detail.side == Side::Response && on_writes.contains(&detail.path)
+                    }
+                    Role::Flag(_) => {
+                        // The flags of reads and compare-and-sets have already been applied, so they are not in `set`.
+                        let name = detail.path.to_ascii_lowercase();
+                        !["existed", "created", "replaced"].iter().any(|end| name.ends_with(end))
+                            || set.iter().any(|(_, path)| *path == detail.path)
+                    }
+                    Role::Previous => false,
+                    _ => detail.side == Side::Response,
+                };
+                !may_be_unset || set.contains(&(verb, detail.path.clone()))
+            });
+            !entry.details.fields.is_empty() || verb.is_command()
+        });
+    }
+}
+
+/// Returns the command that behaves like a record's operation.
+fn as_command(record: &crate::Record) -> Command {
+    Command::decode(&record.operation).unwrap_or_else(|| Command::new(record.operation.clone()))
+}
+
+fn is_ok(record: &crate::Record) -> bool {
+    matches!(record.outcome, Outcome::Ok(_))
+}

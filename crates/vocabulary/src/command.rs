@@ -1,0 +1,204 @@
+//! Operations with a condition or an additional result, such as put-if-absent, get-and-set and size.
+//!
+//! [`Operation`] is a closed set, so a [`Command`] is encoded as an [`Interactive`] commit with a reserved
+//! snapshot. Histories contain no other interactive operations, so code that does not know commands cannot
+//! mistake one for a plain read or write.
+
+use std::sync::Arc;
+
+use crate::{End, Interactive, Operation, Step, Value};
+
+/// The snapshot that marks a command. Log indices are never negative.
+const MARKER: i64 = i64::MIN;
+
+/// A plain operation, the condition under which it applies, and the meaning of its result.
+///
+/// A boolean reply says whether the condition held, except with [`Returns::Existed`]. A bare acknowledgement
+/// means that it held.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Command {
+    /// A read, write, delete, append, increment or insertion.
+    pub base: Operation,
+    /// Whether the argument of `base` is a list of elements, which are added atomically.
+    pub is_batch: bool,
+    /// The condition under which `base` applies.
+    pub guard: Guard,
+    /// The meaning of the result.
+    pub returns: Returns,
+    /// The key that the command accesses, if the object is an entire map. It is never empty.
+    pub entry: Option<Arc<str>>,
+}
+
+/// The condition under which a command applies.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Guard {
+    /// No condition.
+    Always,
+    /// The key has no value.
+    Absent,
+    /// The key has a value.
+    Present,
+    /// The key has this value.
+    Equals(Value),
+    /// The key has an entity tag.
+    Tag {
+        /// The tag.
+        tag: Value,
+        /// The value that the tag identifies, or null if that is unknown.
+        value: Value,
+    },
+}
+
+/// The meaning of a command's result.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Returns {
+    /// The result of the plain operation.
+    Plain,
+    /// The value before the command.
+    Previous,
+    /// The value after the command.
+    Current,
+    /// Whether the key had a value before the command.
+    Existed,
+    /// The number of elements, keys or bytes after the command.
+    Size,
+    /// The number of elements before the command.
+    FirstIndex,
+    /// The index of the last element after the command.
+    LastIndex,
+    /// The entity tag of the written value or, for a read, `[value, tag]`.
+    Tag,
+}
+
+impl Returns {
+    /// All variants, in the order of their discriminants.
+    const ALL: [Self; 8] = [
+        Self::Plain,
+        Self::Previous,
+        Self::Current,
+        Self::Existed,
+        Self::Size,
+        Self::FirstIndex,
+        Self::LastIndex,
+        Self::Tag,
+    ];
+}
+
+impl Command {
+    /// Creates a command that behaves like `operation`.
+    pub fn new(operation: Operation) -> Self {
+        let (base, guard) = match operation {
+            Operation::CompareAndSet { expected, new } => (Operation::Write(new), Guard::Equals(expected)),
+            other => (other, Guard::Always),
+        };
+        Self { base, is_batch: false, guard, returns: Returns::Plain, entry: None }
+    }
+
+    /// Returns whether `operation` encodes a command.
+    #[inline]
+    pub fn is_encoded_in(operation: &Operation) -> bool {
+        matches!(operation, Operation::Interactive(Interactive::Commit { snapshot: MARKER, .. }))
+    }
+
+    /// Returns the command that `operation` encodes, if any.
+    #[inline]
+    pub fn decode(operation: &Operation) -> Option<Self> {
+        if let Operation::Interactive(phase) = operation { Self::from_phase(phase) } else { None }
+    }
+
+    pub(crate) fn from_phase(phase: &Interactive) -> Option<Self> {
+        use Value::{Integer, List, Text};
+        let Interactive::Commit { snapshot: MARKER, steps } = phase else { return None };
+        let [Step::Write(entry, List(parts))] = &**steps else { return None };
+        let [Text(name), argument, Integer(batch), Integer(returns), guard @ ..] = &**parts else {
+            return None;
+        };
+        let base = match (&**name, argument.clone()) {
+            ("read", _) => Operation::Read,
+            ("delete", _) => Operation::Delete,
+            ("write", value) => Operation::Write(value),
+            ("append", value) => Operation::Append(value),
+            ("increment", Integer(amount)) => Operation::Increment(amount),
+            ("enqueue", value) => Operation::Enqueue(value),
+            ("push", value) => Operation::Push(value),
+            ("insert", value) => Operation::Insert(value),
+            ("push-front", value) => Operation::PushAt(End::Front, value),
+            ("push-back", value) => Operation::PushAt(End::Back, value),
+            _ => return None,
+        };
+        let guard = match guard {
+            [] => Guard::Always,
+            [Integer(0)] => Guard::Absent,
+            [Integer(1)] => Guard::Present,
+            [Integer(2), value] => Guard::Equals(value.clone()),
+            [Integer(3), tag, value] => Guard::Tag { tag: tag.clone(), value: value.clone() },
+            _ => return None,
+        };
+        let returns = *Returns::ALL.get(usize::try_from(*returns).ok()?)?;
+        let entry = (!entry.is_empty()).then(|| Arc::clone(entry));
+        Some(Self { base, is_batch: *batch != 0, guard, returns, entry })
+    }
+
+    /// Encodes the command as an operation.
+    pub fn encode(self) -> Operation {
+        let head = [
+            self.base.name().into(),
+            self.argument(),
+            i64::from(self.is_batch).into(),
+            (self.returns as i64).into(),
+        ];
+        let guard = match self.guard {
+            Guard::Always => Vec::new(),
+            Guard::Absent => vec![0.into()],
+            Guard::Present => vec![1.into()],
+            Guard::Equals(value) => vec![2.into(), value],
+            Guard::Tag { tag, value } => vec![3.into(), tag, value],
+        };
+        let step = Step::Write(self.entry.unwrap_or_default(), head.into_iter().chain(guard).collect());
+        Operation::Interactive(Interactive::Commit { snapshot: MARKER, steps: [step].into() })
+    }
+
+    /// Returns the argument of the plain operation, or null if it has none.
+    pub fn argument(&self) -> Value {
+        self.base.arguments().pop().unwrap_or_default()
+    }
+
+    /// Returns the plain operations that the command executes if its condition holds.
+    pub fn steps(&self) -> Vec<Operation> {
+        let (true, Value::List(elements)) = (self.is_batch, self.argument()) else {
+            return vec![self.base.clone()];
+        };
+        let step = |element| match self.base {
+            Operation::Enqueue(_) => Operation::Enqueue(element),
+            Operation::Push(_) => Operation::Push(element),
+            Operation::Insert(_) => Operation::Insert(element),
+            Operation::PushAt(end, _) => Operation::PushAt(end, element),
+            _ => Operation::Append(element),
+        };
+        elements.iter().cloned().map(step).collect()
+    }
+
+    /// Returns the command's name in history files.
+    pub fn name(&self) -> &'static str {
+        match (&self.base, &self.guard, self.returns) {
+            (Operation::Read, _, Returns::Size) => "size",
+            (Operation::Read, _, Returns::Existed) => "exists",
+            (Operation::Write(_), Guard::Absent, _) => "put-if-absent",
+            (base, ..) => base.name(),
+        }
+    }
+
+    /// Returns the argument, followed by descriptions of the key and the condition, for display.
+    pub(crate) fn arguments(&self) -> Vec<Value> {
+        let guard = match &self.guard {
+            Guard::Always => None,
+            Guard::Absent if matches!(self.base, Operation::Write(_)) => None,
+            Guard::Absent => Some("if absent".to_owned()),
+            Guard::Present => Some("if present".to_owned()),
+            Guard::Equals(value) => Some(format!("if {value}")),
+            Guard::Tag { tag, .. } => Some(format!("if-match {tag}")),
+        };
+        let words = self.entry.iter().map(|key| format!("on {key}")).chain(guard);
+        self.base.arguments().into_iter().chain(words.map(|text| Value::Literal(text.into()))).collect()
+    }
+}
