@@ -161,7 +161,12 @@ fn is_interrupted(checker: &Checker) -> bool {
 /// Returns whether a setting rules out an incremental check.
 fn needs_entire_history(checker: &Checker) -> bool {
     let is_other_format = checker.read_options.format.is_some_and(|format| format != Format::JsonLines);
-    is_other_format || checker.level.is_some() || checker.all_levels || checker.certify || checker.verify
+    is_other_format
+        || checker.level.is_some()
+        || checker.all_levels
+        || checker.certify
+        || checker.verify
+        || checker.initial_entries().is_some()
 }
 
 /// Returns whether the input uses the default field names, which the fast-path parser requires.

@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use anachron_history::{History, Record, Timestamp, staleness};
 use anachron_sorted::SortedSet;
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use crate::stream::{Finding, OnlineChecker, StreamOperation};
@@ -91,6 +92,10 @@ pub(crate) fn find_anomalies(
     verdict: &HistoryVerdict,
     budget: &mut Budget<'_>,
 ) -> (Vec<OperationId>, bool) {
+    // The streaming checker does not support commands.
+    if history.records.iter().any(|record| Command::is_encoded_in(&record.operation)) {
+        return (Vec::new(), false);
+    }
     let (mut anomalies, mut complete) = (Vec::new(), true);
     for result in &verdict.parts {
         match result.verdict.kind() {

@@ -31,12 +31,14 @@
 //! | `double_grant` | A lock was granted before its holder released it | Locks with owners |
 //! | `stale_value` | A value was read after it was replaced, and nothing could have restored it | Registers, keys |
 //! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leader registers |
+//! | `commands` | Plain operations that allow more have no linearization either | Objects with conditions or additional results |
 //! | `transactions` | The included transactions' reads of each other's writes allow no serial order | Transactions |
 //!
 //! The `unobserved` and `elements` rules only justify the omissions. After them, `search` confirms that the
 //! counterexample has no linearization.
 
 mod certificate;
+mod commands;
 mod counting;
 mod double_grant;
 mod elements;
@@ -63,6 +65,7 @@ pub use self::renamed::{Held, Moment};
 pub use crate::renamed::proof::*;
 use crate::{CheckOptions, Model, SubhistoryVerdict, Verdict};
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};
+pub(crate) use commands::Relaxation;
 pub(crate) use initial_values::initial_candidates;
 pub(crate) use records::ObjectRecords;
 use replay::ReplayState;
@@ -297,6 +300,9 @@ fn verify_for_each_initial(
     options: &CheckOptions,
     counterexamples: &[(&Value, &Counterexample)],
 ) -> Result<(), Flaw> {
+    if object.has_commands {
+        return commands::verify_any_initial(object, options, counterexamples);
+    }
     if let (Model::Transactions, [(_, counterexample)]) = (options.model, counterexamples) {
         return verify_with_effort(object, options, counterexample, MAX_EFFORT);
     }
@@ -398,6 +404,9 @@ pub(crate) fn verify_with_effort(
     counterexample: &Counterexample,
     effort: usize,
 ) -> Result<(), Flaw> {
+    if object.has_commands {
+        return commands::verify(object, options, counterexample, effort);
+    }
     let operations = &counterexample.operations;
     verify_ids(object, operations.iter().map(|entry| entry.id))?;
     if let Some(entry) = operations.iter().find(|entry| !has_allowed_form(object, options.model, **entry)) {

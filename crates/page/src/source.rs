@@ -7,6 +7,7 @@ use anachron_history::{History, write_json_lines};
 use anachron_report::custom;
 use anachron_report::jsonl::json_value;
 use anachron_vocabulary::Value;
+use anachron_vocabulary::command::Command;
 use serde_json::{Value as Json, json};
 
 use crate::Source;
@@ -25,6 +26,7 @@ impl Source<'_> {
                     && options.own_initial.is_empty()
                     && is_exact_in_javascript(&options.initial)
                     && !is_custom(history)
+                    && !history.records.iter().any(|record| Command::is_encoded_in(&record.operation))
             }
         }
     }

@@ -65,7 +65,7 @@ impl ReportInput<'_> {
             let [from, to] = [record.call, record.returned()?].map(|time| time.0.saturating_sub(origin));
             let action =
                 format!("{} {verb} {key}{value_text}", name(self.history.client_name(record.client)));
-            Some([action, interval(self.history.time_unit, from, to, style)])
+            Some([action, interval(self.history, from, to, style)])
         };
         let rows = [row(first, "writes", &old)?, row(second, "writes", &new)?, row(read, "reads", &old)?];
         let reasons = [

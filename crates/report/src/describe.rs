@@ -222,19 +222,21 @@ pub(crate) fn round_time(nanoseconds: u64) -> u64 {
 }
 
 /// Formats the interval from `from` to `to`: `8.0–10.1 ms`, `events 3–7`.
-pub(crate) fn interval(unit: TimeUnit, from: i64, to: i64, style: Style) -> String {
+pub(crate) fn interval(history: &History, from: i64, to: i64, style: Style) -> String {
     const TENTH_MS: i64 = 100_000;
     let dash = style.glyphs().dash;
     let millis = |time: i64| {
         let tenths = time.saturating_add(TENTH_MS / 2) / TENTH_MS;
         format!("{}.{}", tenths / 10, tenths % 10)
     };
+    let unit = history.time_unit;
     match unit {
+        TimeUnit::Unstated => format!("{} to {}", history.format_unitless(from), history.format_unitless(to)),
         TimeUnit::Nanoseconds if from >= 0 && to.saturating_sub(from) >= 5 * TENTH_MS => {
             format!("{}{dash}{} ms", millis(from), millis(to))
         }
         TimeUnit::EventIndex => format!("events {from}{dash}{to}"),
-        _ => format!(
+        TimeUnit::Nanoseconds => format!(
             "{} to {}",
             format_time(unit, Timestamp(from), style),
             format_time(unit, Timestamp(to), style)
@@ -278,6 +280,9 @@ pub(crate) fn format_relative_time(
     time: Timestamp,
     style: Style,
 ) -> String {
+    if history.time_unit == TimeUnit::Unstated {
+        return history.format_unitless(time.0.saturating_sub(origin.0));
+    }
     format_time(history.time_unit, Timestamp(time.0.saturating_sub(origin.0)), style)
 }
 

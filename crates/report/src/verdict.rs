@@ -331,7 +331,7 @@ fn linearization_row(
     let record = history.record(id);
     let since = |time: Timestamp| time.0.saturating_sub(origin.0);
     let interval = match record.returned() {
-        Some(end) => interval(history.time_unit, since(record.call), since(end), style),
+        Some(end) => interval(history, since(record.call), since(end), style),
         None => {
             format!(
                 "called at {}, outcome unknown",

@@ -67,7 +67,9 @@ fn precedes(subject: &Subject<'_>, a: CounterexampleOperation, b: OperationId) -
 /// The counterexample omits the operations on all other elements, so those must be ignored in reads. Returns
 /// an empty list, which means no restriction, for other models or if no read contains other elements.
 fn element_filter(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) -> Vec<Value> {
-    if !matches!(subject.model(), Model::Set | Model::Multiset | Model::List) {
+    if !matches!(subject.model(), Model::Set | Model::Multiset | Model::List)
+        || super::commands::has_commands(subject)
+    {
         return Vec::new();
     }
     let ids = || counterexample.iter().map(|op| op.id);

@@ -243,6 +243,9 @@ impl<'a> Renderer<'a> {
     /// Formats an operation and its result: `c1 wrote x=2`, `c3 read x=1`,
     /// `c2's CAS of x from 1 to 2 succeeded`.
     pub(crate) fn operation(&self, id: OperationId) -> String {
+        if let Some(text) = super::commands::describe(self, id) {
+            return text;
+        }
         let record = self.subject.record(id);
         let (client, object) = (self.client(id), self.object());
         let unknown = record.outcome == Outcome::Unknown;
@@ -474,7 +477,7 @@ impl<'a> Renderer<'a> {
                 format!("{sign}{}", VirtualDuration(offset.unsigned_abs()))
             }
             TimeUnit::EventIndex => format!("event {offset}"),
-            TimeUnit::Unstated => format!("t={offset}"),
+            TimeUnit::Unstated => format!("t={}", self.subject.history().format_unitless(offset)),
         }
     }
 

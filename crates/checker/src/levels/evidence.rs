@@ -367,7 +367,10 @@ impl fmt::Display for OperationDisplay<'_> {
             }
             Outcome::Ok(Reply::Done) | Outcome::Failed | Outcome::Unknown => {}
         }
-        let at = |time: Timestamp| format_time(self.history.time_unit, time);
+        let at = |time: Timestamp| match self.history.time_unit {
+            TimeUnit::Unstated => self.history.format_unitless(time.0),
+            unit => format_time(unit, time),
+        };
         let unit = if self.history.time_unit == TimeUnit::Nanoseconds { " ms" } else { "" };
         match record.returned() {
             Some(returned) => write!(f, " @{}-{}{unit}", at(record.call), at(returned)),

@@ -6,6 +6,7 @@ use std::cell::OnceCell;
 
 use anachron_history::{History, Record};
 use anachron_sorted::SortedSet;
+use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
 use super::CounterexampleOperation;
@@ -17,6 +18,8 @@ use crate::CheckOptions;
 pub(crate) struct ObjectRecords<'h> {
     history: &'h History,
     pub(super) key: Key,
+    /// Whether any operation that did not fail is a [`Command`].
+    pub(super) has_commands: bool,
     /// The object's operations, including failed ones.
     ids: Vec<OperationId>,
     mutations: OnceCell<Mutations<'h>>,
@@ -24,7 +27,11 @@ pub(crate) struct ObjectRecords<'h> {
 
 impl<'h> ObjectRecords<'h> {
     pub(super) fn new(history: &'h History, key: Key, ids: Vec<OperationId>) -> Self {
-        Self { history, key, ids, mutations: OnceCell::new() }
+        let has_commands = ids
+            .iter()
+            .map(|&id| history.record(id))
+            .any(|record| Command::is_encoded_in(&record.operation) && record.outcome != Outcome::Failed);
+        Self { history, key, has_commands, ids, mutations: OnceCell::new() }
     }
 
     /// Collects the records of one object by scanning the history.

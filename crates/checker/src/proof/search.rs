@@ -66,7 +66,8 @@ pub(super) fn find_linearization(
     };
     let append_only = !has_any(|operation| !matches!(operation, Operation::Read | Operation::Append(_)));
     // A compare-and-set may depend on an append that no read observes.
-    let has_cas = has_any(|operation| matches!(operation, Operation::CompareAndSet { .. }));
+    let has_cas =
+        object.has_commands || has_any(|operation| matches!(operation, Operation::CompareAndSet { .. }));
     let can_prune = |linearized: &[bool], state: &ReplayState, next: usize| {
         let mut reads = (0..entries.len())
             .filter(|&index| !linearized[index] && is_required(index))

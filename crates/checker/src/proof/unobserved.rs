@@ -511,6 +511,6 @@ pub(super) fn may_mutate(record: &Record) -> bool {
         ) => false,
         (Operation::Transaction(_), _) => !record.operation.is_read(),
         (Operation::CompareAndSet { expected, new }, _) => expected != new,
-        _ => true,
+        _ => !super::commands::is_read_only(record),
     }
 }

@@ -183,7 +183,7 @@ impl LineReader {
         match parsed {
             Line::Complete { client, invocation, end, outcome, .. } => {
                 require_streamable(invocation.verb, start)?;
-                let outcome = self.resolve_outcome(invocation.verb, &invocation.operation, outcome, start)?;
+                let outcome = self.resolve_outcome(&invocation.operation, outcome, start)?;
                 let has_clients = self.dialect.has_clients != Some(false);
                 Ok(ParsedLine::Operation {
                     client: if has_clients { client.into_owned() } else { self.lines.to_string() },
@@ -200,7 +200,7 @@ impl LineReader {
                 // An element can be removed before its insertion returns, so record the insertion at the
                 // call. Otherwise, the removal of a value such as `-1` would be interpreted as "the
                 // collection is empty".
-                self.resolve_outcome(verb, &operation, Outcome::Unknown, start)?;
+                self.resolve_outcome(&operation, Outcome::Unknown, start)?;
                 self.record_call(client.into_owned(), key.into_owned(), verb, operation, call)
             }
             Line::Return { client, completion } => {
@@ -217,7 +217,7 @@ impl LineReader {
                 if self.dialect.time_format.scale() != previous_format.scale() {
                     return Err(late_fraction_error(start));
                 }
-                let outcome = self.resolve_outcome(pending.verb, &pending.operation, outcome, start)?;
+                let outcome = self.resolve_outcome(&pending.operation, outcome, start)?;
                 Ok(ParsedLine::Ended { mark: pending.line, key: pending.key, end, outcome })
             }
             Line::Fault(_) => Ok(ParsedLine::Nothing),
@@ -232,7 +232,6 @@ impl LineReader {
     /// the operation contradicts an earlier interpretation.
     fn resolve_outcome(
         &mut self,
-        verb: Verb,
         operation: &Operation,
         outcome: Outcome,
         at: usize,
@@ -245,12 +244,6 @@ impl LineReader {
                 .note("this cannot be checked as a stream; save the history to a file and check the file"));
         }
         match (operation, outcome) {
-            (Operation::Append(element), Outcome::Ok(Reply::Value(result))) => {
-                if result != *element {
-                    self.dialect.unchecked.add(verb, &result);
-                }
-                Ok(Outcome::Ok(Reply::Done))
-            }
             (_, Outcome::Ok(Reply::Value(result))) if returns_element(operation) => {
                 let outcome =
                     self.disambiguator.resolve(operation, Outcome::Ok(Reply::Value(result.clone())), at)?;

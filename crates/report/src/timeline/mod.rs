@@ -138,7 +138,8 @@ fn draw(input: &TimelineInput<'_>, is_detailed: bool) -> String {
     let clients = select_operations(input, &marked, shown, is_focused, &mut notes);
 
     let mut scale = Scale { start: shown.0, end: shown.1, columns: 1 };
-    let unit = scale.unit(history.time_unit);
+    let mut unit = scale.unit(history.time_unit);
+    unit.scale *= history.time_scale();
     let client_names: Vec<String> =
         clients.keys().map(|&client| row_name("client", history.client_name(client), None, style)).collect();
     let drawn = input.nodes.iter().take(if input.events.is_empty() { 0 } else { MAX_NODES });

@@ -22,7 +22,7 @@ pub(crate) struct AxisUnit {
     /// The name of the unit, such as `ms` or `event`.
     pub(crate) name: &'static str,
     /// The number of history time units per axis unit.
-    scale: i64,
+    pub(crate) scale: i64,
 }
 
 impl AxisUnit {

@@ -92,7 +92,7 @@ pub(crate) fn note(input: &TimelineInput<'_>, full: (i64, i64), shown: (i64, i64
     let end =
         history.records.iter().map(|record| record.end.unwrap_or(record.call).0).max().unwrap_or(full.1);
     let span = |from: i64, to: i64| {
-        interval(history.time_unit, from.saturating_sub(begin), to.saturating_sub(begin), input.style)
+        interval(history, from.saturating_sub(begin), to.saturating_sub(begin), input.style)
     };
     format!("Showing {} (the history spans {}).", span(shown.0, shown.1), span(full.0, end.max(shown.1)))
 }
