@@ -300,14 +300,14 @@ fn accepts_non_edn_clojure_forms() {
 }
 
 #[test]
-fn unchecked_results_are_reported() {
+fn unchecked_results_are_errors() {
     let text = lines(&[
         r#""f":"write","arg":1,"ret":7"#,
         r#""f":"write","arg":2,"ret":"OK""#,
         r#""f":"write","arg":3,"ret":1"#,
     ]);
-    let note = Note::NotJudged { operation: "write".into(), answers: 2, example: "`7`".into() };
-    assert_eq!(read(&text).notes, [note]);
+    let error = parse(text.as_bytes(), None).expect_err("an unchecked result");
+    assert_eq!(error.found, "`7` in the field `ret`");
 }
 
 #[test]
@@ -377,6 +377,21 @@ fn logger_name_in_an_event_is_not_a_prefix() {
 }
 
 #[test]
+fn other_fields_of_a_json_log_record_do_not_hide_its_message() {
+    let start = r#"{"message":"0 :invoke :read nil"}"#;
+    let names = ["message", "@message", "msg", "log", "text"];
+    for (event_field, other_field) in names.iter().flat_map(|first| names.map(|second| (first, second))) {
+        for value in [r#"{"level":"info"}"#, r#""stdout""#, r#""""#, "null"] {
+            let event = format!(r#""{event_field}":"0 :ok :read 9""#);
+            let other = format!(r#""{other_field}":{value}"#);
+            for fields in [format!("{event},{other}"), format!("{other},{event}")] {
+                assert_eq!(outcomes(&format!("{start}\n{{{fields}}}\n")), ["value"], "{fields}");
+            }
+        }
+    }
+}
+
+#[test]
 fn invalid_json_log_record_is_not_dropped_silently() {
     let start = "{\"message\":\"0 :invoke :read nil\"}\n";
     let next = r#"{"message":"1 :invoke :read nil"}"#;
@@ -420,7 +435,7 @@ fn return_event_takes_its_outcome_from_status_and_error() {
     ] {
         assert_eq!(outcomes(&write(fields)), [expected], "{fields}");
     }
-    let error = parse(write(r#""event":"return","status":503"#).as_bytes(), None).expect_err("a status");
+    let error = parse(write(r#""event":"return","status":7"#).as_bytes(), None).expect_err("a status");
     assert!(error.to_string().contains("ignore=status"), "{error}");
 }
 
@@ -453,7 +468,6 @@ fn error_word_as_a_result_is_not_an_acknowledgement() {
         // This may be the previous value.
         (r#""f":"write","arg":"running","ret":"failed""#, "unknown"),
         (r#""f":"write","arg":"timeout","ret":"timeout""#, "ok"),
-        (r#""f":"write","arg":"b","ret":"a""#, "ok"),
     ] {
         assert_eq!(outcomes(&lines(&[fields])), [expected], "{fields}");
     }
