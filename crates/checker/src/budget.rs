@@ -47,6 +47,8 @@ pub struct Budget<'a> {
     pub(crate) minimize: bool,
     /// The maximum size of a counterexample that is minimized one operation at a time.
     pub(crate) max_minimized_size: usize,
+    /// The number of configurations that the searches of stream windows have explored.
+    pub(crate) explored_in_windows: u64,
     stop: Option<&'a mut dyn FnMut() -> bool>,
 }
 
@@ -58,6 +60,7 @@ impl Default for Budget<'_> {
             memory: u32::MAX as usize,
             minimize: true,
             max_minimized_size: usize::MAX,
+            explored_in_windows: 0,
             stop: None,
         }
     }
@@ -93,6 +96,14 @@ impl<'a> Budget<'a> {
     pub fn memory(mut self, bytes: usize) -> Self {
         self.memory = bytes;
         self
+    }
+
+    /// Runs `work` with a different limit on configurations.
+    pub(crate) fn limited<T>(&mut self, configurations: u64, work: impl FnOnce(&mut Self) -> T) -> T {
+        let limit = std::mem::replace(&mut self.configurations, configurations);
+        let result = work(self);
+        self.configurations = limit;
+        result
     }
 
     /// Polls the callback and returns whether it requests a stop.

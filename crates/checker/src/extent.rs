@@ -29,6 +29,12 @@ const MAX_CHECKPOINTS: usize = 16;
 const WORK_LIMIT: (usize, usize) = (20, 200_000);
 /// The maximum number of search configurations to explore between two checkpoints.
 const MAX_CONFIGURATIONS: u64 = 20_000;
+/// The same limit for a collection with removals, whose states are large and multiply with every anomaly.
+const MAX_COLLECTION_CONFIGURATIONS: u64 = 2_000;
+/// For a model other than a register, counting stops once it has explored this many configurations, plus twice
+/// as many as it took to find the first anomaly or [`CONFIGURATIONS_PER_OPERATION`], whichever is more.
+const EXTRA_CONFIGURATIONS: u64 = 3_000;
+const CONFIGURATIONS_PER_OPERATION: u64 = 8;
 /// The memory limit of one checkpoint, in bytes.
 const MAX_MEMORY: usize = 1 << 24;
 
@@ -160,6 +166,8 @@ struct AnomalyFinder {
     ids: Vec<OperationId>,
     /// The number of leading `operations` whose results have all been checked.
     checked: usize,
+    /// The number of configurations explored.
+    explored: u64,
 }
 
 impl AnomalyFinder {
@@ -181,13 +189,22 @@ impl AnomalyFinder {
             },
         };
         let operations = (0..).zip(&records).map(convert).collect();
-        Self { key, options, operations, ids: records.iter().map(|(id, _)| *id).collect(), checked: 0 }
+        Self {
+            key,
+            options,
+            operations,
+            ids: records.iter().map(|(id, _)| *id).collect(),
+            checked: 0,
+            explored: 0,
+        }
     }
 
     /// Appends the anomalous operations to `anomalies`, and returns whether it found all of them.
     fn run(mut self, anomalies: &mut Vec<OperationId>, budget: &mut Budget<'_>) -> bool {
         let total = self.operations.len();
         let mut work_left = WORK_LIMIT.0 * total + WORK_LIMIT.1;
+        let is_register = matches!(self.options.model, Model::Register | Model::CasRegister);
+        let mut max_explored = None;
         // Each checkpoint is stored with the number of operations that it has been fed.
         let mut checkpoints = vec![(0, OnlineChecker::without_witnesses(&self.options, MAX_MEMORY))];
         loop {
@@ -195,7 +212,10 @@ impl AnomalyFinder {
             let (from, mut checker) = (*from, checker.clone());
             // A large checker is expensive to clone, so checkpoint it less often.
             let to = total.min(from + CHECKPOINT_INTERVAL.max(checker.bytes() / 256));
-            if work_left < to - from || budget.stopped() {
+            if work_left < to - from
+                || max_explored.is_some_and(|max| self.explored > max)
+                || budget.stopped()
+            {
                 return false;
             }
             work_left -= to - from;
@@ -211,6 +231,15 @@ impl AnomalyFinder {
                         return false;
                     }
                     anomalies.push(self.ids[culprit]);
+                    if self.options.model == Model::PriorityQueue {
+                        // Each anomaly becomes a pending removal, which makes the next one harder to find.
+                        work_left /= 2;
+                    }
+                    if !is_register {
+                        let proportional =
+                            (2 * self.explored).max(CONFIGURATIONS_PER_OPERATION * total as u64);
+                        max_explored.get_or_insert(proportional + EXTRA_CONFIGURATIONS);
+                    }
                     checkpoints.retain(|&(fed, _)| fed <= culprit);
                 }
                 Some(Finding::Undecided(..)) => return false,
@@ -221,23 +250,30 @@ impl AnomalyFinder {
     /// Feeds the operations `from..to` to the checker, and returns the findings that are certain by the
     /// call time of operation `to`.
     fn feed(
-        &self,
+        &mut self,
         checker: &mut OnlineChecker,
         from: usize,
         to: usize,
         budget: &mut Budget<'_>,
     ) -> Vec<Finding> {
         let mut stop = || budget.stopped();
-        let budget = &mut Budget::with_stop(&mut stop).configurations(MAX_CONFIGURATIONS);
+        let budget = &mut Budget::with_stop(&mut stop).configurations(match self.options.model {
+            Model::Queue | Model::Stack | Model::Deque | Model::PriorityQueue => {
+                MAX_COLLECTION_CONFIGURATIONS
+            }
+            _ => MAX_CONFIGURATIONS,
+        });
         for operation in &self.operations[from..to] {
             checker
                 .record_operation(self.key, operation.clone())
                 .expect("operations are valid and sorted by call");
         }
-        match self.operations.get(to) {
+        let findings = match self.operations.get(to) {
             Some(next) => checker.advance_now(next.call, budget),
             None => checker.finish(budget),
-        }
+        };
+        self.explored += budget.explored_in_windows;
+        findings
     }
 
     /// Discards the checkpoints that are not needed to roll back an unchecked result, and then the oldest one

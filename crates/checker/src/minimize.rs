@@ -20,8 +20,8 @@
 //! [`Minimizer`] tests candidates with the linearizability search instead of the verifier. It produces the
 //! counterexamples of registers, key-value stores and custom specifications, and a starting point for
 //! `proposals` in most other cases. It starts where the original search got stuck and extends a window
-//! backwards until the window has no linearization, then applies delta debugging and `greedy`. This usually
-//! takes milliseconds.
+//! backwards until the window has no linearization, then applies delta debugging and `greedy`. Its work
+//! is limited to a constant plus a multiple of the original search.
 
 mod greedy;
 pub(crate) mod lock_windows;
@@ -43,14 +43,18 @@ use greedy::CandidateTester;
 /// The configuration budget for testing one candidate. A candidate that is still a violation rarely needs
 /// more than 100.
 const CANDIDATE_BUDGET: u64 = 3_000;
-/// The configuration budget for one window. If many operations overlap, even a small counterexample is
-/// surrounded by many possible orders.
-const WINDOW_BUDGET: u64 = 100_000;
-/// The configuration budget for each of the two phases, finding a window and reducing it. A phase takes up to
-/// about a second.
-const PHASE_BUDGET: u64 = 1_000_000;
+/// The work that each of the two phases, finding a window and reducing it, may do however cheap the search was.
+/// The unit is one configuration of a register.
+const MIN_PHASE_BUDGET: u64 = 100_000;
+/// The additional work that a phase may do for each configuration of the search that found the violation.
+const BUDGET_PER_CONFIGURATION: u64 = 4;
+/// The work for one configuration of an opaque machine, which copies and stores entire states.
+const OPAQUE_WORK: u64 = 8;
 /// The largest counterexample that is reduced one operation at a time.
 const MAX_GREEDY_SIZE: usize = 400;
+/// The largest counterexample whose operations are weakened to unknown outcomes. Each such operation multiplies
+/// the orders to search, and in a long counterexample it helps no reader.
+const MAX_WEAKENED_SIZE: usize = 48;
 /// The largest counterexample that is reduced at all. The limit is needed because each reduction step
 /// examines all pairs of operations.
 const MAX_REDUCIBLE_SIZE: usize = 10_000;
@@ -85,10 +89,14 @@ pub(crate) struct Minimizer<'a, 'b> {
     /// Whether a counterexample must include every mutator that was called no later than its last return.
     /// This is the case if the machine is opaque and no operation overwrites the entire state.
     needs_all_mutators: bool,
+    /// The work done in the current phase, and its limit.
     explored: u64,
+    phase_budget: u64,
     /// The number of configurations explored by the last search that confirmed a violation.
     last_violation_cost: u64,
     longest_order: Vec<OperationId>,
+    /// Whether a search has reached a limit since the last one that confirmed a violation.
+    has_inconclusive_test: bool,
 }
 
 impl<'a, 'b> Minimizer<'a, 'b> {
@@ -127,8 +135,10 @@ impl<'a, 'b> Minimizer<'a, 'b> {
             produced_states,
             needs_all_mutators,
             explored: 0,
+            phase_budget: MIN_PHASE_BUDGET,
             last_violation_cost: 0,
             longest_order: Vec::new(),
+            has_inconclusive_test: false,
         }
     }
 
@@ -185,8 +195,10 @@ impl<'a, 'b> Minimizer<'a, 'b> {
             (self.operations[index].returned, self.operations[index].id)
         });
         let end = (furthest as usize + 1).min(by_return.len());
+        self.phase_budget += search_cost * BUDGET_PER_CONFIGURATION;
+        let window_budget = self.phase_budget / self.work_per_configuration() / 2;
         let mut span = 6;
-        while self.explored < PHASE_BUDGET && !self.budget.stopped() {
+        while self.explored < self.phase_budget && !self.budget.stopped() {
             let start = end.saturating_sub(span);
             // Also extend the window forwards, because lookahead may have pruned the search before it reached
             // the violation.
@@ -198,7 +210,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
                     self.weaken_to_write(write);
                 }
                 self.add_dependencies();
-                match self.check_violation(WINDOW_BUDGET) {
+                match self.check_violation(window_budget) {
                     Some(true) => return self.reduce(true),
                     Some(false) => {}
                     None => break,
@@ -212,7 +224,7 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         // Fall back to the entire history. It is known to be a violation, but the search must confirm that
         // before the candidate is reduced.
         self.reset(0..self.operations.len());
-        let violation = self.check_violation(search_cost.saturating_mul(4).max(CANDIDATE_BUDGET * 10));
+        let violation = self.check_violation(window_budget.max(search_cost));
         assert_ne!(
             violation,
             Some(false),
@@ -302,6 +314,10 @@ impl<'a, 'b> Minimizer<'a, 'b> {
     /// Returns the configuration budget for the next candidate, based on the cost of the last confirmed one.
     fn candidate_budget(&self) -> u64 {
         CANDIDATE_BUDGET.max(2 * self.last_violation_cost)
+    }
+
+    fn work_per_configuration(&self) -> u64 {
+        if self.machine.is_opaque() { OPAQUE_WORK } else { 1 }
     }
 
     fn include(&mut self, index: usize) {
@@ -545,15 +561,21 @@ impl<'a, 'b> Minimizer<'a, 'b> {
         let mut budget = Budget::with_stop(&mut stop).configurations(limit).memory(memory);
         let (result, explored) =
             search(&instance, self.machine, Strategy::Alternating, Reductions::ALL, &mut budget);
-        self.explored += explored;
+        // Each configuration tries every pending class.
+        self.explored += explored * (self.work_per_configuration() + instance.pending.len() as u64 / 2)
+            + candidate.len() as u64;
         match result {
             SearchResult::Linearizable(_) => Some(false),
             SearchResult::NotLinearizable { longest, .. } => {
                 self.last_violation_cost = explored;
                 self.longest_order = longest;
+                self.has_inconclusive_test = false;
                 Some(true)
             }
-            SearchResult::LimitReached { .. } => None,
+            SearchResult::LimitReached { .. } => {
+                self.has_inconclusive_test = true;
+                None
+            }
         }
     }
 
@@ -601,14 +623,20 @@ impl CandidateTester for Minimizer<'_, '_> {
             return Err(None);
         }
         self.restore(&entries);
+        // Charge the budget for computing the dependencies.
+        self.explored += (entries.len() * entries.len() / 100) as u64;
         if let Some(&missing) = self.missing_dependencies(1).first() {
             return Err(Some(self.operations[missing].id));
         }
         if self.check_violation(self.candidate_budget()) == Some(true) { Ok(()) } else { Err(None) }
     }
 
+    fn has_inconclusive_test(&self) -> bool {
+        self.has_inconclusive_test
+    }
+
     fn is_exhausted(&mut self) -> bool {
-        self.explored > PHASE_BUDGET || self.budget.stopped()
+        self.explored > self.phase_budget || self.budget.stopped()
     }
 
     fn is_stopped(&mut self) -> bool {

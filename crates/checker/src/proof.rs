@@ -30,12 +30,14 @@
 //! | `tokens` | Two fencing tokens are out of order | Fencing locks |
 //! | `double_grant` | A lock was granted before its holder released it | Locks with owners |
 //! | `stale_value` | A value was read after it was replaced, and nothing could have restored it | Registers, keys |
+//! | `appends` | A string lost part of its value, and nothing could have overwritten it | Keys |
 //! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leader registers |
 //! | `transactions` | The included transactions' reads of each other's writes allow no serial order | Transactions |
 //!
 //! The `unobserved` and `elements` rules only justify the omissions. After them, `search` confirms that the
 //! counterexample has no linearization.
 
+mod appends;
 mod certificate;
 mod counting;
 mod double_grant;
@@ -62,6 +64,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Step, Val
 pub use self::renamed::{Held, Moment};
 pub use crate::renamed::proof::*;
 use crate::{CheckOptions, Model, SubhistoryVerdict, Verdict};
+pub(crate) use appends::need_overwrite;
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};
 pub(crate) use initial_values::initial_candidates;
 pub(crate) use records::ObjectRecords;
@@ -410,6 +413,7 @@ pub(crate) fn verify_with_effort(
         Start::Any if tokens::is_violation(object, options, operations) => Ok(()),
         Start::Any if stale_value::is_violation(object, options, operations) => Ok(()),
         Start::Any if double_grant::is_violation(object, options, operations) => Ok(()),
+        Start::Any if appends::is_violation(object, options, operations) => Ok(()),
         Start::Any => by_counting,
         // The general search below starts every key at `options.initial`. If it finds no linearization, that
         // proves nothing about other initial values, so it cannot be a fallback here.

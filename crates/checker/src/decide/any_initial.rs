@@ -7,19 +7,21 @@
 //! Each candidate value is tried, starting with the most likely. The verifier enumerates the candidates
 //! (`proof/initial_values.rs`), so a certificate cannot omit any.
 
-use crate::proof::{ObjectRecords, initial_candidates};
+use crate::proof::{ObjectRecords, initial_candidates, verify_with_effort};
 use crate::{
     Algorithm, Budget, CheckOptions, Counterexample, FoundInitial, Limit, Progress, Subhistory,
     SubhistoryVerdict, Verdict,
 };
 
+/// The verifier's work limit for testing a counterexample against another initial value.
+const REUSE_EFFORT: usize = 10_000;
+
 /// Checks the subhistory with each candidate initial value until one makes it linearizable. The verdict is
 /// undecided if the candidates cannot be enumerated.
 pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
-    let values = initial_candidates(
-        &ObjectRecords::for_key(subhistory.history, subhistory.key),
-        &CheckOptions::new(subhistory.model),
-    );
+    let object = ObjectRecords::for_key(subhistory.history, subhistory.key);
+    let options = CheckOptions::new(subhistory.model);
+    let values = initial_candidates(&object, &options);
     let mut overall = SubhistoryVerdict {
         key: subhistory.key,
         operations: subhistory.len(),
@@ -43,6 +45,15 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
                 progress.limit = Limit::Stopped;
             }
             return overall;
+        }
+        // A violation late in a long history usually holds for every initial value.
+        if subhistory.ids.len() >= super::LARGE_OBJECT
+            && let Some((_, known)) = counterexamples.last()
+            && verify_with_effort(&object, &options.clone().initial(value.clone()), known, REUSE_EFFORT)
+                .is_ok()
+        {
+            counterexamples.push((value, known.clone()));
+            continue;
         }
         let candidate = Subhistory { any_initial: false, initial: value.clone(), ..subhistory.clone() };
         let result = candidate.check(budget);

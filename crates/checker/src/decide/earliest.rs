@@ -49,6 +49,9 @@ const MAX_MINIMIZED_WITH_COPIES: usize = 48;
 pub(super) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> SubhistoryVerdict {
     let result = check_unminimized(subhistory, budget);
     let Verdict::NotLinearizable(evidence) = &result.verdict else { return result };
+    if !budget.minimize {
+        return result;
+    }
     let work_left = WORK_LIMIT.0 * result.configurations + WORK_LIMIT.1;
     let time = earliest_violation_time(subhistory, evidence, work_left, budget);
     let original_max_size = budget.max_minimized_size;
@@ -64,15 +67,23 @@ pub(super) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
     SubhistoryVerdict { verdict: Verdict::NotLinearizable(counterexample), ..result }
 }
 
-/// Returns whether the object is a queue, stack or priority queue whose elements are inserted many times each.
-fn has_many_copies(subhistory: &Subhistory<'_>) -> bool {
-    if !matches!(subhistory.model, Model::Queue | Model::Stack | Model::PriorityQueue) {
+/// Returns whether the object is a queue, stack, priority queue or deque with many inserts per element.
+pub(super) fn has_many_copies(subhistory: &Subhistory<'_>) -> bool {
+    if !matches!(subhistory.model, Model::Queue | Model::Stack | Model::PriorityQueue | Model::Deque) {
         return false;
     }
     let records = subhistory.ids.iter().map(|&id| subhistory.history.record(id));
     let inserts = records.filter(|record| proposals::is_insert(&record.operation));
     let inserted: Vec<&Value> = inserts.filter_map(proposals::element_of).collect();
     inserted.len() >= MANY_COPIES_THRESHOLD * inserted.iter().collect::<SortedSet<_>>().len()
+}
+
+/// Returns whether a violation is certain at `time`.
+pub(super) fn is_violated_by(subhistory: &Subhistory<'_>, time: Timestamp, budget: &mut Budget<'_>) -> bool {
+    let minimize = std::mem::replace(&mut budget.minimize, false);
+    let result = Prefix::new(subhistory, time).subhistory(subhistory).check(budget);
+    budget.minimize = minimize;
+    matches!(result.verdict, Verdict::NotLinearizable(_))
 }
 
 /// Checks the object without minimizing its counterexample.
@@ -143,6 +154,7 @@ fn counterexample_at(
 ) -> Counterexample {
     if !budget.stopped()
         && let Some(counterexample) = pairs::find_double_grant(subhistory, time, budget)
+            .or_else(|| pairs::find_lost_append(subhistory, time, budget))
     {
         return counterexample;
     }
@@ -181,7 +193,7 @@ fn changed_nothing(model: Model, record: &Record) -> bool {
         | Operation::Remove(_) => returned_false,
         // Adding to a multiset always changes it.
         Operation::Add(_) => returned_false && model == Model::Set,
-        Operation::Dequeue | Operation::Pop | Operation::ExtractMin => {
+        Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_) => {
             record.outcome == Outcome::Ok(Reply::Value(Value::Null))
         }
         _ => record.operation.is_read(),

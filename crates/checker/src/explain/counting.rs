@@ -20,8 +20,8 @@
 //! the observations at its start and end. It may also count operations that *must* have done the opposite
 //! within the interval.
 //!
-//! `detectors` finds such facts in O(m² n) time per quantity, for m operations in the counterexample and n on
-//! the object.
+//! `detectors` tries every interval of a small counterexample. Otherwise it finds those that end near the
+//! violation, in O(n log n) time per quantity.
 //!
 //! For a counter, a second kind of argument shows that no subset of the increments sums to the observed
 //! change.

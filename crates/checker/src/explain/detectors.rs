@@ -79,6 +79,13 @@ pub(super) const COLLECTION_DETECTORS: [Detector; 5] = [
     Polling(counting::detectors::find_count_violation),
 ];
 
+/// The detectors for deques.
+pub(super) const DEQUE_DETECTORS: [Detector; 3] = [
+    Polling(elements::detectors::find_excess_copies),
+    Polling(elements::detectors::find_missing_element),
+    Polling(elements::detectors::find_reordering),
+];
+
 /// The detectors for counters.
 pub(super) const COUNTER_DETECTORS: [Detector; 2] =
     [Polling(counting::detectors::find_count_violation), Bounded(counting::detectors::find_unreachable_sum)];

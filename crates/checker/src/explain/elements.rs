@@ -34,6 +34,7 @@ pub(crate) fn inserted_element<'a>(subject: &Subject<'a>, id: OperationId) -> Op
     match &record.operation {
         Operation::Enqueue(element)
         | Operation::Push(element)
+        | Operation::PushAt(_, element)
         | Operation::Insert(element)
         | Operation::Add(element)
         | Operation::Append(element) => Some(element),
@@ -49,10 +50,11 @@ pub(crate) fn may_remove(subject: &Subject<'_>, id: OperationId, element: &Value
         (Operation::Remove(removed), outcome) => {
             removed == element && *outcome != Outcome::Ok(Reply::Answer(false))
         }
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin, Outcome::Ok(Reply::Value(removed))) => {
-            removed == element
-        }
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin, _) => true,
+        (
+            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
+            Outcome::Ok(Reply::Value(removed)),
+        ) => removed == element,
+        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_), _) => true,
         _ => false,
     }
 }
@@ -70,9 +72,10 @@ pub(crate) fn read_elements(subject: &Subject<'_>, id: OperationId) -> Option<Ve
 pub(crate) fn removed_element<'a>(subject: &Subject<'a>, id: OperationId) -> Option<&'a Value> {
     let record = subject.record(id);
     match (&record.operation, &record.outcome) {
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin, Outcome::Ok(Reply::Value(element))) => {
-            (*element != Value::Null).then_some(element)
-        }
+        (
+            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
+            Outcome::Ok(Reply::Value(element)),
+        ) => (*element != Value::Null).then_some(element),
         (Operation::Remove(element), Outcome::Ok(Reply::Answer(true))) => Some(element),
         _ => None,
     }
@@ -84,12 +87,14 @@ fn observed_presence(subject: &Subject<'_>, id: OperationId, element: &Value) ->
     let record = subject.record(id);
     let Outcome::Ok(reply) = &record.outcome else { return None };
     match (&record.operation, reply) {
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin, Reply::Value(Value::Null)) => {
-            Some(false)
-        }
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin, Reply::Value(removed)) => {
-            (removed == element).then_some(true)
-        }
+        (
+            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
+            Reply::Value(Value::Null),
+        ) => Some(false),
+        (
+            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
+            Reply::Value(removed),
+        ) => (removed == element).then_some(true),
         (Operation::Contains(argument) | Operation::Remove(argument), Reply::Answer(result)) => {
             (argument == element).then_some(*result)
         }
@@ -158,6 +163,16 @@ fn must_be_removed_first(
         Model::Queue => inserts.iter().all(|&other| subject.precedes(insert, other)),
         Model::Stack => {
             subject.precedes(insert, at) && inserts.iter().rev().all(|&other| subject.precedes(other, insert))
+        }
+        Model::Deque => {
+            let Operation::PopAt(end) = subject.record(at).operation else { return false };
+            let is_near = |id: OperationId| matches!(subject.record(id).operation, Operation::PushAt(other, _) if other == end);
+            if is_near(insert) {
+                subject.precedes(insert, at)
+                    && inserts.iter().all(|&other| !is_near(other) || subject.precedes(other, insert))
+            } else {
+                inserts.iter().all(|&other| !is_near(other) && subject.precedes(insert, other))
+            }
         }
         Model::PriorityQueue => subject.precedes(insert, at) && present < removed,
         _ => false,

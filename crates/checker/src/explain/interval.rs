@@ -93,16 +93,16 @@ impl<'s> TimeBounds<'s> {
     }
 
     /// Returns the earliest time at which the operation can take effect.
-    fn call(&self, id: OperationId) -> Timestamp {
+    pub(super) fn call(&self, id: OperationId) -> Timestamp {
         self.by_token.get(&id).map_or_else(|| self.subject.record(id).call, |(call, _)| *call)
     }
 
     /// Returns the latest time at which the operation can take effect, or `None` if there is no bound.
-    fn returned(&self, id: OperationId) -> Option<Timestamp> {
+    pub(super) fn returned(&self, id: OperationId) -> Option<Timestamp> {
         self.by_token.get(&id).map_or_else(|| self.subject.record(id).returned(), |(_, end)| *end)
     }
 
-    fn precedes(&self, earlier: OperationId, later: OperationId) -> bool {
+    pub(super) fn precedes(&self, earlier: OperationId, later: OperationId) -> bool {
         self.returned(earlier).is_some_and(|end| end < self.call(later))
     }
 }

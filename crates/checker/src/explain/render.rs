@@ -315,6 +315,14 @@ impl<'a> Renderer<'a> {
             Operation::PushAt(End::Back, element) => {
                 with_element("pushed", "push", element, "at the back of")
             }
+            Operation::PopAt(end) if let Some(element) = result.filter(|value| **value != Value::Null) => {
+                with_element(
+                    "popped",
+                    "pop",
+                    element,
+                    if *end == End::Front { "from the front of" } else { "from the back of" },
+                )
+            }
             Operation::PopAt(End::Front) => removal("popped", "pop-front"),
             Operation::PopAt(End::Back) => removal("popped", "pop-back"),
             Operation::Add(element) if returned_false => {

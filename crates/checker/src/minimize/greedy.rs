@@ -14,12 +14,17 @@
 
 use anachron_vocabulary::OperationId;
 
+use super::MAX_WEAKENED_SIZE;
 use crate::{Counterexample, CounterexampleOperation, OperationForm, Start};
 
 /// Decides whether a candidate is a valid counterexample.
 pub(super) trait CandidateTester {
     /// Tests a candidate. The error contains a missing operation, if that is why the candidate is invalid.
     fn test(&mut self, candidate: &Counterexample) -> Result<(), Option<OperationId>>;
+
+    /// Returns whether a test has reached a limit since the last candidate was accepted. The candidate of such
+    /// a test is rejected although it may be valid, so the accepted one is not known to be minimal.
+    fn has_inconclusive_test(&self) -> bool;
 
     /// Returns whether the budget for tests is exhausted.
     fn is_exhausted(&mut self) -> bool;
@@ -65,7 +70,10 @@ pub(super) fn reduce<T: CandidateTester>(tester: &mut T, mut current: Counterexa
     }
     anachron_sorted::by_key(&mut current.operations, |entry| (tester.call_time(entry.id), entry.id));
     // An interrupted test is indistinguishable from a rejection.
-    current.minimal = minimal && !tester.is_stopped();
+    current.minimal = minimal
+        && (current.operations.len() <= MAX_WEAKENED_SIZE || current.start == Start::Any)
+        && !tester.is_stopped()
+        && !tester.has_inconclusive_test();
     current
 }
 
@@ -137,7 +145,9 @@ fn try_as_unknown(
     current: &mut Counterexample,
     entry: CounterexampleOperation,
 ) -> bool {
-    entry.kept != OperationForm::AsUnknown && try_weaken(tester, current, entry, OperationForm::AsUnknown)
+    entry.kept != OperationForm::AsUnknown
+        && current.operations.len() <= MAX_WEAKENED_SIZE
+        && try_weaken(tester, current, entry, OperationForm::AsUnknown)
 }
 
 fn try_weaken(

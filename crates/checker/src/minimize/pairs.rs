@@ -10,12 +10,14 @@
 //! (`proof/stale_value.rs`).
 //!
 //! For a lock with owners, the two operations identify the holder and the second acquirer
-//! (`proof/double_grant.rs`).
+//! (`proof/double_grant.rs`). For a string, they show a lost append without the appends before it
+//! (`proof/appends.rs`).
 
 use anachron_history::{Record, Timestamp};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::proposals::Proposer;
+use crate::proof::need_overwrite;
 use crate::{Budget, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory};
 
 /// A pair is preferred if the original counterexample's time span is at least this many times the pair's.
@@ -87,6 +89,41 @@ pub(crate) fn find_double_grant(
         .take(MAX_CANDIDATES)
         .map(|holder| pair_counterexample(holder, acquirer))
         .find(|candidate| proposer.accepts(candidate))
+}
+
+/// Looks for a counterexample of two operations on a string: a read that returned at `time`, and an append
+/// that it lacks or another read that it contradicts.
+pub(crate) fn find_lost_append(
+    subhistory: &Subhistory<'_>,
+    time: Timestamp,
+    budget: &mut Budget<'_>,
+) -> Option<Counterexample> {
+    let record = |id: OperationId| subhistory.history.record(id);
+    let is_append = |id: OperationId| matches!(record(id).operation, Operation::Append(_));
+    if subhistory.model != Model::KeyValue || !subhistory.ids.iter().copied().any(is_append) {
+        return None;
+    }
+    let has_returned = |id: &OperationId| record(*id).returned().is_some_and(|returned| returned <= time);
+    let mut latest_first: Vec<OperationId> = subhistory.ids.iter().copied().filter(has_returned).collect();
+    anachron_sorted::by_key(&mut latest_first, |&id| std::cmp::Reverse((record(id).call, id)));
+    let is_last_read =
+        |id: &OperationId| record(*id).returned() == Some(time) && read_value(record(*id)).is_some();
+    let mut proposer = Proposer::new(subhistory, budget);
+    for read in latest_first.iter().copied().filter(is_last_read).take(MAX_CANDIDATES) {
+        // An append makes the better witness, because it names what was lost.
+        for wants_append in [true, false] {
+            let is_witness = |id: &OperationId| {
+                is_append(*id) == wants_append && need_overwrite(record(*id), record(read))
+            };
+            let Some(witness) = latest_first.iter().copied().find(is_witness) else { continue };
+            let mut candidate = pair_counterexample(witness, read);
+            anachron_sorted::by_key(&mut candidate.operations, |entry| (record(entry.id).call, entry.id));
+            if proposer.accepts(&candidate) {
+                return Some(candidate);
+            }
+        }
+    }
+    None
 }
 
 /// Builds a counterexample of two unchanged operations that holds from any state.

@@ -38,7 +38,11 @@ fn observed_contents(record: &Record) -> Option<&[Value]> {
     match (&record.operation, &record.outcome) {
         (Operation::Read, Outcome::Ok(Reply::Value(Value::List(elements)))) => Some(elements),
         (
-            Operation::Read | Operation::Dequeue | Operation::Pop | Operation::ExtractMin,
+            Operation::Read
+            | Operation::Dequeue
+            | Operation::Pop
+            | Operation::ExtractMin
+            | Operation::PopAt(_),
             Outcome::Ok(Reply::Value(Value::Null)),
         ) => Some(&[]),
         _ => None,
@@ -47,8 +51,10 @@ fn observed_contents(record: &Record) -> Option<&[Value]> {
 
 /// Returns whether the operation is a removal of unknown outcome.
 fn is_unknown_removal(record: &Record) -> bool {
-    matches!(record.operation, Operation::Dequeue | Operation::Pop | Operation::ExtractMin)
-        && record.outcome == Outcome::Unknown
+    matches!(
+        record.operation,
+        Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_)
+    ) && record.outcome == Outcome::Unknown
 }
 
 impl Projection {
@@ -222,6 +228,17 @@ impl BestCounterexample<'_, '_> {
     }
 }
 
+/// Looks for a counterexample of a few elements, given the operation at which a search got stuck.
+pub(crate) fn find_near(
+    subhistory: &Subhistory<'_>,
+    stuck: OperationId,
+    budget: &mut Budget<'_>,
+) -> Option<Counterexample> {
+    let is_sequence = matches!(subhistory.model, Model::Queue | Model::Stack | Model::Deque);
+    let nearby = is_sequence.then(|| proposals::find_in_window(subhistory, stuck, budget));
+    nearby.flatten().or_else(|| find_for_one_element(subhistory, budget))
+}
+
 /// Looks for a counterexample that involves a single element.
 pub(crate) fn find_for_one_element(
     subhistory: &Subhistory<'_>,
@@ -256,7 +273,7 @@ pub(super) fn find_for_two_elements(
     known: &Counterexample,
     budget: &mut Budget<'_>,
 ) -> Option<Counterexample> {
-    if !matches!(subhistory.model, Model::Queue | Model::Stack | Model::PriorityQueue) {
+    if !matches!(subhistory.model, Model::Queue | Model::Stack | Model::PriorityQueue | Model::Deque) {
         return None;
     }
     let index = ElementIndex::new(subhistory);

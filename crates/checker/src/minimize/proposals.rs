@@ -24,6 +24,10 @@ use crate::{
 const MAX_EFFORT: usize = 400_000;
 /// The number of candidates after which a [`Proposer`] stops growing and reducing counterexamples.
 const MAX_PROPOSALS: usize = 1_500;
+/// The number of additional candidates that one counts for if it reaches the verifier's work limit.
+const TOO_BIG_COST: usize = MAX_PROPOSALS / 2;
+/// A candidate of `n` times this many operations counts for `n`² additional ones.
+const CHEAP_SIZE: usize = 20;
 /// The largest known counterexample that is used directly as the starting point.
 const MAX_STARTING_SIZE: usize = 40;
 /// The window stops growing once it has more operations than this. The number of operations that may be added
@@ -37,8 +41,10 @@ pub(super) struct Proposer<'a, 'h, 'b> {
     object: ObjectRecords<'h>,
     options: CheckOptions,
     budget: &'a mut Budget<'b>,
-    /// The number of candidates submitted so far.
+    /// The number of candidates submitted so far, weighted by their cost.
     submitted: usize,
+    /// Whether a candidate has been too large to verify since the last one was accepted.
+    has_inconclusive_test: bool,
 }
 
 /// Returns whether this module minimizes the model's counterexamples. The other models use `Minimizer`.
@@ -52,21 +58,27 @@ fn needs_full_prefix(model: Model) -> bool {
     matches!(model, Model::ReentrantLock | Model::Semaphore | Model::Transactions)
 }
 
-/// Returns whether the model is a collection that can be projected onto its elements. Deques are not
-/// supported.
+/// Returns whether the model is a collection that can be projected onto its elements.
 pub(super) fn is_collection(model: Model) -> bool {
     matches!(
         model,
-        Model::Queue | Model::Stack | Model::PriorityQueue | Model::Set | Model::Multiset | Model::List
+        Model::Queue
+            | Model::Stack
+            | Model::PriorityQueue
+            | Model::Set
+            | Model::Multiset
+            | Model::List
+            | Model::Deque
     )
 }
 
-/// Returns whether the operation inserts an element into a collection other than a deque.
+/// Returns whether the operation inserts an element into a collection.
 pub(crate) fn is_insert(operation: &Operation) -> bool {
     matches!(
         operation,
         Operation::Enqueue(_)
             | Operation::Push(_)
+            | Operation::PushAt(..)
             | Operation::Insert(_)
             | Operation::Add(_)
             | Operation::Append(_)
@@ -92,6 +104,22 @@ pub(crate) fn minimize_operations(
 ) -> Option<Counterexample> {
     let candidate = Proposer::new(subhistory, budget).with_dependencies(operations)?;
     Some(reduce_projected(subhistory, candidate, budget))
+}
+
+/// Looks for a counterexample of a collection among the elements that were accessed shortly before `stuck`
+/// returned.
+pub(super) fn find_in_window(
+    subhistory: &Subhistory<'_>,
+    stuck: OperationId,
+    budget: &mut Budget<'_>,
+) -> Option<Counterexample> {
+    let operations = vec![strongest_form(stuck, subhistory.history.record(stuck))];
+    let known = Counterexample { operations, ..Counterexample::default() };
+    // A window must grow even if the result is not to be minimized, because it may be the only proof.
+    let minimize = std::mem::replace(&mut budget.minimize, true);
+    let candidate = Proposer::new(subhistory, budget).grow_window(&known);
+    budget.minimize = minimize;
+    Some(if minimize { reduce_projected(subhistory, candidate?, budget) } else { candidate? })
 }
 
 /// Extends a counterexample found in a portion of the history to one that is valid for the entire subhistory,
@@ -192,7 +220,10 @@ fn find_by_proposals(
     if !thorough || proposer.is_stopped() {
         return None;
     }
-    if let Some(candidate) = projection::find_for_two_elements(subhistory, known, proposer.budget) {
+    // If elements have many copies, two of them account for too many operations to make a better counterexample.
+    if known.operations.len() <= proposer.budget.max_minimized_size
+        && let Some(candidate) = projection::find_for_two_elements(subhistory, known, proposer.budget)
+    {
         return Some(candidate);
     }
     let ids: Vec<OperationId> = known.operations.iter().map(|entry| entry.id).collect();
@@ -213,13 +244,13 @@ fn strongest_form(id: OperationId, record: &Record) -> CounterexampleOperation {
     CounterexampleOperation { id, kept: form }
 }
 
-/// Returns the element that an operation inserts, removes or tests for membership. Returns `None` for peeks
-/// and deque operations.
+/// Returns the element that an operation inserts, removes or tests for membership. Returns `None` for peeks.
 pub(crate) fn element_of(record: &Record) -> Option<&Value> {
     match (&record.operation, &record.outcome) {
         (
             Operation::Enqueue(element)
             | Operation::Push(element)
+            | Operation::PushAt(_, element)
             | Operation::Insert(element)
             | Operation::Add(element)
             | Operation::Append(element)
@@ -227,9 +258,10 @@ pub(crate) fn element_of(record: &Record) -> Option<&Value> {
             | Operation::Contains(element),
             _,
         ) => Some(element),
-        (Operation::Dequeue | Operation::Pop | Operation::ExtractMin, Outcome::Ok(Reply::Value(element))) => {
-            (*element != Value::Null).then_some(element)
-        }
+        (
+            Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_),
+            Outcome::Ok(Reply::Value(element)),
+        ) => (*element != Value::Null).then_some(element),
         _ => None,
     }
 }
@@ -243,6 +275,7 @@ impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {
             options,
             budget,
             submitted: 0,
+            has_inconclusive_test: false,
         }
     }
 
@@ -251,8 +284,17 @@ impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {
     }
 
     fn verify(&mut self, candidate: &Counterexample) -> Result<(), Flaw> {
-        self.submitted += 1;
-        verify_with_effort(&self.object, &self.options, candidate, MAX_EFFORT)
+        self.submitted += 1 + (candidate.operations.len() / CHEAP_SIZE).pow(2);
+        let result = verify_with_effort(&self.object, &self.options, candidate, MAX_EFFORT);
+        match result {
+            Ok(()) => self.has_inconclusive_test = false,
+            Err(Flaw::TooBig) => {
+                self.has_inconclusive_test = true;
+                self.submitted += TOO_BIG_COST;
+            }
+            Err(_) => {}
+        }
+        result
     }
 
     pub(super) fn accepts(&mut self, candidate: &Counterexample) -> bool {
@@ -329,7 +371,9 @@ impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {
                     let record = self.record(id);
                     let is_leader_update = record.outcome == Outcome::Ok(Reply::Answer(true))
                         && self.subhistory.model == Model::LeaderRegister;
-                    let form = if is_leader_update {
+                    let is_lock_update =
+                        record.returned().is_some() && self.subhistory.model == Model::OwnedLock;
+                    let form = if is_leader_update || is_lock_update {
                         OperationForm::AsWrite
                     } else {
                         strongest_form(id, record).kept
@@ -374,6 +418,10 @@ impl<'a, 'h, 'b> Proposer<'a, 'h, 'b> {
 impl CandidateTester for Proposer<'_, '_, '_> {
     fn test(&mut self, candidate: &Counterexample) -> Result<(), Option<OperationId>> {
         self.verify(candidate).map_err(|flaw| if let Flaw::Needed(id) = flaw { Some(id) } else { None })
+    }
+
+    fn has_inconclusive_test(&self) -> bool {
+        self.has_inconclusive_test
     }
 
     fn is_exhausted(&mut self) -> bool {

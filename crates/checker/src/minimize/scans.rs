@@ -4,7 +4,7 @@
 //! |---|---|
 //! | Fencing lock | Two grants with the same token, or a smaller token granted after a larger one |
 //! | Counter | Two observations that differ by more or less than the increments between them allow |
-//! | Queue, stack, priority queue | An element removed more often than it can have been inserted |
+//! | Queue, stack, priority queue, deque | An element removed more often than it can have been inserted |
 //! | List | A read that has an element too often or lacks an acknowledged one; two elements in different orders |
 //!
 //! The scans propose candidates, and the certificate verifier accepts or rejects the smallest few. A scan
@@ -30,7 +30,7 @@ pub(super) fn find_candidates(subhistory: &Subhistory<'_>, budget: &mut Budget<'
     let mut candidates = match subhistory.model {
         Model::FencingLock => scan_tokens(subhistory),
         Model::Counter => scan_counter(subhistory, budget),
-        Model::Queue | Model::Stack | Model::PriorityQueue => scan_removals(subhistory),
+        Model::Queue | Model::Stack | Model::PriorityQueue | Model::Deque => scan_removals(subhistory),
         Model::List => scan_list(subhistory, budget),
         _ => Vec::new(),
     };
@@ -267,7 +267,7 @@ fn scan_removals(subhistory: &Subhistory<'_>) -> Vec<Counterexample> {
         SortedMap::grouped(records(subhistory).filter_map(|(id, record)| Some((element_of(record)?, id))));
     let is_removal = |id: &OperationId| {
         let operation = &subhistory.history.record(*id).operation;
-        matches!(operation, Operation::Dequeue | Operation::Pop | Operation::ExtractMin)
+        matches!(operation, Operation::Dequeue | Operation::Pop | Operation::ExtractMin | Operation::PopAt(_))
     };
     let call = |id: &OperationId| subhistory.history.record(*id).call.0;
     let end = |id: &OperationId| return_time(subhistory.history.record(*id));

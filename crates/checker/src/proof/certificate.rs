@@ -53,7 +53,7 @@ pub enum Start {
     /// them in older certificates.
     WithOthers,
     /// From any state, so that earlier operations are irrelevant. Used for counting arguments over an
-    /// interval, out-of-order fencing tokens, stale values and locks that were granted twice.
+    /// interval, out-of-order fencing tokens, stale values, lost appends and locks that were granted twice.
     Any,
 }
 

@@ -2,14 +2,17 @@
 //! none.
 //!
 //! This is the search of Wing and Gong (1993) with memoization: at each step it tries every operation that no
-//! remaining operation must precede. It has only two optimizations. An observer is linearized as soon as it
-//! is legal, and an append-only string or list is pruned once it is no longer a prefix of the values still to
-//! be read.
+//! remaining operation must precede. It has only three optimizations. An observer is linearized as soon as it
+//! is legal, equal operations of unknown outcome are used in call order, and an append-only string or list is
+//! pruned once it is no longer a prefix of the values still to be read.
 //!
 //! # Proof
 //!
 //! **Observers first.** An observer does not change the state. So if it can come next, it can be moved to the
 //! front of any linearization of the remaining operations, and all other operations stay legal.
+//!
+//! **Equal operations.** Neither has to take effect by any time, or at all. So the one that was called first can
+//! take the place of the other.
 //!
 //! **Append-only values.** A string only grows until the next write. Without writes, it must be a prefix of
 //! every remaining read. With writes but no compare-and-set, an append of unknown outcome can be skipped
@@ -31,6 +34,22 @@ pub(super) enum SearchResult {
     Linearizable(Vec<OperationId>),
     /// The search exceeded its work limit.
     LimitExceeded,
+}
+
+/// Returns, for each operation of unknown outcome, the index of the equal one that was called just before it.
+fn earlier_twins(object: &ObjectRecords<'_>, entries: &[CounterexampleOperation]) -> Vec<Option<usize>> {
+    let record = |index: usize| object.record(entries[index].id);
+    let mut optional: Vec<usize> =
+        (0..entries.len()).filter(|&index| entries[index].kept == OperationForm::AsUnknown).collect();
+    anachron_sorted::by_key(&mut optional, |&index| (record(index).call, index));
+    let mut twins = vec![None; entries.len()];
+    for (position, &index) in optional.iter().enumerate() {
+        twins[index] = optional[..position].iter().copied().rfind(|&other| {
+            record(other).operation == record(index).operation
+                && record(other).outcome == record(index).outcome
+        });
+    }
+    twins
 }
 
 /// Searches for a linearization. If `relevant` is given, full reads of a collection are restricted to its
@@ -81,6 +100,7 @@ pub(super) fn find_linearization(
             !has_cas && is_append && !is_required(next) && reads.all(|seen| state.cannot_grow_into(seen))
         }
     };
+    let twins = earlier_twins(object, entries);
     let mut visited: BTreeSet<(Vec<bool>, ReplayState)> = BTreeSet::new();
     let mut stack = vec![(vec![false; entries.len()], start, Vec::new())];
     while let Some((linearized, state, order)) = stack.pop() {
@@ -100,7 +120,9 @@ pub(super) fn find_linearization(
             .min();
         let is_enabled = |next: usize| {
             let call = object.record(entries[next].id).call;
-            !linearized[next] && first_return.is_none_or(|returned| call <= returned)
+            !linearized[next]
+                && twins[next].is_none_or(|twin| linearized[twin])
+                && first_return.is_none_or(|returned| call <= returned)
         };
         let apply = |next: usize| {
             let mut after = state.clone();

@@ -55,7 +55,9 @@ pub(crate) fn advance(
     rules.known_until = until;
     let mut search = BreadthFirst::from_frontier(&mut rules, from, until);
     let mut tracker = BudgetTracker { budget, explored: 0, pause_at: u64::MAX, limit: None };
-    match search.run(&mut rules, &mut tracker) {
+    let result = search.run(&mut rules, &mut tracker);
+    tracker.budget.explored_in_windows += tracker.explored;
+    match result {
         SliceResult::Found(_) if rules.memory.charge(search.frontier_bytes()) => {
             WindowResult::Frontier(search.take_frontier(&rules))
         }

@@ -18,3 +18,4 @@ mod semantics;
 mod stopping;
 mod verifier;
 mod with_others;
+mod work;

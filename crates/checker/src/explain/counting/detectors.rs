@@ -17,17 +17,14 @@ use crate::explain::interval::{Interval, IntervalEnd, IntervalStart, TimeBounds}
 use crate::explain::kind::AnomalyKind;
 use crate::explain::render::{Renderer, format_occurrences};
 use crate::explain::subject::{Subject, is_acquire};
-use crate::{Budget, CounterexampleOperation, Model};
+use crate::{Budget, CounterexampleOperation, Model, OperationForm};
 
 /// The maximum number of operations used as interval endpoints. The earliest are used.
 const MAX_ENDPOINTS: usize = 40;
-/// In a queue, stack or priority queue counterexample of more than this many operations, only the last
-/// [`LAST_ENDPOINTS`] endpoints are examined.
-const LARGE_COUNTEREXAMPLE_SIZE: usize = 100;
-/// The number of endpoints examined in a large counterexample.
+/// If not every interval is tried, the number of endpoints on either side of the violation at which one may end.
 const LAST_ENDPOINTS: usize = 6;
-/// The approximate number of operations that may be visited across all intervals.
-const MAX_VISITS: usize = 50_000_000;
+/// Every interval is tried if the number of pairs of endpoints times the number of updates is at most this.
+const MAX_VISITS: usize = 50_000;
 /// The maximum number of operations described individually.
 const MAX_LISTED: usize = 8;
 /// The maximum number of acquires or releases described individually.
@@ -134,6 +131,65 @@ fn candidate_intervals(subject: &Subject<'_>, endpoints: &[OperationId], max: us
     intervals
 }
 
+/// Returns, for each of `ends`, the shortest few intervals from one of `starts` in which the count appears to be
+/// impossible. Takes O(n log n) time per end: the change within an interval is the change up to its end, less
+/// the change before its start.
+fn promising_intervals(
+    subject: &Subject<'_>,
+    timing: &TimeBounds<'_>,
+    quantity: &Quantity,
+    raises: bool,
+    deltas: &[(OperationId, Bounds)],
+    starts: &[OperationId],
+    ends: &[OperationId],
+) -> Vec<Interval> {
+    let changes = deltas.iter().map(|&(id, delta)| (id, delta[usize::from(raises)]));
+    let (mut possible, mut opposing): (Vec<_>, Vec<_>) =
+        changes.partition(|&(_, delta)| (delta > 0) == raises);
+    opposing.retain(|&(id, _)| subject.is_ok(id));
+    anachron_sorted::by_key(&mut possible, |&(id, _)| timing.returned(id).map_or(i64::MAX, |time| time.0));
+    anachron_sorted::by_key(&mut opposing, |&(id, _)| timing.call(id).0);
+    // For each start, the numbers of changes of both kinds that lie before it, and the change that it is itself.
+    let mut cuts = vec![(IntervalStart::Start, 0, 0, 0)];
+    for &first in starts {
+        let past = possible.partition_point(|&(id, _)| timing.precedes(id, first));
+        let called = opposing.partition_point(|&(id, _)| timing.call(id) < timing.call(first));
+        let overlapping = opposing.partition_point(|&(id, _)| !timing.precedes(first, id));
+        let own = quantity.delta(subject, first)[usize::from(raises)];
+        cuts.push((IntervalStart::Call(first), past, called, 0));
+        cuts.push((
+            IntervalStart::After(first),
+            past,
+            overlapping,
+            if (own > 0) == raises { own } else { 0 },
+        ));
+    }
+    let mut intervals = Vec::new();
+    for until in ends.iter().flat_map(|&id| [IntervalEnd::Before(id), IntervalEnd::End(id)]) {
+        let whole = Interval { from: IntervalStart::Start, until };
+        let possible = suffix_sums(&possible, |id| whole.may_contain(timing, id));
+        let opposing = suffix_sums(&opposing, |id| whole.must_contain(timing, id));
+        let violated = cuts.iter().rev().filter_map(|&(from, past, called, own)| {
+            let interval = Interval { from, until };
+            let bound =
+                end_bound(subject, quantity, interval, raises, possible[past] + opposing[called] - own);
+            (violates_bound(subject, quantity, interval, raises, bound) && interval.is_valid(timing))
+                .then_some(interval)
+        });
+        intervals.extend(violated.take(LAST_ENDPOINTS));
+    }
+    intervals
+}
+
+/// Returns the sum of the counted changes in each suffix, including the empty one.
+fn suffix_sums(changes: &[(OperationId, i128)], is_counted: impl Fn(OperationId) -> bool) -> Vec<i128> {
+    let mut sums = vec![0; changes.len() + 1];
+    for (index, &(id, delta)) in changes.iter().enumerate().rev() {
+        sums[index] = sums[index + 1] + if is_counted(id) { delta } else { 0 };
+    }
+    sums
+}
+
 /// Finds the counting argument with the fewest operations among the candidate intervals.
 pub(crate) fn find_count_violation(
     subject: &Subject<'_>,
@@ -151,19 +207,23 @@ pub(crate) fn find_count_violation(
             .map(|id| (id, quantity.delta(subject, id)))
             .filter(|(_, delta)| *delta != [0, 0])
             .collect();
-        let mut endpoints = endpoints(subject, counterexample, &quantity);
-        if matches!(subject.model(), Model::Queue | Model::Stack | Model::PriorityQueue)
-            && counterexample.len() > LARGE_COUNTEREXAMPLE_SIZE
-        {
-            // A large counterexample of these models contains every earlier operation on its elements, and
-            // the violation is at its end.
-            endpoints.drain(..endpoints.len().saturating_sub(LAST_ENDPOINTS));
-        }
-        let max_endpoints = (MAX_VISITS / deltas.len().max(1) / 8).isqrt().clamp(4, MAX_ENDPOINTS);
-        for interval in candidate_intervals(subject, &endpoints, max_endpoints)
-            .into_iter()
-            .take_while(|_| !budget.stopped())
-        {
+        let endpoints = endpoints(subject, counterexample, &quantity);
+        let intervals =
+            if endpoints.len() <= MAX_ENDPOINTS && endpoints.len().pow(2) * deltas.len() <= MAX_VISITS {
+                candidate_intervals(subject, &endpoints, MAX_ENDPOINTS)
+            } else {
+                let required = counterexample.iter().filter(|op| op.kept != OperationForm::AsUnknown);
+                let certain_at = required.filter_map(|op| subject.record(op.id).returned()).max();
+                let end = endpoints.partition_point(|&id| subject.record(id).returned() <= certain_at);
+                let last =
+                    &endpoints[end.saturating_sub(LAST_ENDPOINTS)..endpoints.len().min(end + LAST_ENDPOINTS)];
+                [false, true]
+                    .map(|raises| {
+                        promising_intervals(subject, &timing, &quantity, raises, &deltas, &endpoints, last)
+                    })
+                    .concat()
+            };
+        for interval in intervals.into_iter().take_while(|_| !budget.stopped()) {
             if !interval.is_valid(&timing) {
                 continue;
             }

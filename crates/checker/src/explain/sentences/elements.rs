@@ -73,6 +73,7 @@ impl ElementFact {
                 let relation = match renderer.subject.model() {
                     Model::Queue => "was enqueued before",
                     Model::Stack => "is above",
+                    Model::Deque => "is nearer to that end than",
                     _ => "is smaller than",
                 };
                 format!(

@@ -1,0 +1,164 @@
+//! Compares the beam search with the naive search.
+
+use anachron_history::{History, Timestamp};
+use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
+
+use super::{Instance, SearchResult, search, search_register};
+use crate::machine::{Compiled, compile, compile_object};
+use crate::proof::verify_linearization;
+use crate::testing::{self, Shape, TestRng};
+use crate::{Budget, CheckOptions, Limit, Linearization, Model, naive, partition};
+
+const MODELS: [Model; 6] =
+    [Model::Counter, Model::Set, Model::Queue, Model::Stack, Model::Deque, Model::CasRegister];
+
+/// Runs the beam search alone, and verifies any linearization that it finds.
+fn run(history: &History, model: Model, budget: &mut Budget<'_>) -> Option<SearchResult> {
+    let options = CheckOptions::new(model);
+    let subhistory = partition(history, &options).expect("operations of the model").pop()?;
+    let (result, _) = if let (Model::CasRegister, (Compiled::Register(machine), operations)) =
+        (model, compile(&subhistory))
+    {
+        search_register(&machine, &Instance::new(&machine, &operations), u32::MAX, budget)
+    } else {
+        let (machine, operations) = compile_object(&subhistory);
+        search(&subhistory, &machine, &operations, u32::MAX, budget)?
+    };
+    if let SearchResult::Linearizable(order) = &result {
+        let verified = verify_linearization(history, &options, Key(0), &Linearization(order.clone()));
+        assert_eq!(verified, Ok(()), "{model} {order:?}\n{}", testing::format_history(history));
+    }
+    Some(result)
+}
+
+fn remove_peeks(history: &mut History) {
+    history.records.retain(|record| !matches!(record.operation, Operation::Peek | Operation::PeekAt(_)));
+}
+
+/// Generates a linearizable history in which the given share of increments, adds and removes return no result.
+fn generate(shape: &Shape, blind_permille: u64) -> History {
+    let (mut history, mut rng) = (testing::linearizable(shape), TestRng::new(shape.seed));
+    remove_peeks(&mut history);
+    for record in &mut history.records {
+        let is_update =
+            matches!(record.operation, Operation::Increment(_) | Operation::Add(_) | Operation::Remove(_));
+        if is_update && record.returned().is_some() && rng.permille(blind_permille) {
+            record.outcome = Outcome::Ok(Reply::Done);
+        }
+    }
+    history
+}
+
+/// Generates a linearizable history with many equal timestamps, and disturbs a few of its operations.
+fn near_miss(model: Model, rng: &mut TestRng) -> History {
+    let shape = Shape {
+        model,
+        operations: 6 + rng.index(10),
+        concurrency: 2 + rng.index(3),
+        values: rng.choose(&[0, 2, 3]),
+        keys: 1,
+        unknown_permille: rng.choose(&[0, 100, 250]),
+        seed: rng.next_u64(),
+    };
+    let (mut history, tick) = (generate(&shape, rng.choose(&[500, 1000])), rng.choose(&[1, 4]));
+    if rng.permille(300) {
+        testing::inject_violation(&mut history, shape.seed);
+    }
+    for record in &mut history.records {
+        let shift = if rng.permille(200) { rng.below_i64(60) } else { 30 };
+        let adjust = |time: Timestamp| Timestamp((time.0 + shift) / tick);
+        (record.call, record.end) = (adjust(record.call), record.end.map(adjust));
+    }
+    history
+}
+
+#[test]
+fn agrees_with_the_naive_search() {
+    let mut rng = TestRng::new(7);
+    for model in MODELS {
+        let mut verdicts = [0; 2];
+        for case in 0..testing::cases(15_000) {
+            let mut history = if case % 3 == 0 {
+                testing::random_history(model, &mut rng)
+            } else {
+                near_miss(model, &mut rng)
+            };
+            remove_peeks(&mut history);
+            let Some(result) = run(&history, model, &mut Budget::default()) else { continue };
+            let passes = matches!(result, SearchResult::Linearizable(_));
+            // `run` has verified a linearization, so only a violation needs confirming.
+            if !passes {
+                assert!(matches!(result, SearchResult::NotLinearizable { .. }), "{result:?}");
+                let order = naive::linearization(&history, &CheckOptions::new(model));
+                assert_eq!(order, None, "{model}\n{}", testing::format_history(&history));
+            }
+            verdicts[usize::from(passes)] += 1;
+        }
+        assert!(verdicts.iter().all(|&count| count > 150), "{model}: {verdicts:?}");
+    }
+}
+
+/// These histories are wide enough to overflow the beam, so a pass that discards the only linearization must
+/// not count as exact.
+#[test]
+fn never_rejects_a_linearizable_history() {
+    for model in MODELS {
+        for seed in 0..testing::cases(200) {
+            let shape = Shape {
+                model,
+                operations: 120,
+                concurrency: 12,
+                values: 2 + seed % 7,
+                keys: 1,
+                unknown_permille: seed % 3 * 30,
+                seed,
+            };
+            let result = run(&generate(&shape, 900), model, &mut Budget::default().configurations(10_000));
+            assert!(!matches!(result, Some(SearchResult::NotLinearizable { .. })), "{shape:?}");
+        }
+    }
+}
+
+#[test]
+fn stops_at_each_limit() {
+    let shape = Shape {
+        model: Model::Counter,
+        operations: 2_000,
+        concurrency: 10,
+        values: 5,
+        keys: 1,
+        unknown_permille: 50,
+        seed: 1,
+    };
+    let (history, mut stop) = (generate(&shape, 1000), || true);
+    for (mut budget, expected) in [
+        (Budget::default().configurations(100), Limit::Configurations),
+        (Budget::default().memory(60_000), Limit::Memory),
+        (Budget::with_stop(&mut stop), Limit::Stopped),
+    ] {
+        let result = run(&history, Model::Counter, &mut budget);
+        assert!(
+            matches!(result, Some(SearchResult::LimitReached { limit, .. }) if limit == expected),
+            "{expected}"
+        );
+    }
+}
+
+#[test]
+fn declines_a_counter_that_could_overflow() {
+    let shape = Shape {
+        model: Model::Counter,
+        operations: 2,
+        concurrency: 1,
+        values: 0,
+        keys: 1,
+        unknown_permille: 0,
+        seed: 1,
+    };
+    let mut history = generate(&shape, 0);
+    for record in &mut history.records {
+        record.operation = Operation::Increment(i64::MAX);
+        record.outcome = Outcome::Ok(Reply::Value(Value::Integer(i64::MAX)));
+    }
+    assert_eq!(run(&history, Model::Counter, &mut Budget::default()), None);
+}
