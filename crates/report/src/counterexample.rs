@@ -77,12 +77,8 @@ impl ReportInput<'_> {
                 "follows op2, but misses it".to_owned(),
             ],
         ];
-        let mut lines = counterexample_heading(
-            counterexample.operations.len(),
-            subhistory.operations,
-            counterexample.minimal,
-            style,
-        );
+        let mut lines =
+            counterexample_heading(rows.len(), subhistory.operations, counterexample.minimal, 0, style);
         lines.extend(layout(&rows, &reasons, style));
         let back_in_time = self.back_in_time(style).map(|sentence| paragraph("  ", &sentence, style));
         Some(lines.join("\n") + "\n" + &back_in_time.unwrap_or_default())

@@ -22,6 +22,7 @@ mod input;
 pub mod jsonl;
 pub mod junit;
 pub mod levels;
+mod listing;
 pub mod matrix;
 pub mod number;
 pub mod plot;

@@ -17,6 +17,7 @@ use anachron_vocabulary::{Key, OperationId, Outcome, VirtualTime};
 use crate::cause::CauseLine;
 use crate::content::capitalize_word;
 use crate::describe::{format_relative_time, format_virtual_time, interval, phrase, round_time};
+use crate::listing::Listing;
 use crate::number::{count, thousands};
 pub use crate::renamed::verdict::*;
 use crate::style::{Ink, Style};
@@ -81,6 +82,11 @@ pub fn quote_leading_name(headline: &str, history: &History) -> String {
 
 /// Formats a violation: the verdict, the counterexample and the cause.
 pub fn violation(details: &Violation<'_>, style: Style) -> String {
+    violation_with_listing(details, &Listing::default(), style)
+}
+
+/// Like [`violation`], with a table of operations before the steps.
+pub(crate) fn violation_with_listing(details: &Violation<'_>, listing: &Listing, style: Style) -> String {
     let glyphs = style.glyphs();
     let badge = style.paint(Ink::Violation, &format!("{} NOT LINEARIZABLE", glyphs.fail));
     let headline = truncate(&sanitize(details.headline, style), MAX_SENTENCE_WIDTH, style);
@@ -96,9 +102,15 @@ pub fn violation(details: &Violation<'_>, style: Style) -> String {
         style,
     );
     out.push(String::new());
-    out.extend(counterexample_heading(details.core, details.operations, details.minimal, style));
-    let steps = details.sentences.len();
-    if steps == 0 {
+    out.extend(counterexample_heading(
+        details.core,
+        details.operations,
+        details.minimal,
+        listing.unlisted,
+        style,
+    ));
+    out.extend(align_rows(&listing.rows, style));
+    if details.sentences.is_empty() && listing.rows.is_empty() {
         push_paragraph(
             &mut out,
             "No explanation is available. `--output jsonl` lists the operations.",
@@ -106,8 +118,20 @@ pub fn violation(details: &Violation<'_>, style: Style) -> String {
             style,
         );
     }
+    out.extend(format_steps(details.sentences, style));
+    let mut text = join_lines(&out);
+    if !details.cause.is_empty() {
+        text.push('\n');
+        text.push_str(&format_cause(details.cause, style));
+    }
+    text
+}
+
+/// Numbers and wraps the steps of an explanation, without the middle of a long one.
+pub(crate) fn format_steps(sentences: &[String], style: Style) -> Vec<String> {
+    let (mut out, steps, glyphs) = (Vec::new(), sentences.len(), style.glyphs());
     let omitted = if steps > MAX_FULL_STEPS { HEAD_STEPS..steps - TAIL_STEPS } else { 0..0 };
-    for (index, step) in details.sentences.iter().enumerate() {
+    for (index, step) in sentences.iter().enumerate() {
         if !omitted.contains(&index) {
             push_numbered(&mut out, &format!("{}.", index + 1), step, style);
         } else if index == omitted.start {
@@ -120,12 +144,7 @@ pub fn violation(details: &Violation<'_>, style: Style) -> String {
             );
         }
     }
-    let mut text = join_lines(&out);
-    if !details.cause.is_empty() {
-        text.push('\n');
-        text.push_str(&format_cause(details.cause, style));
-    }
-    text
+    out
 }
 
 /// Lowercases the first letter of a title, if a lowercase letter follows it. This preserves acronyms.
@@ -143,11 +162,16 @@ pub(crate) fn counterexample_heading(
     size: usize,
     total: usize,
     is_minimal: bool,
+    unlisted: usize,
     style: Style,
 ) -> Vec<String> {
     let caveat = if is_minimal { "" } else { ", may not be minimal" };
     let (size, total) = (thousands(size as u64), count(total as u64, "operation"));
-    heading(&format!("Counterexample ({size} of {total}{caveat}):"), style)
+    let rest = match unlisted {
+        0 => String::new(),
+        more => format!(", and {} more in `--output jsonl`", thousands(more as u64)),
+    };
+    heading(&format!("Counterexample ({size} of {total}{rest}{caveat}):"), style)
 }
 
 fn heading(text: &str, style: Style) -> Vec<String> {
@@ -223,6 +247,24 @@ pub fn linearizable_since(
     format!("{badge}\n\n{}", format_linearizations(origin, history, linearizations, style))
 }
 
+/// Lays out operations as a table.
+fn align_rows(lines: &[[String; 4]], style: Style) -> Vec<String> {
+    let mut out = Vec::new();
+    let widest = |column: usize| lines.iter().map(|line| width(&line[column])).max().unwrap_or(0);
+    let widths = [widest(0), widest(1), widest(2)];
+    for line in lines {
+        let joined = format!(
+            "  {}  {}  {}  {}",
+            pad(&line[0], widths[0]),
+            pad(&line[1], widths[1]),
+            pad(&line[2], widths[2]),
+            style.paint(Ink::Dim, &line[3])
+        );
+        out.push(joined.trim_end().to_owned());
+    }
+    out
+}
+
 fn format_linearizations(
     origin: Timestamp,
     history: &History,
@@ -262,18 +304,7 @@ fn format_linearizations(
             .map(|(index, &id)| linearization_row(history, origin, index + 1, id, style))
             .collect();
         remaining -= lines.len();
-        let widest = |column: usize| lines.iter().map(|line| width(&line[column])).max().unwrap_or(0);
-        let widths = [widest(0), widest(1), widest(2)];
-        for line in &lines {
-            let joined = format!(
-                "  {}  {}  {}  {}",
-                pad(&line[0], widths[0]),
-                pad(&line[1], widths[1]),
-                pad(&line[2], widths[2]),
-                style.paint(Ink::Dim, &line[3])
-            );
-            out.push(joined.trim_end().to_owned());
-        }
+        out.extend(align_rows(&lines, style));
     }
     if total > shown {
         let more = format!("  {} and {} more", glyphs.ellipsis, thousands((total - shown) as u64));
@@ -321,7 +352,7 @@ pub fn unavailable(
 }
 
 /// Returns the cells of one row of a linearization: number, client, operation and interval.
-fn linearization_row(
+pub(crate) fn linearization_row(
     history: &History,
     origin: Timestamp,
     number: usize,

@@ -13,5 +13,6 @@ mod causes;
 mod certificates;
 mod golden;
 mod json_lines;
+mod listing;
 mod timelines;
 mod xml;
