@@ -11,7 +11,6 @@
 
 pub mod calls;
 pub mod checkers;
-pub mod end_to_end;
 pub mod family;
 pub mod format;
 pub mod job;

@@ -11,7 +11,6 @@ use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
 use checker_benchmarks::checkers::{Checker, Limits};
-use checker_benchmarks::end_to_end::{self, default_binary};
 use checker_benchmarks::family::{FAMILIES, Family, find_family};
 use checker_benchmarks::format;
 use checker_benchmarks::job::Job;
@@ -43,9 +42,6 @@ struct Arguments {
     /// Comma-separated history sizes, in operations [default: depends on the family]
     #[arg(long, value_name = "N", value_delimiter = ',')]
     operations: Vec<usize>,
-    /// The `anachron` binary for end-to-end timings [default: the repository's release build]
-    #[arg(long, value_name = "FILE")]
-    program: Option<PathBuf>,
     #[command(flatten)]
     common: CommonOptions,
 }
@@ -151,14 +147,6 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
     if checkers.is_empty() {
         checkers = Checker::ALL.to_vec();
     }
-    let binary = arguments.program.clone().unwrap_or_else(|| default_binary(&root()));
-    let measure_end_to_end = checkers.contains(&Checker::Anachron) && !arguments.quick;
-    if measure_end_to_end && !binary.is_file() {
-        return Err(format!(
-            "`{}` not found\nhint: run `cargo build --release`, or pass `--program <FILE>`",
-            binary.display()
-        ));
-    }
     let benchmark = Benchmark {
         executable: std::env::current_exe()
             .map_err(|error| format!("cannot locate the current executable: {error}"))?,
@@ -179,11 +167,6 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
             format_outcome(outcome)
         );
     })?;
-    let measurements = if measure_end_to_end {
-        end_to_end::measure(&binary, &benchmark.families, benchmark.seed)?
-    } else {
-        Vec::new()
-    };
     let metadata = RunMetadata {
         command: command_line(),
         is_quick: arguments.quick,
@@ -193,7 +176,7 @@ fn run_benchmarks(arguments: &Arguments) -> Result<(), String> {
         limits,
         elapsed: started.elapsed(),
     };
-    let text = report::render(&rows, &benchmark.checkers, &measurements, &metadata);
+    let text = report::render(&rows, &benchmark.checkers, &metadata);
     let destination = match &arguments.output {
         Some(file) if file == Path::new("-") => {
             io::stdout()

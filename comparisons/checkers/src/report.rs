@@ -5,10 +5,11 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use crate::checkers::{Checker, EXCLUDED_CRATES, Limits, Verdict};
-use crate::end_to_end::{self, Measurement};
 use crate::format;
 use crate::runner::{NoVerdict, Outcome, Row};
 use crate::summary;
+
+const COMMITTED_REPORT: &str = include_str!("../../../reports/checker-benchmarks.md");
 
 /// Separate measurements of Go's Porcupine.
 const GO_PORCUPINE_RESULTS: &str = include_str!("../go-porcupine.md");
@@ -33,12 +34,7 @@ pub struct RunMetadata {
 }
 
 /// Renders the report as Markdown.
-pub fn render(
-    rows: &[Row],
-    checkers: &[Checker],
-    measurements: &[Measurement],
-    metadata: &RunMetadata,
-) -> String {
+pub fn render(rows: &[Row], checkers: &[Checker], metadata: &RunMetadata) -> String {
     let mut text = String::from("# Linearizability checker benchmarks\n\n");
     if metadata.is_quick {
         text.push_str(
@@ -65,8 +61,9 @@ pub fn render(
         rest = remaining;
     }
     text.push_str(&largest_decided_table(rows, checkers));
-    if !measurements.is_empty() {
-        text.push_str(&end_to_end::render(measurements));
+    // The benchmark in `end-to-end/` writes this section.
+    if let Some(section) = COMMITTED_REPORT.split("\n## ").find(|section| section.starts_with("End-to-end")) {
+        let _ = writeln!(text, "## {section}");
     }
     let _ = write!(text, "## Porcupine (Go)\n\n{GO_PORCUPINE_RESULTS}");
     text
@@ -255,7 +252,7 @@ mod tests {
 
     #[test]
     fn committed_report_matches_generated_prose() {
-        let committed = include_str!("../../../reports/checker-benchmarks.md");
+        let committed = COMMITTED_REPORT;
         let metadata = RunMetadata {
             command: String::new(),
             is_quick: false,
@@ -265,7 +262,7 @@ mod tests {
             limits: Limits { time: Duration::from_secs(2), memory: 6_144 << 20 },
             elapsed: Duration::ZERO,
         };
-        let generated = render(&[], &Checker::ALL, &[], &metadata);
+        let generated = render(&[], &Checker::ALL, &metadata);
         for text in [committed, &generated] {
             assert_eq!(text.lines().find(|line| line.starts_with("## ")), Some("## Summary"));
         }

@@ -1,0 +1,108 @@
+//! Generates the history of an atomic object, as JSON Lines.
+
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+use std::io::{self, Write};
+
+use fastrand::Rng;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::model::{Operation, REGISTERS, State};
+
+/// The number of operations whose effects a faulty object loses.
+pub const FORGOTTEN: i64 = 21;
+
+/// One line of a history.
+#[derive(Serialize, Deserialize)]
+pub struct Line<'a> {
+    pub client: u32,
+    pub key: usize,
+    pub f: &'a str,
+    pub arg: Value,
+    pub ret: Value,
+    pub call: i64,
+    #[serde(rename = "return")]
+    pub returned: Option<i64>,
+}
+
+#[derive(Clone, Copy)]
+pub struct Workload {
+    pub model: &'static str,
+    /// The operations to choose from.
+    pub names: &'static [&'static str],
+    pub operations: i64,
+    pub clients: u32,
+    pub keys: usize,
+    /// The number of distinct values, or `None` if each value is new.
+    pub values: Option<i64>,
+    /// The share of operations that time out. Half of them take effect.
+    pub timeout_percent: u8,
+}
+
+/// Returns a roughly exponential delay.
+fn delay(rng: &mut Rng) -> i64 {
+    rng.i64(1..350) + 350 * i64::from(rng.u32(..).trailing_zeros())
+}
+
+impl Workload {
+    fn argument(&self, name: &str, state: &State, step: i64, rng: &mut Rng) -> Value {
+        let [value, other] = [(); 2].map(|()| self.values.map_or(step, |values| rng.i64(1..=values)));
+        let mut registers = REGISTERS;
+        rng.shuffle(&mut registers);
+        let [a, b, ..] = registers;
+        match (name, self.model) {
+            ("read" | "dequeue" | "pop" | "pop-front" | "pop-back" | "extract-min", _)
+            | (_, "mutex" | "semaphore")
+            | ("acquire", "fencing-lock") => Value::Null,
+            ("release", _) => json!(state.value),
+            (_, "key-value") => json!(format!("{value},")),
+            ("cas", _) => json!([other, value]),
+            ("multi-read", _) => json!([a, b]),
+            ("multi-write", _) => json!({ a: value, b: other }),
+            ("txn", _) => json!([["r", a, null], ["w", b, value]]),
+            _ => json!(value),
+        }
+    }
+
+    /// Writes a history. A faulty object rolls back once, three quarters of the way through.
+    pub fn write(&self, seed: u64, is_faulty: bool, mut out: impl Write) -> io::Result<()> {
+        let rng = &mut Rng::with_seed(seed);
+        let mut ready: BinaryHeap<_> =
+            (0..self.clients).map(|client| Reverse((delay(rng), 0, client))).collect();
+        let (mut states, mut saved, mut lines) = (vec![State::default(); self.keys], Vec::new(), Vec::new());
+        for step in 1..=self.operations {
+            match self.operations * 3 / 4 - step {
+                FORGOTTEN => saved.clone_from(&states),
+                0 if is_faulty => states.clone_from(&saved),
+                _ => {}
+            }
+            let Reverse((now, call, client)) = ready.pop().expect("every client is queued");
+            let key = rng.usize(..self.keys);
+            let mut state = states[key].clone();
+            let (f, arg, reply) = loop {
+                let name = self.names[rng.usize(..self.names.len())];
+                let argument = self.argument(name, &state, step, rng);
+                if let Some(reply) =
+                    state.apply(&Operation::parse(self.model, name, &argument), state.value + 1)
+                {
+                    break (name, argument, reply);
+                }
+            };
+            let (end, returns) = (now + delay(rng), rng.u8(..100) >= self.timeout_percent);
+            if returns || rng.bool() {
+                states[key] = state;
+            }
+            let ret = if returns { reply.into_json() } else { Value::Null };
+            lines.push(Line { client, key, f, arg, ret, call, returned: returns.then_some(end) });
+            let client = if returns { client } else { client + self.clients };
+            ready.push(Reverse((end + 5 + delay(rng), end + 5, client)));
+        }
+        lines.sort_by_key(|line| line.call);
+        for line in lines {
+            serde_json::to_writer(&mut out, &line)?;
+            out.write_all(b"\n")?;
+        }
+        out.flush()
+    }
+}

@@ -1,0 +1,241 @@
+//! Times `anachron check` against porcupine-rs, whole process against whole process. Runs on Unix.
+//!
+//! ```text
+//! end-to-end-benchmark ANACHRON           rewrites the section of reports/checker-benchmarks.md
+//! end-to-end-benchmark ANACHRON FILTER    only prints the rows that contain FILTER
+//! ```
+
+mod history;
+mod model;
+mod peer;
+
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::io::BufWriter;
+use std::path::Path;
+use std::process::{Command, ExitCode, Stdio};
+use std::time::Duration;
+
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike;
+
+use history::{FORGOTTEN, Workload};
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+const HEADING: &str = "## End-to-end time\n";
+/// The time that Anachron may take beyond the peer's.
+const MARGIN: Duration = Duration::from_millis(100);
+/// A process that takes less than [`MARGIN`] runs this many times, and the fastest run counts.
+const RUNS: usize = 3;
+/// The number of seeds to try for a rollback that the clients can observe.
+const MAX_SEEDS: u64 = 20;
+
+fn workloads() -> Vec<Workload> {
+    let base = |model, names, values| Workload {
+        model,
+        names,
+        values,
+        operations: 1_000,
+        clients: 5,
+        keys: 1,
+        timeout_percent: 0,
+    };
+    let lock = &["acquire", "release"];
+    let register = base("register", &["read", "write"], None);
+    let cas = base("cas-register", &["read", "write", "cas"], Some(5));
+    let store = base("key-value", &["read", "write", "append"], None);
+    let counter = base("counter", &["read", "increment"], Some(5));
+    let set = base("set", &["add", "remove", "contains", "read"], Some(20));
+    let queue = base("queue", &["enqueue", "dequeue"], None);
+    let deque = base("deque", &["push-front", "push-back", "pop-front", "pop-back"], None);
+    vec![
+        register,
+        Workload { operations: 10_000, clients: 10, ..register },
+        cas,
+        Workload { operations: 10_000, clients: 50, ..cas },
+        Workload { names: &["read", "append"], clients: 3, ..store },
+        Workload { operations: 1_000_000, clients: 50, keys: 1_000, ..store },
+        base("multi-register", &["multi-read", "multi-write"], None),
+        base("transactions", &["txn"], None),
+        base("mutex", lock, None),
+        base("owned-lock", lock, Some(5)),
+        base("reentrant-lock", lock, Some(5)),
+        base("fencing-lock", lock, None),
+        base("semaphore", lock, None),
+        base("leader-register", &["read", "claim", "resign"], Some(3)),
+        counter,
+        Workload { operations: 5_000, clients: 10, timeout_percent: 5, ..counter },
+        set,
+        Workload { operations: 3_000, clients: 10, timeout_percent: 5, ..set },
+        Workload { model: "multiset", ..set },
+        base("list", &["read", "append"], None),
+        queue,
+        Workload { values: Some(5), ..queue },
+        base("stack", &["push", "pop"], None),
+        base("priority-queue", &["insert", "extract-min"], None),
+        Workload { operations: 500, clients: 3, ..deque },
+    ]
+}
+
+/// Returns the first cells of a workload's rows.
+fn describe(workload: &Workload) -> String {
+    let &Workload { model, operations, clients, keys, values, timeout_percent, .. } = workload;
+    let details = [
+        Some(format!("`{model}`")),
+        values.map(|values| format!("{values} values")),
+        (keys > 1).then(|| format!("{keys} keys")),
+        (timeout_percent > 0).then(|| format!("{timeout_percent}% timeouts")),
+    ];
+    format!("| {} | {operations} | {clients} |", details.into_iter().flatten().collect::<Vec<_>>().join(", "))
+}
+
+struct Measurement {
+    /// `None` if the process reached its limit.
+    passes: Option<bool>,
+    time: Duration,
+}
+
+impl std::fmt::Display for Measurement {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self.passes {
+            Some(_) => write!(f, "{:.3} s", self.time.as_secs_f64()),
+            None => write!(f, "> {:.0} s", self.time.as_secs_f64()),
+        }
+    }
+}
+
+fn cpu_time_of_children() -> Result<Duration> {
+    let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
+    Ok(Duration::from_micros((usage.user_time() + usage.system_time()).num_microseconds().try_into()?))
+}
+
+/// Runs a checker on `file` for at most `limit` CPU seconds.
+fn measure(program: &Path, arguments: &[&str], file: &Path, limit: u64) -> Result<Measurement> {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("ulimit -c 0; ulimit -t {limit}; exec \"$@\""), "sh"]);
+    command.arg(program).args(arguments).arg(file).stdin(Stdio::null());
+    let mut fastest = Measurement { passes: None, time: Duration::MAX };
+    for _ in 0..RUNS {
+        let before = cpu_time_of_children()?;
+        let output = command.output()?;
+        let time = cpu_time_of_children()?.saturating_sub(before);
+        let passes = match output.status.code() {
+            Some(code @ (0 | 1)) => Some(code == 0),
+            None if time > Duration::from_secs(limit) / 2 => None,
+            _ => {
+                let message = String::from_utf8_lossy(&output.stderr);
+                return Err(format!("{command:?} failed ({})\n{message}", output.status).into());
+            }
+        };
+        fastest = Measurement { passes, time: fastest.time.min(time) };
+        if time > MARGIN {
+            break;
+        }
+    }
+    Ok(fastest)
+}
+
+/// Times Anachron and the peer on one history. Returns `None` if no seed makes the fault observable.
+fn compare(
+    anachron: &Path,
+    workload: &Workload,
+    is_faulty: bool,
+    file: &Path,
+) -> Result<Option<[Measurement; 2]>> {
+    let permits = model::PERMITS.to_string();
+    let mut arguments = vec!["check", "--threads", "1", "--model", workload.model];
+    if workload.model == "semaphore" {
+        arguments.extend(["--initial", &permits]);
+    }
+    for seed in 1..=MAX_SEEDS {
+        workload.write(seed, is_faulty, BufWriter::new(File::create(file)?))?;
+        let ours = measure(anachron, &arguments, file, 10)?;
+        if is_faulty && ours.passes == Some(true) {
+            continue;
+        }
+        // The peer always gets longer than Anachron took, and enough for the rows that the README quotes.
+        let is_quoted = workload.model == "register" || workload.keys > 1;
+        let limit = ours.time.as_secs() + if is_quoted { 8 } else { 1 };
+        let peer = measure(&std::env::current_exe()?, &["--peer", workload.model], file, limit)?;
+        if [ours.passes, peer.passes].contains(&Some(is_faulty)) {
+            return Err(format!(
+                "wrong or conflicting verdicts on `{}` as {}",
+                file.display(),
+                workload.model
+            )
+            .into());
+        }
+        return Ok(Some([ours, peer]));
+    }
+    Ok(None)
+}
+
+/// Measures the rows that contain `filter`, printing each, and returns the section of the report.
+fn benchmark(anachron: &Path, filter: &str) -> Result<String> {
+    let file = std::env::temp_dir().join(format!("end-to-end-benchmark-{}.jsonl", std::process::id()));
+    let (mut table, mut within) = (String::new(), 0);
+    for workload in workloads() {
+        for (is_faulty, verdict) in [(false, "passes"), (true, "fails")] {
+            let label = format!("{} {verdict} |", describe(&workload));
+            // With so many clients on so few values, concurrent writes explain any rollback.
+            let hides_faults = workload.clients >= 50 && workload.values.is_some();
+            if !label.contains(filter) || is_faulty && hides_faults {
+                continue;
+            }
+            let [ours, peer] = compare(anachron, &workload, is_faulty, &file)?
+                .ok_or_else(|| format!("no seed gives a violation for {label}"))?;
+            fs::remove_file(&file)?;
+            let is_within = ours.passes.is_some() && ours.time <= peer.time + MARGIN;
+            within += usize::from(is_within);
+            let row = format!("{label} {ours} | {peer} | {} |", if is_within { "yes" } else { "**no**" });
+            println!("{row}");
+            writeln!(table, "{row}")?;
+        }
+    }
+    Ok(format!(
+        "{HEADING}\n\
+         Generated by `cargo run --release --manifest-path comparisons/checkers/end-to-end/Cargo.toml -- target/release/anachron`.\n\n\
+         Each figure is the CPU time of a whole process that reads a JSON Lines file and prints its result. \
+         `anachron check --threads 1 --model MODEL` also prints a linearization or an explained counterexample. The peer, \
+         porcupine-rs 0.3.0 with `serde_json`, prints only a verdict, and stops at the first key that fails. A time under 0.1 s \
+         is the fastest of {RUNS} runs, and `>` marks a process that was stopped without a verdict.\n\n\
+         The histories come from an atomic object, with unique values unless a row says otherwise. In a failing history, the \
+         object forgets its last {FORGOTTEN} operations once, three quarters of the way through.\n\n\
+         Anachron takes at most 0.1 s longer than the peer on {within} of {} histories.\n\n\
+         | model | operations | clients | history | anachron | porcupine-rs | within 0.1 s |\n\
+         |---|---|---|---|---|---|---|\n{table}",
+        table.lines().count()
+    ))
+}
+
+fn update_report(section: &str) -> Result<()> {
+    let path = "reports/checker-benchmarks.md";
+    let report = fs::read_to_string(path)
+        .map_err(|error| format!("cannot read `{path}`: {error}\nhint: run from the repository root"))?;
+    let (before, rest) = report.split_once(HEADING).ok_or("the report has no end-to-end section")?;
+    let after = rest.find("\n## ").map_or("", |start| &rest[start..]);
+    Ok(fs::write(path, [before, section, after].concat())?)
+}
+
+fn run(arguments: &[&str]) -> Result<ExitCode> {
+    match *arguments {
+        ["--peer", model, file] => {
+            let passes = peer::is_linearizable(model, &fs::read_to_string(file)?)?;
+            println!("{}", if passes { "linearizable" } else { "not linearizable" });
+            return Ok(u8::from(!passes).into());
+        }
+        [anachron] if !anachron.starts_with('-') => update_report(&benchmark(anachron.as_ref(), "")?)?,
+        [anachron, filter] => drop(benchmark(anachron.as_ref(), filter)?),
+        _ => return Err("usage: end-to-end-benchmark ANACHRON [FILTER]".into()),
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn main() -> ExitCode {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    run(&arguments.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or_else(|error| {
+        eprintln!("error: {error}");
+        ExitCode::from(2)
+    })
+}
