@@ -55,6 +55,8 @@ const MAX_GREEDY_SIZE: usize = 400;
 /// The largest counterexample whose operations are weakened to unknown outcomes. Each such operation multiplies
 /// the orders to search, and in a long counterexample it helps no reader.
 const MAX_WEAKENED_SIZE: usize = 48;
+/// The number of operations of unknown outcome at which weakening stops, unless the search can prune their orders.
+const MAX_UNKNOWN: usize = 10;
 /// The largest counterexample that is reduced at all. The limit is needed because each reduction step
 /// examines all pairs of operations.
 const MAX_REDUCIBLE_SIZE: usize = 10_000;
@@ -637,6 +639,10 @@ impl CandidateTester for Minimizer<'_, '_> {
 
     fn is_exhausted(&mut self) -> bool {
         self.explored > self.phase_budget || self.budget.stopped()
+    }
+
+    fn prunes_unknown_operations(&self) -> bool {
+        !self.needs_all_mutators
     }
 
     fn is_stopped(&mut self) -> bool {

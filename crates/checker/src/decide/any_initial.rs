@@ -52,7 +52,8 @@ pub(crate) fn check(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Sub
             && verify_with_effort(&object, &options.clone().initial(value.clone()), known, REUSE_EFFORT)
                 .is_ok()
         {
-            counterexamples.push((value, known.clone()));
+            counterexamples
+                .push((value, Counterexample { minimal: false, longest_order: Vec::new(), ..known.clone() }));
             continue;
         }
         let candidate = Subhistory { any_initial: false, initial: value.clone(), ..subhistory.clone() };

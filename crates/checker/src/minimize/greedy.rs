@@ -14,7 +14,7 @@
 
 use anachron_vocabulary::OperationId;
 
-use super::MAX_WEAKENED_SIZE;
+use super::{MAX_UNKNOWN, MAX_WEAKENED_SIZE};
 use crate::{Counterexample, CounterexampleOperation, OperationForm, Start};
 
 /// Decides whether a candidate is a valid counterexample.
@@ -38,6 +38,11 @@ pub(super) trait CandidateTester {
     /// Returns whether the operation may have changed the object. Weakening a read-only operation is
     /// pointless, because it then constrains nothing.
     fn is_mutator(&self, id: OperationId) -> bool;
+
+    /// Returns whether a test stays cheap if many operations have an unknown outcome.
+    fn prunes_unknown_operations(&self) -> bool {
+        false
+    }
 
     /// Returns whether a counterexample must include every mutation since the start. If so, the latest
     /// operations are tried first.
@@ -71,7 +76,7 @@ pub(super) fn reduce<T: CandidateTester>(tester: &mut T, mut current: Counterexa
     anachron_sorted::by_key(&mut current.operations, |entry| (tester.call_time(entry.id), entry.id));
     // An interrupted test is indistinguishable from a rejection.
     current.minimal = minimal
-        && (current.operations.len() <= MAX_WEAKENED_SIZE || current.start == Start::Any)
+        && (can_weaken(tester, &current) || current.start == Start::Any)
         && !tester.is_stopped()
         && !tester.has_inconclusive_test();
     current
@@ -140,13 +145,20 @@ fn try_as_write(
     entry.kept == OperationForm::AsItWas && try_weaken(tester, current, entry, OperationForm::AsWrite)
 }
 
+/// Returns whether it is affordable to test the counterexample with one more operation of unknown outcome.
+fn can_weaken(tester: &impl CandidateTester, current: &Counterexample) -> bool {
+    let unknown = current.operations.iter().filter(|entry| entry.kept == OperationForm::AsUnknown).count();
+    current.operations.len() <= MAX_WEAKENED_SIZE
+        && (unknown < MAX_UNKNOWN || tester.prunes_unknown_operations())
+}
+
 fn try_as_unknown(
     tester: &mut impl CandidateTester,
     current: &mut Counterexample,
     entry: CounterexampleOperation,
 ) -> bool {
     entry.kept != OperationForm::AsUnknown
-        && current.operations.len() <= MAX_WEAKENED_SIZE
+        && can_weaken(tester, current)
         && try_weaken(tester, current, entry, OperationForm::AsUnknown)
 }
 

@@ -14,7 +14,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::greedy::{self, CandidateTester};
 use super::projection::{self, Projection};
-use super::{lock_windows, scans};
+use super::{MAX_UNKNOWN, lock_windows, scans};
 use crate::proof::{Flaw, ObjectRecords, verify_with_effort};
 use crate::{
     Budget, CheckOptions, Counterexample, CounterexampleOperation, Model, OperationForm, Start, Subhistory,
@@ -208,7 +208,9 @@ fn find_by_proposals(
         let reduced = reduce_projected(subhistory, known.clone(), proposer.budget);
         // Only an unchanged operation can be weakened to a blind write. If some are already weakened to an
         // unknown outcome, starting again from the unchanged operations may give a smaller counterexample.
-        let retry = (subhistory.model == Model::OwnedLock || needs_full_prefix(subhistory.model))
+        let retry = (subhistory.model == Model::OwnedLock
+            || subhistory.model == Model::LeaderRegister && reduced.operations.len() > MAX_UNKNOWN
+            || needs_full_prefix(subhistory.model))
             && reduced.operations.iter().any(|entry| entry.kept == OperationForm::AsUnknown);
         let other = if retry { proposer.grow_window(known) } else { None };
         let other = other.map(|candidate| reduce_projected(subhistory, candidate, proposer.budget));
@@ -221,7 +223,7 @@ fn find_by_proposals(
         return None;
     }
     // If elements have many copies, two of them account for too many operations to make a better counterexample.
-    if known.operations.len() <= proposer.budget.max_minimized_size
+    if known.operations.len() <= proposer.budget.max_minimized_size.max(MAX_WINDOW)
         && let Some(candidate) = projection::find_for_two_elements(subhistory, known, proposer.budget)
     {
         return Some(candidate);

@@ -28,6 +28,9 @@ use super::records::ObjectRecords;
 use super::replay::ReplayState;
 use super::{CounterexampleOperation, OperationForm, unobserved};
 
+/// The number of earlier operations of unknown outcome among which an equal one is looked for.
+const MAX_TWIN_DISTANCE: usize = 64;
+
 /// The result of the search.
 pub(super) enum SearchResult {
     NotLinearizable,
@@ -44,10 +47,11 @@ fn earlier_twins(object: &ObjectRecords<'_>, entries: &[CounterexampleOperation]
     anachron_sorted::by_key(&mut optional, |&index| (record(index).call, index));
     let mut twins = vec![None; entries.len()];
     for (position, &index) in optional.iter().enumerate() {
-        twins[index] = optional[..position].iter().copied().rfind(|&other| {
-            record(other).operation == record(index).operation
-                && record(other).outcome == record(index).outcome
-        });
+        twins[index] =
+            optional[position.saturating_sub(MAX_TWIN_DISTANCE)..position].iter().copied().rfind(|&other| {
+                record(other).operation == record(index).operation
+                    && record(other).outcome == record(index).outcome
+            });
     }
     twins
 }

@@ -250,6 +250,8 @@ struct Frontier<S> {
     nodes: BTreeMap<(u32, u64, i64, u64), Box<Node<S>>>,
     /// Whether nothing has been discarded since the start of the history.
     is_exact: bool,
+    /// The number of links that existed when the last of the configurations was added.
+    links: usize,
 }
 
 impl<S> Frontier<S> {
@@ -290,7 +292,7 @@ fn run<D: Domain>(
     };
     start.admit(instance);
     let nodes = BTreeMap::from([((start.level(), 0, 0, 0), Box::new(start.clone()))]);
-    let frontier = Frontier { nodes, is_exact: true };
+    let frontier = Frontier { nodes, is_exact: true, links: 0 };
     let mut beam = Beam {
         domain,
         memory: budget.memory.saturating_sub(instance.bytes()),
@@ -369,6 +371,7 @@ impl<D: Domain> Beam<'_, '_, D> {
     fn rewind(&mut self, level: u32) {
         self.checkpoints.retain(|(_, saved)| saved.is_exact || saved.level() <= Some(level));
         self.frontier = self.checkpoints.last().expect("the exact checkpoint is kept").1.clone();
+        self.links.truncate(self.frontier.links.max(self.furthest.link.map_or(0, |link| link as usize + 1)));
     }
 
     /// Expands the best configurations of a level, and discards the rest.
@@ -422,6 +425,7 @@ impl<D: Domain> Beam<'_, '_, D> {
             self.links.push((node.link, step));
             node.link = Some(to_u32(self.links.len() - 1));
         }
+        self.frontier.links = self.links.len();
         if node.level() > self.furthest.level() {
             self.furthest.clone_from(node);
         }

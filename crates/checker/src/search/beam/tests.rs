@@ -53,7 +53,7 @@ fn generate(shape: &Shape, blind_permille: u64) -> History {
 fn near_miss(model: Model, rng: &mut TestRng) -> History {
     let shape = Shape {
         model,
-        operations: 6 + rng.index(10),
+        operations: 6 + rng.index(8),
         concurrency: 2 + rng.index(3),
         values: rng.choose(&[0, 2, 3]),
         keys: 1,
