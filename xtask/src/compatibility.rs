@@ -143,7 +143,9 @@ fn external_cargo(root: &Path, subcommand: &str, manifest: &Path) -> Command {
 /// Checks the formatting and lints of the separate workspaces: the comparison benchmarks, the fuzz targets and
 /// the WebAssembly module.
 pub(crate) fn check_separate_workspaces(root: &Path, counts: &mut Counts) -> Result<(), String> {
-    for workspace in ["comparisons/checkers", "comparisons/simulators", "fuzz", "wasm"] {
+    for workspace in
+        ["comparisons/checkers", "comparisons/checkers/end-to-end", "comparisons/simulators", "fuzz", "wasm"]
+    {
         let manifest = root.join(workspace).join("Cargo.toml");
         run_command(cargo(root).args(["fmt", "--check", "--manifest-path"]).arg(&manifest))?;
         let mut clippy = external_cargo(root, "clippy", &manifest);

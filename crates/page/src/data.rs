@@ -440,7 +440,7 @@ fn footnote(input: &ReportInput<'_>, content: &ReportContent) -> String {
             // the timeline.
             let statement = if is_custom(input.history) {
                 // The verifier knows only the built-in models.
-                format!("The counterexample uses {used} of {total}.")
+                format!("The counterexample uses {} of {total}.", input.marks().numbered.len())
             } else if input.contradiction().numbered.len() == used {
                 format!("The counterexample uses {used} of {total} and has been verified.")
             } else {

@@ -95,11 +95,14 @@ impl Hints<'_> {
         ))
     }
 
-    /// Returns whether a write had completed before anything in the counterexample could observe the initial value.
+    /// Returns whether the counterexample holds from any state, or starts after a write had completed.
     fn is_initial_overwritten(&self) -> bool {
         let Some((subhistory, counterexample)) = self.verdict.first_violation(self.history) else {
             return false;
         };
+        if counterexample.start == anachron_checker::Start::Any {
+            return true;
+        }
         let is_write = |record: &&Record| matches!(record.operation, Operation::Write(_));
         let records = counterexample.operations.iter().map(|operation| self.history.record(operation.id));
         let first = records.filter(|record| !is_write(record)).min_by_key(|record| record.call);
@@ -212,6 +215,11 @@ impl Hints<'_> {
                 self.checks.remaining()?;
                 let mut extended = history.clone();
                 extended.records.push(history.record(id).clone());
+                let objects = anachron_checker::partition(&extended, self.options).ok()?;
+                let object = objects.iter().find(|object| object.key() == history.record(id).key)?;
+                if self.checks.is_violated_by(object, certain_at?) {
+                    return None;
+                }
                 let result = self.checks.check(&extended, self.options)?;
                 let first = result
                     .first_violation(&extended)

@@ -10,7 +10,6 @@ use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::number::count;
-use anachron_report::verdict::{self, Violation};
 use anachron_report::{ReportInput, Style, Window, timeline};
 
 use super::campaign::Plan;
@@ -205,17 +204,7 @@ fn with_timeout<T>(timeout: Duration, f: impl FnOnce(&AtomicBool) -> T) -> T {
 /// Returns the run's counterexample and its other failures as text.
 fn evidence(input: &ReportInput<'_>, result: &RunResult, style: Style) -> String {
     let mut lines = Vec::new();
-    if let Some((subhistory, counterexample)) = input.violation() {
-        let violation = Violation {
-            headline: &verdict::quote_leading_name(input.headline(), input.history),
-            sentences: &input.sentences(),
-            core: counterexample.operations.len(),
-            operations: subhistory.operations,
-            minimal: counterexample.minimal,
-            cause: &input.brief_cause(style),
-        };
-        lines.push(verdict::violation(&violation, style));
-    }
+    lines.extend(input.violation_text(&input.sentences(), &input.brief_cause(style), style));
     lines.extend(result.failures().iter().map(ToString::to_string));
     lines.join("\n")
 }

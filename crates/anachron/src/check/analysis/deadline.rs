@@ -9,11 +9,11 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anachron_checker::explain::{AnomalyKind, Explanation};
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, VerdictKind, extent_within};
+use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Subhistory, VerdictKind, extent_within};
 use anachron_experiment::check::{Limits, check_history};
 #[cfg(feature = "simulation")]
 use anachron_experiment::{Experiment, RunResult};
-use anachron_history::History;
+use anachron_history::{History, Timestamp};
 
 use crate::check::{Setting, Syntax};
 
@@ -263,6 +263,12 @@ impl OptionalChecks<'_> {
             self.deadline.record_timeout(phase);
         }
         (!left.is_zero() && !self.deadline.is_interrupted()).then_some(left)
+    }
+
+    /// Returns whether an object's results up to `time` are known not to be linearizable.
+    pub(crate) fn is_violated_by(&self, object: &Subhistory<'_>, time: Timestamp) -> bool {
+        let mut stop = || self.remaining().is_none();
+        object.is_violated_by(time, &mut Budget::with_stop(&mut stop).memory(self.deadline.memory()))
     }
 
     /// Checks a history. Returns `None` if it is invalid or undecided, or if time ran out while checking a violation.

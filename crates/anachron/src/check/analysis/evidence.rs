@@ -3,7 +3,7 @@
 use anachron_checker::{HistoryVerdict, Progress, SubhistoryVerdict, Verdict, VerdictKind};
 use anachron_report::number::count;
 use anachron_report::text::paragraph;
-use anachron_report::verdict::{self, Undecided, Violation};
+use anachron_report::verdict::{self, Undecided};
 use anachron_report::{ReportContent, ReportInput, Style, jsonl, text};
 use anachron_vocabulary::OperationId;
 
@@ -33,16 +33,7 @@ impl Evidence<'_> {
             [] => text,
             events => text + "\n" + &render(events, style),
         };
-        if let Some((subhistory, counterexample)) = input.violation() {
-            let violation = Violation {
-                headline: &verdict::quote_leading_name(input.headline(), input.history),
-                sentences: &content.proof,
-                core: counterexample.operations.len(),
-                operations: subhistory.operations,
-                minimal: counterexample.minimal,
-                cause: &[],
-            };
-            let mut text = verdict::violation(&violation, style);
+        if let Some(mut text) = input.violation_text(&content.proof, &[], style) {
             text.extend(content.extent.iter().map(|extent| paragraph("  ", extent, style)));
             with_events(text, verdict::format_cause)
         } else if let Some((subhistory, &Progress { placed, required, limit, .. })) =
