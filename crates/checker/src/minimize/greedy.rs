@@ -14,12 +14,17 @@
 
 use anachron_vocabulary::OperationId;
 
+use super::{MAX_UNKNOWN, MAX_WEAKENED_SIZE};
 use crate::{Counterexample, CounterexampleOperation, OperationForm, Start};
 
 /// Decides whether a candidate is a valid counterexample.
 pub(super) trait CandidateTester {
     /// Tests a candidate. The error contains a missing operation, if that is why the candidate is invalid.
     fn test(&mut self, candidate: &Counterexample) -> Result<(), Option<OperationId>>;
+
+    /// Returns whether a test has reached a limit since the last candidate was accepted. The candidate of such
+    /// a test is rejected although it may be valid, so the accepted one is not known to be minimal.
+    fn has_inconclusive_test(&self) -> bool;
 
     /// Returns whether the budget for tests is exhausted.
     fn is_exhausted(&mut self) -> bool;
@@ -33,6 +38,11 @@ pub(super) trait CandidateTester {
     /// Returns whether the operation may have changed the object. Weakening a read-only operation is
     /// pointless, because it then constrains nothing.
     fn is_mutator(&self, id: OperationId) -> bool;
+
+    /// Returns whether a test stays cheap if many operations have an unknown outcome.
+    fn prunes_unknown_operations(&self) -> bool {
+        false
+    }
 
     /// Returns whether a counterexample must include every mutation since the start. If so, the latest
     /// operations are tried first.
@@ -65,7 +75,10 @@ pub(super) fn reduce<T: CandidateTester>(tester: &mut T, mut current: Counterexa
     }
     anachron_sorted::by_key(&mut current.operations, |entry| (tester.call_time(entry.id), entry.id));
     // An interrupted test is indistinguishable from a rejection.
-    current.minimal = minimal && !tester.is_stopped();
+    current.minimal = minimal
+        && (can_weaken(tester, &current) || current.start == Start::Any)
+        && !tester.is_stopped()
+        && !tester.has_inconclusive_test();
     current
 }
 
@@ -132,12 +145,21 @@ fn try_as_write(
     entry.kept == OperationForm::AsItWas && try_weaken(tester, current, entry, OperationForm::AsWrite)
 }
 
+/// Returns whether it is affordable to test the counterexample with one more operation of unknown outcome.
+fn can_weaken(tester: &impl CandidateTester, current: &Counterexample) -> bool {
+    let unknown = current.operations.iter().filter(|entry| entry.kept == OperationForm::AsUnknown).count();
+    current.operations.len() <= MAX_WEAKENED_SIZE
+        && (unknown < MAX_UNKNOWN || tester.prunes_unknown_operations())
+}
+
 fn try_as_unknown(
     tester: &mut impl CandidateTester,
     current: &mut Counterexample,
     entry: CounterexampleOperation,
 ) -> bool {
-    entry.kept != OperationForm::AsUnknown && try_weaken(tester, current, entry, OperationForm::AsUnknown)
+    entry.kept != OperationForm::AsUnknown
+        && can_weaken(tester, current)
+        && try_weaken(tester, current, entry, OperationForm::AsUnknown)
 }
 
 fn try_weaken(
