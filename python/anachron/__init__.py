@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ._errors import AnachronError, InputError, UncertainValue
     from ._lab.lab import Lab, NotLinearizable
     from ._lab.servers import Node
+    from ._model import Model, ModelOperation
     from ._plot import Plot
     from ._recorder import Operation, Recorder
     from ._run import Run, run
@@ -28,6 +29,8 @@ __all__ = [
     "AnachronError",
     "InputError",
     "Lab",
+    "Model",
+    "ModelOperation",
     "Node",
     "NotLinearizable",
     "Operation",
@@ -47,6 +50,7 @@ _EXPORTS = {
     "._errors": ("AnachronError", "InputError", "UncertainValue"),
     "._lab.lab": ("Lab", "NotLinearizable"),
     "._lab.servers": ("Node",),
+    "._model": ("Model", "ModelOperation"),
     "._plot": ("Plot",),
     "._recorder": ("Operation", "Recorder"),
     "._run": ("Run", "run"),

@@ -11,7 +11,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
-from . import _executable, _frames, _values
+from . import _executable, _frames, _model, _values
 from ._display import Renderable
 from ._errors import InputError
 from ._recorder import Recorder
@@ -37,25 +37,26 @@ ANY: Final = Anything()
 def check(
     history: History,
     *,
-    model: str | None = None,
+    model: str | _model.Model | object | None = None,
     initial: object = None,
     options: Sequence[str] = (),
 ) -> Verdict:
     """Checks a history given as a file, a data frame, a `Recorder` or an iterable of dicts.
 
     `model` is the data type of the objects, such as `register`, `queue` or `mutex`. By default it is inferred
-    from the operations. `initial` is their value before the first write. `options` are extra arguments for
-    `anachron check`.
+    from the operations. It may also be a custom `Model`, whose exceptions propagate. `initial` is the objects'
+    value before the first write. `options` are extra arguments for `anachron check`.
 
     Raises `InputError` if the history is invalid, or its subclass `UncertainValue` if a type conversion may
     have altered a value, as when pandas rounds a number.
     """
     arguments = ["check"]
-    if model is not None:
+    if isinstance(model, str):
         arguments += ["--model", model]
+    custom = None if isinstance(model, str) else model
     arguments += [*initial_option(initial), *options]
     if isinstance(history, (str, os.PathLike)):
-        return Verdict(arguments, os.fspath(history))
+        return Verdict(arguments, os.fspath(history), model=custom)
     directory = tempfile.TemporaryDirectory(prefix="anachron-")
     file = Path(directory.name, "history.jsonl")
     if isinstance(history, Recorder):
@@ -63,7 +64,7 @@ def check(
     else:
         _write_history(history, file)
     try:
-        return Verdict(arguments, file.name, directory)
+        return Verdict(arguments, file.name, directory, model=custom)
     except InputError as error:
         # The error refers to a temporary file. Point to the caller's operation instead.
         location = re.compile(re.escape(file.name) + r":(\d+):\d+")
@@ -76,7 +77,7 @@ OUTPUT_OPTIONS = ("--report", "--certificate")
 
 
 def _split_output_options(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Splits off the options that write files, and makes their paths absolute."""
+    """Splits off the options that write files, and makes all paths absolute."""
     rest, outputs = [], []
     remaining = iter(arguments)
     for argument in remaining:
@@ -84,6 +85,8 @@ def _split_output_options(arguments: Sequence[str]) -> tuple[list[str], list[str
         if option in OUTPUT_OPTIONS:
             path = path if has_value else next(remaining, "")
             outputs.append(f"{option}={Path(path).absolute()}")
+        elif option == "--model-file":
+            rest.append(f"{option}={Path(path if has_value else next(remaining, '')).absolute()}")
         else:
             rest.append(argument)
     return rest, outputs
@@ -113,12 +116,18 @@ class Verdict(Renderable):
     """The result of a check. It is truthy only if the history is linearizable, so `assert check(...)` works."""
 
     def __init__(
-        self, arguments: list[str], file: str, directory: tempfile.TemporaryDirectory[str] | None = None
+        self,
+        arguments: list[str],
+        file: str,
+        directory: tempfile.TemporaryDirectory[str] | None = None,
+        *,
+        model: object = None,
     ) -> None:
         # Output files are written only by the first command, not by those that lazy properties run.
         self.arguments, outputs = _split_output_options(arguments)
         """The arguments of the `anachron` command, without the history file and the options that write files."""
         self._file = file
+        self._model = model
         self._directory = directory  # Deleted when this object is garbage collected.
         output = self._call([*outputs, "--output", "jsonl"])
         self._exit_code = output.code
@@ -193,7 +202,14 @@ class Verdict(Renderable):
     def _call(self, options: list[str]) -> _executable.Output:
         # Run in the temporary directory, so that the output shows a short file name.
         directory = None if self._directory is None else self._directory.name
-        return _executable.call([*self.arguments, *options, "--", self._file], directory=directory)
+        if self._model is None:
+            return _executable.call([*self.arguments, *options, "--", self._file], directory=directory)
+        arguments = [*self.arguments, "--model-file=-", *options, "--", self._file]
+        try:
+            reply = _model.Server(self._model).reply
+            return _executable.converse(arguments, _model.PREFIX, reply, directory=directory)
+        except _model.InvalidModel as error:
+            raise InputError(str(error), _executable.BAD_INPUT) from None
 
     def _render(self, options: list[str]) -> str:
         return self._call(options).text

@@ -11,7 +11,9 @@ import os
 import shutil
 import signal
 import subprocess
+import tempfile
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from importlib import metadata
@@ -102,6 +104,42 @@ def call(
     if process.returncode in RESULT_CODES:
         return Output(process.returncode, stdout, stderr)
     raise _parse_error(process.returncode, stderr)
+
+
+def converse(
+    arguments: Sequence[str], prefix: str, reply: Callable[[str], str], *, directory: str | None = None
+) -> Output:
+    """Like `call`, but answers each line of standard error that starts with `prefix` on standard input."""
+    diagnostics = ""
+    with tempfile.TemporaryFile("w+", encoding="utf-8", errors="replace") as stdout:
+        process = subprocess.Popen(
+            [find(), *arguments],
+            cwd=directory,
+            stdin=subprocess.PIPE,
+            stdout=stdout,
+            stderr=subprocess.PIPE,
+            encoding="utf-8",
+            errors="replace",
+        )
+        assert process.stdin is not None
+        assert process.stderr is not None
+        try:
+            for line in process.stderr:
+                if not line.startswith(prefix):
+                    diagnostics += line
+                    continue
+                answer = reply(line)
+                with suppress(OSError):  # The process does not wait for an answer once its time is up.
+                    process.stdin.write(answer)
+                    process.stdin.flush()
+        except BaseException:
+            _stop(process)
+            raise
+        process.communicate()
+        if process.returncode not in RESULT_CODES:
+            raise _parse_error(process.returncode, diagnostics)
+        stdout.seek(0)
+        return Output(process.returncode, stdout.read(), diagnostics)
 
 
 def _wait(process: subprocess.Popen[str], on_poll: Callable[[], bool] | None) -> tuple[str, str]:

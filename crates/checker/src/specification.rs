@@ -10,7 +10,10 @@ use crate::decide::{check_by_search, locality};
 use crate::machine::GenericMachine;
 use crate::search::instance::{Instance, TimedOperation};
 use crate::search::{Reductions, SearchResult, Strategy, search};
-use crate::{Algorithm, Budget, Counterexample, Linearization, Progress, SubhistoryVerdict, Verdict};
+use crate::{
+    Algorithm, Budget, Counterexample, CounterexampleOperation, Linearization, OperationForm, Progress,
+    SubhistoryVerdict, Verdict,
+};
 
 /// The behaviour of an object when it runs one operation at a time.
 ///
@@ -210,6 +213,71 @@ impl SubhistoryVerdict {
             initial: None,
         }
     }
+
+    /// Like [`from_specification`](Self::from_specification), but without partitions, and the counterexample is the part of
+    /// the history that the search reached. This suits a specification whose steps are slow or depend on the entire history.
+    #[doc(hidden)]
+    pub fn from_search<S: Specification>(
+        specification: &S,
+        key: Key,
+        ids: &[OperationId],
+        events: &[Event<S>],
+        budget: &mut Budget<'_>,
+    ) -> Self {
+        let renumber = |order: Vec<OperationId>| order.into_iter().map(|index| ids[index.index()]).collect();
+        let mut returns: Vec<i64> =
+            events.iter().filter(|event| event.reply.is_some()).map(|event| event.returned).collect();
+        let (result, configurations) = search_events(specification, events, &mut (0..events.len()), budget);
+        let verdict = match result {
+            SearchResult::Linearizable(order) => Verdict::Linearizable(Linearization(renumber(order))),
+            SearchResult::LimitReached { limit, longest, linearized } => Verdict::Undecided(Progress {
+                longest_order: renumber(longest),
+                placed: linearized as usize,
+                required: returns.len(),
+                limit,
+            }),
+            SearchResult::NotLinearizable { furthest, longest } => {
+                returns.sort_unstable();
+                let end = returns.get(furthest as usize).copied().unwrap_or(i64::MAX);
+                let mut reached: Vec<_> =
+                    events.iter().zip(ids).filter(|(event, _)| event.call <= end).collect();
+                reached.sort_by_key(|(event, _)| event.call);
+                let operations = reached.into_iter().map(|(event, &id)| {
+                    let is_required = event.reply.is_some() && event.returned <= end;
+                    CounterexampleOperation {
+                        id,
+                        kept: if is_required { OperationForm::AsItWas } else { OperationForm::AsUnknown },
+                    }
+                });
+                Verdict::NotLinearizable(Counterexample {
+                    operations: operations.collect(),
+                    longest_order: renumber(longest),
+                    ..Counterexample::default()
+                })
+            }
+        };
+        Self {
+            key,
+            operations: events.len(),
+            verdict,
+            road: Algorithm::Search,
+            configurations,
+            initial: None,
+        }
+    }
+}
+
+/// Searches the events at `positions`. Returns the result and the number of configurations explored.
+fn search_events<S: Specification>(
+    specification: &S,
+    events: &[Event<S>],
+    positions: &mut dyn Iterator<Item = usize>,
+    budget: &mut Budget<'_>,
+) -> (SearchResult, u64) {
+    let mut machine = GenericMachine::new(specification);
+    let operations = convert_events_at::<S>(&mut machine, events, positions);
+    let instance = Instance::new(&machine, &operations);
+    search(&instance, &mut machine, Strategy::Alternating, Reductions::ALL, budget)
 }
 
 /// Returns the longest partial linearization of the counterexample's operations with their recorded outcomes.
@@ -222,10 +290,7 @@ fn longest_recorded_order<S: Specification>(
     let mut positions: Vec<usize> =
         counterexample.operations.iter().map(|operation| operation.id.index()).collect();
     positions.sort_unstable();
-    let mut machine = GenericMachine::new(specification);
-    let operations = convert_events_at::<S>(&mut machine, events, &mut positions.into_iter());
-    let instance = Instance::new(&machine, &operations);
-    match search(&instance, &mut machine, Strategy::Alternating, Reductions::ALL, budget).0 {
+    match search_events(specification, events, &mut positions.into_iter(), budget).0 {
         SearchResult::Linearizable(longest)
         | SearchResult::NotLinearizable { longest, .. }
         | SearchResult::LimitReached { longest, .. } => longest,

@@ -1,10 +1,11 @@
 //! Checks a recorded history against a custom specification.
 
-mod explanation;
+pub(crate) mod explanation;
 
 use std::fmt::{Debug, Display};
 
 use anachron_checker::explain::Explanation;
+use anachron_checker::stores::Diagnose;
 use anachron_checker::{Budget, Event, HistoryVerdict, SubhistoryVerdict};
 use anachron_report::custom;
 use anachron_vocabulary::{Key, OperationId};
@@ -99,6 +100,19 @@ impl<S: Specification<State: Debug, Operation: Debug, Reply: Debug>> Recorder<S>
     }
 }
 
+/// Looks up recorded operations, and shows states in their `Debug` form.
+struct Recorded<F>(F);
+
+impl<S: Specification<State: Debug>, F: Fn(OperationId) -> Event<S>> Diagnose<S> for Recorded<F> {
+    fn event(&self, id: OperationId) -> Event<S> {
+        self.0(id)
+    }
+
+    fn describe(&self, state: &S::State) -> String {
+        format!("{state:?}")
+    }
+}
+
 /// Checks each key separately and explains the first violation. `entries` correspond to the records of `history`.
 fn check_keys<S: Specification<State: Debug, Operation: Debug, Reply: Debug>>(
     specification: &S,
@@ -126,8 +140,9 @@ fn check_keys<S: Specification<State: Debug, Operation: Debug, Reply: Debug>>(
         }
     });
     let verdict = HistoryVerdict { parts: subhistories.collect() };
-    let explanation = verdict
-        .first_violation(history)
-        .map(|(_, counterexample)| explanation::explain(specification, history, counterexample, event));
+    let explanation = verdict.first_violation(history).map(|(_, counterexample)| {
+        explanation::explain(specification, &Recorded(event), history, counterexample)
+            .expect("a counterexample has no linearization if `step` is a pure function")
+    });
     (verdict, explanation)
 }

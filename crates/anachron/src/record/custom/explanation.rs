@@ -11,19 +11,21 @@
 //! irrelevant. The explanation therefore shows the last few updates, and summarizes the earlier ones as a state.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Debug;
 
 use anachron_checker::explain::{AnomalyKind, Explanation, Sentence};
+use anachron_checker::stores::{Anomaly, Diagnose};
 use anachron_checker::{Counterexample, Event, OperationForm, Specification};
 use anachron_history::History;
 use anachron_report::number::count;
-use anachron_report::{Style, text};
-use anachron_vocabulary::OperationId;
+use anachron_report::{Style, custom, text};
+use anachron_vocabulary::{OperationId, Outcome, Reply};
 
 /// The minimum number of state changes that are shown, if there are that many.
 const MIN_CHANGES: usize = 2;
 /// The maximum number of state changes that are shown.
 const MAX_CHANGES: usize = 6;
+/// In an order longer than this, the changes are shown from the first one that overlaps a blocked operation.
+const LONG_ORDER: usize = 100;
 /// The maximum number of operations that are shown as unable to come next.
 const MAX_BLOCKED: usize = 4;
 /// Operations, replies and states are truncated to this many columns.
@@ -88,14 +90,18 @@ impl<S: Specification> Prefix<'_, S> {
     }
 }
 
-pub(super) fn explain<S: Specification<State: Debug, Operation: Debug, Reply: Debug>>(
+/// Returns `None` if the counterexample has a linearization after all, which means that `step` is not a pure function.
+pub(crate) fn explain<S: Specification>(
     specification: &S,
+    details: &impl Diagnose<S>,
     history: &History,
     counterexample: &Counterexample,
-    event: impl Fn(OperationId) -> Event<S>,
-) -> Explanation {
-    let events: BTreeMap<_, _> =
-        counterexample.operations.iter().map(|operation| (operation.id, event(operation.id))).collect();
+) -> Option<Explanation> {
+    let events: BTreeMap<_, _> = counterexample
+        .operations
+        .iter()
+        .map(|operation| (operation.id, details.event(operation.id)))
+        .collect();
     let required = events.iter().filter(|(_, event)| event.reply.is_some());
     let mut order = Prefix {
         specification,
@@ -123,71 +129,147 @@ pub(super) fn explain<S: Specification<State: Debug, Operation: Debug, Reply: De
 
     // The report marks the last numbered operation as the anomaly, so put the one that returned first at the end.
     let mut blocked = order.candidates();
-    blocked.sort_by_key(|id| events[id].returned);
+    blocked.sort_by_key(|&id| (details.rank(id), events[&id].returned));
     let omitted = blocked.len().saturating_sub(MAX_BLOCKED);
     blocked.truncate(MAX_BLOCKED);
     blocked.reverse();
-    let &anomaly =
-        blocked.last().expect("a counterexample has no linearization if `step` is a pure function");
+    let &anomaly = blocked.last()?;
+    let is_concurrent =
+        |change: &Change<_>| blocked.iter().any(|id| events[id].call <= events[&change.id].returned);
+    if order.placed > LONG_ORDER {
+        order.changes.drain(..order.changes.iter().position(is_concurrent).unwrap_or(0));
+    }
 
-    let client = |id: OperationId| history.client_name(history.record(id).client);
-    let describe = |id: OperationId| match &events[&id] {
-        Event { operation, reply: Some(reply), .. } => {
-            format!("{} → {}", format_debug(operation), format_debug(reply))
-        }
-        Event { operation, .. } => format!("{}, whose outcome is unknown", format_debug(operation)),
+    let labels = Labels {
+        history,
+        shows_keys: events.keys().any(|&id| history.record(id).key != history.record(anomaly).key),
     };
+    let state = |state| shorten(&details.describe(state));
     let (earlier, start) =
         order.changes.first().map_or((order.placed, &order.state), |first| (first.index, &first.before));
     let mut lines = vec![match earlier {
-        0 => format!("The longest valid order found starts in state {}.", format_debug(start)),
+        0 => format!("The longest valid order found starts in state {}.", state(start)),
         _ => format!(
             "The longest valid order found reaches state {} after {}.",
-            format_debug(start),
+            state(start),
             count(earlier as u64, "earlier operation")
         ),
     }];
     for (Change { id, after, .. }, number) in order.changes.iter().zip(1..) {
-        lines.push(format!(
-            "op{number}: {} called {}. The state becomes {}.",
-            client(*id),
-            describe(*id),
-            format_debug(after)
-        ));
+        lines.push(format!("{} The state becomes {}.", labels.called(number, *id), state(after)));
     }
     for (&id, number) in blocked.iter().zip(order.changes.len() + 1..) {
-        let Event { operation, reply, .. } = &events[&id];
-        let reply = reply.as_ref().expect("a required operation has a reply");
-        let (operation, reply, state) =
-            (format_debug(operation), format_debug(reply), format_debug(&order.state));
+        let (client, operation, reply) = (labels.client(id), labels.operation(id), labels.reply(id)?);
         lines.push(format!(
-            "op{number} cannot come next: {}'s {operation} cannot return {reply} in state {state}.",
-            client(id)
+            "op{number} cannot come next: {client}'s {operation} cannot return {reply} in state {}.",
+            state(&order.state)
         ));
     }
+    let mut numbered: Vec<_> = order.changes.iter().map(|change| change.id).chain(blocked).collect();
+    let states: Vec<_> =
+        [&order.state].into_iter().chain(order.changes.iter().rev().map(|change| &change.before)).collect();
+    let reason = details.diagnose(&states, anomaly);
+    if let Some(reason) = &reason {
+        for &id in &reason.operations {
+            if !numbered.contains(&id) {
+                numbered.push(id);
+                lines.push(labels.called(numbered.len(), id));
+            }
+        }
+        lines.push(sentence(&reason.text));
+    }
     if omitted > 0 {
-        lines.push(format!("The same is true of {}.", count(omitted as u64, "other concurrent operation")));
+        lines.push(format!(
+            "{} cannot come next either.",
+            count(omitted as u64, "other concurrent operation")
+        ));
     }
     lines.push("No other order satisfies both the specification and real-time order.".to_owned());
 
-    let key = text::escape(history.key_name(history.record(anomaly).key), Style::default());
-    let object = if key.is_empty() { key } else { format!(" on {key}") };
-    let kind = AnomalyKind::NoOrder;
+    let reason = reason.filter(|reason| !reason.title.is_empty()).unwrap_or_else(|| {
+        let object = if labels.shows_keys { String::new() } else { labels.object(anomaly) };
+        let text = format!(
+            "the longest valid order found{object} stops before {}'s {}",
+            labels.client(anomaly),
+            labels.describe(anomaly)
+        );
+        Anomaly::new(AnomalyKind::NoOrder, AnomalyKind::NoOrder.title(), text, [])
+    });
+    Some(build(&reason, lines, numbered))
+}
+
+/// Explains a violation that its operations show by themselves.
+pub(crate) fn explain_contradiction(history: &History, anomaly: &Anomaly) -> Explanation {
+    let labels = Labels { history, shows_keys: true };
+    let calls = anomaly.operations.iter().zip(1..).map(|(&id, number)| labels.called(number, id));
+    build(anomaly, calls.chain([sentence(&anomaly.text)]).collect(), anomaly.operations.clone())
+}
+
+fn build(anomaly: &Anomaly, lines: Vec<String>, numbered: Vec<OperationId>) -> Explanation {
+    // The report would take a leading "a" for the name of a key, and not capitalize it.
+    let summary = text::sanitize(&anomaly.text, Style::default());
+    let summary = summary.strip_prefix("a ").map_or_else(|| summary.clone(), |rest| format!("A {rest}"));
     Explanation {
-        kind,
-        headline: format!(
-            "{}: the longest valid order found{object} stops before {}'s {}",
-            kind.title(),
-            client(anomaly),
-            describe(anomaly)
-        ),
+        kind: anomaly.kind,
+        headline: format!("{}: {}", anomaly.title, summary),
         sentences: lines.into_iter().map(|text| Sentence { facts: Vec::new(), text }).collect(),
-        numbered: order.changes.iter().map(|change| change.id).chain(blocked).collect(),
+        numbered,
         extent: None,
     }
 }
 
-fn format_debug(value: &impl Debug) -> String {
+/// Describes custom operations by their labels in a history.
+struct Labels<'a> {
+    history: &'a History,
+    shows_keys: bool,
+}
+
+impl Labels<'_> {
+    fn client(&self, id: OperationId) -> String {
+        let name = self.history.client_name(self.history.record(id).client);
+        if name.parse::<u64>().is_ok() { format!("c{name}") } else { shorten(name) }
+    }
+
+    fn object(&self, id: OperationId) -> String {
+        let key = text::escape(self.history.key_name(self.history.record(id).key), Style::default());
+        if key.is_empty() { key } else { format!(" on {key}") }
+    }
+
+    fn operation(&self, id: OperationId) -> String {
+        let label =
+            custom::label(&self.history.record(id).operation).expect("a custom operation has a label");
+        shorten(&label.to_string()) + &if self.shows_keys { self.object(id) } else { String::new() }
+    }
+
+    fn reply(&self, id: OperationId) -> Option<String> {
+        match &self.history.record(id).outcome {
+            Outcome::Ok(Reply::Value(reply)) => Some(shorten(&reply.to_string())),
+            Outcome::Ok(_) => Some("()".to_owned()),
+            Outcome::Failed | Outcome::Unknown => None,
+        }
+    }
+
+    fn describe(&self, id: OperationId) -> String {
+        match self.reply(id) {
+            Some(reply) => format!("{} → {reply}", self.operation(id)),
+            None => format!("{}, whose outcome is unknown", self.operation(id)),
+        }
+    }
+
+    fn called(&self, number: usize, id: OperationId) -> String {
+        format!("op{number}: {} called {}.", self.client(id), self.describe(id))
+    }
+}
+
+fn sentence(clause: &str) -> String {
+    let mut text = text::sanitize(clause, Style::default()) + ".";
+    if let Some(first) = text.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    text
+}
+
+fn shorten(value: &str) -> String {
     let style = Style::default();
-    text::truncate(&text::sanitize(&format!("{value:?}"), style), MAX_COLUMNS, style)
+    text::truncate(&text::sanitize(value, style), MAX_COLUMNS, style)
 }

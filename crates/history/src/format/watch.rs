@@ -1,0 +1,329 @@
+//! Watches and change feeds, and key-value histories that have them. See `docs/reference/watches.md`.
+//!
+//! ```json
+//! {"client":0,"key":"x","f":"write","arg":1,"revision":7,"call":0,"return":10}
+//! {"client":1,"f":"watch","arg":{"from":7},"ret":[{"key":"x","value":1,"revision":7}],"call":5,"return":20}
+//! ```
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use anachron_vocabulary::{ClientId, OperationId, Outcome, Value};
+
+use super::Naming;
+use super::error::{ParseResult, RawError, describe, quoted};
+use super::json::Json;
+use super::json_operation::parse_name;
+use super::raw::object::Object;
+use super::raw::{InvalidRaw, RawModel, RawOperation, to_json};
+use crate::History;
+
+/// A change to one key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Change {
+    pub key: String,
+    /// The new value, or `null` if the key was deleted.
+    pub value: Value,
+    /// The change's position in the store's order of changes, if it was recorded.
+    pub revision: Option<i64>,
+}
+
+impl fmt::Display for Change {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&*self.key, &self.value) {
+            ("", value) => write!(f, "{value}")?,
+            (key, Value::Null) => write!(f, "the deletion of {key}")?,
+            (key, value) => write!(f, "{key}={value}")?,
+        }
+        self.revision.map_or(Ok(()), |revision| write!(f, " at revision {revision}"))
+    }
+}
+
+/// The events of one response to a watch.
+#[derive(Clone, Debug)]
+pub struct Batch {
+    /// The operation that returned the events.
+    pub id: OperationId,
+    pub changes: Vec<Change>,
+    /// A revision up to which the watch has received every change, including those of this batch.
+    pub progress: Option<i64>,
+}
+
+/// A subscription to changes, and what it delivered.
+#[derive(Clone, Debug)]
+pub struct Watch {
+    pub key: String,
+    pub is_prefix: bool,
+    /// The first revision that the client asked for.
+    pub from: Option<i64>,
+    pub batches: Vec<Batch>,
+}
+
+impl Watch {
+    /// Returns whether the watch subscribes to a key.
+    pub fn covers(&self, key: &str) -> bool {
+        if self.is_prefix { key.starts_with(&self.key) } else { key == self.key }
+    }
+}
+
+/// An operation on one key.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Access {
+    /// A value, and whether the key had it (`true`) or had any other (`false`).
+    pub observed: Option<(Value, bool)>,
+    pub written: Option<Value>,
+    /// Whether the operation changes nothing if the key is absent.
+    pub is_delete: bool,
+    /// The revision that the store reported.
+    pub revision: Option<i64>,
+}
+
+/// The operations of a key-value history with watches, except those that certainly had no effect.
+#[derive(Debug, Default)]
+pub struct WatchHistory {
+    pub accesses: Vec<(OperationId, Access)>,
+    pub watches: Vec<Watch>,
+}
+
+impl WatchHistory {
+    /// Decodes the raw operations of a history.
+    ///
+    /// # Errors
+    /// Fails if an operation did not come from the reader.
+    pub fn decode(history: &History) -> Result<Self, InvalidRaw> {
+        decode(history, None)
+            .map_err(|(id, _)| InvalidRaw { id, message: "invalid in a history with watches".to_owned() })
+    }
+}
+
+/// Rejects any operation or field that the check would not account for.
+pub(super) fn validate(history: &History, names: &Naming) -> Result<(), (OperationId, RawError)> {
+    decode(history, Some(names)).map(drop)
+}
+
+fn decode(history: &History, names: Option<&Naming>) -> Result<WatchHistory, (OperationId, RawError)> {
+    let mut ids: Vec<OperationId> = history.iter().map(|(id, _)| id).collect();
+    ids.sort_by_key(|&id| history.record(id).call);
+    let mut decoder =
+        Decoder { history, decoded: WatchHistory::default(), open: BTreeMap::new(), has_revisions: None };
+    for id in ids {
+        let raw = RawOperation::get(history, id, RawModel::Watch)
+            .map_err(|_| (id, RawError::expected(0, "a raw operation")))?;
+        let text = format!(
+            r#"{{"arg":{},"ret":{},"fields":{}}}"#,
+            to_json(raw.arg),
+            to_json(raw.ret),
+            raw.fields_json()
+        );
+        let result = Object::read(&mut Json::new(&text, 0), names, |object| match raw.f {
+            "watch" | "watch-next" => decoder.add_batch(id, raw, object, &text),
+            _ => decoder.add_access(id, raw, object),
+        });
+        if let Err(error) = result {
+            let found = describe(&text, error.at());
+            return Err((id, error.or_found(found)));
+        }
+    }
+    let is_resumed = |watch: &&Watch| watch.from.is_some_and(|from| from > 1) && !watch.batches.is_empty();
+    match decoder.decoded.watches.iter().find(is_resumed) {
+        Some(watch) if decoder.has_revisions == Some(false) => {
+            let error = RawError::expected(0, "events with a `revision`, because this watch starts at one");
+            Err((watch.batches[0].id, error.found("events without")))
+        }
+        _ => Ok(decoder.decoded),
+    }
+}
+
+struct Decoder<'h> {
+    history: &'h History,
+    decoded: WatchHistory,
+    /// The index of the latest watch with each ID, and of each client's latest watch.
+    open: BTreeMap<Stream, usize>,
+    /// Whether events have revisions, once one has been read.
+    has_revisions: Option<bool>,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Stream {
+    Named(Value),
+    LatestOf(ClientId),
+}
+
+fn revision(object: &mut Object<'_>, name: &str) -> ParseResult<Option<i64>> {
+    match object.optional_integer(name)? {
+        Some(number) if !(0..i64::MAX).contains(&number) => {
+            Err(object.expected(&format!("a non-negative `{name}`")).found(number.to_string()))
+        }
+        number => Ok(number),
+    }
+}
+
+fn skip_remarks(fields: &mut Object<'_>, is_ok: bool) {
+    fields.skip_metadata();
+    if !is_ok {
+        fields.take("error");
+        fields.take("exception");
+    }
+}
+
+impl Decoder<'_> {
+    fn add_access(
+        &mut self,
+        id: OperationId,
+        raw: RawOperation<'_>,
+        object: &mut Object<'_>,
+    ) -> ParseResult<()> {
+        let outcome = &self.history.record(id).outcome;
+        let (is_ok, is_read) = (matches!(outcome, Outcome::Ok(_)), matches!(raw.f, "read" | "get"));
+        let (mut arg, mut ret, mut access) = (object.value("arg")?, raw.ret.clone(), Access::default());
+        if !is_read && ret != arg && matches!(&ret, Value::Literal(text) if text.starts_with('{')) {
+            access.revision = object.object("ret", |result| revision(result, "revision"))?.flatten();
+            ret = if raw.f == "cas" && access.revision.is_some() { arg.clone() } else { Value::Null };
+        }
+        object.take("ret");
+        object.object("fields", |fields| {
+            let value = if is_read { &mut ret } else { &mut arg };
+            if *value == Value::Null {
+                *value = fields.value("value")?;
+            }
+            if !is_read && access.revision.is_none() {
+                access.revision = revision(fields, "revision")?;
+            }
+            skip_remarks(fields, is_ok);
+            Ok(())
+        })?;
+        let answer = match &*to_json(&ret) {
+            "true" | "1" => Some(true),
+            "false" | "0" => Some(false),
+            _ => None,
+        };
+        let is_plain = !is_ok || ret == arg || matches!(&*to_json(&ret), "null" | "\"ok\"" | "\"OK\"");
+        let invalid =
+            |expected| Err(object.expected(expected).found(quoted(&format!("{}({arg}) → {ret}", raw.f))));
+        match (raw.f, &arg) {
+            ("read" | "get", Value::Null) => access.observed = Some((ret.clone(), true)),
+            ("write" | "put" | "set", _) if is_plain || to_json(&ret) == "true" => {
+                access.written = Some(arg.clone())
+            }
+            ("delete", Value::Null) if is_plain || answer.is_some() => {
+                access.observed = answer.filter(|_| is_ok).map(|existed| (Value::Null, !existed));
+                (access.written, access.is_delete) = (Some(Value::Null), true);
+            }
+            ("cas", Value::List(pair)) if pair.len() == 2 && (!is_ok || ret == arg || answer.is_some()) => {
+                let is_swapped = !is_ok || answer != Some(false);
+                access.observed = Some((pair[0].clone(), is_swapped));
+                access.written = is_swapped.then(|| pair[1].clone());
+            }
+            ("read" | "get" | "write" | "put" | "set" | "delete" | "cas", _) => {
+                return invalid("an argument and a result that the `watch` model checks");
+            }
+            _ => {
+                return invalid(
+                    "`read`, `write`, `delete`, `cas`, `watch` or `watch-next` in a history with watches",
+                );
+            }
+        }
+        if is_ok || *outcome == Outcome::Unknown && !is_read {
+            access.revision = access.revision.filter(|_| is_ok);
+            self.decoded.accesses.push((id, access));
+        }
+        Ok(())
+    }
+
+    /// Opens a watch or finds the one to continue, and returns its index.
+    fn resolve_watch(&mut self, id: OperationId, opens: bool, object: &mut Object<'_>) -> ParseResult<usize> {
+        let record = self.history.record(id);
+        let key = self.history.key_name(record.key);
+        let mut watch =
+            Watch { key: key.to_owned(), is_prefix: key.is_empty(), from: None, batches: Vec::new() };
+        let name = object.object("arg", |options| {
+            if opens {
+                if watch.is_prefix {
+                    watch.key = options.text("prefix")?;
+                }
+                watch.from = match revision(options, "after")? {
+                    Some(after) => Some(after + 1),
+                    None => revision(options, "from")?,
+                };
+            }
+            options.value("id")
+        })?;
+        let name = name.filter(|name| *name != Value::Null).map(Stream::Named);
+        let (latest, watches) = (Stream::LatestOf(record.client), &mut self.decoded.watches);
+        if opens {
+            self.open.extend(name.into_iter().chain([latest]).map(|stream| (stream, watches.len())));
+            watches.push(watch);
+            return Ok(watches.len() - 1);
+        }
+        let index = self
+            .open
+            .get(&name.unwrap_or(latest))
+            .filter(|&&index| key.is_empty() || watches[index].key == key);
+        index.copied().ok_or_else(|| {
+            object
+                .expected("a `watch` to continue")
+                .found("none")
+                .note("`watch-next` continues the watch with its `id`, or else its client's latest watch")
+        })
+    }
+
+    fn add_batch(
+        &mut self,
+        id: OperationId,
+        raw: RawOperation<'_>,
+        object: &mut Object<'_>,
+        text: &str,
+    ) -> ParseResult<()> {
+        let is_ok = matches!(self.history.record(id).outcome, Outcome::Ok(_));
+        let index = self.resolve_watch(id, raw.f == "watch", object)?;
+        object.object("fields", |fields| {
+            skip_remarks(fields, is_ok);
+            Ok(())
+        })?;
+        if !is_ok {
+            object.take("ret");
+            return match raw.ret {
+                Value::List(events) if !events.is_empty() => Err(object
+                    .expected("a successful outcome for a watch that delivered events")
+                    .found("another outcome")
+                    .note("record the events that arrived as a successful operation")),
+                _ => Ok(()),
+            };
+        }
+        let watch = &mut self.decoded.watches[index];
+        let mut batch = Batch { id, changes: Vec::new(), progress: None };
+        object.list("ret", |event| {
+            if batch.progress.is_some() {
+                watch
+                    .batches
+                    .push(std::mem::replace(&mut batch, Batch { id, changes: Vec::new(), progress: None }));
+            }
+            batch.progress = revision(event, "progress")?;
+            let mut has_revision = true;
+            if batch.progress.is_none() {
+                let key = event.take("key").map(|json| parse_name(text, json.at, "a key")).transpose()?;
+                let key = key.map_or_else(|| watch.key.clone(), String::from);
+                let change =
+                    Change { key, value: event.value("value")?, revision: revision(event, "revision")? };
+                match (&*event.text("type")?.to_ascii_lowercase(), change.value == Value::Null) {
+                    ("", _) | ("put" | "write", false) | ("delete", true) => {}
+                    _ => {
+                        return Err(
+                            event.expected("an event of type `put` with a value, or `delete` without one")
+                        );
+                    }
+                }
+                has_revision = change.revision.is_some();
+                batch.changes.push(change);
+            }
+            event.skip_metadata();
+            if *self.has_revisions.get_or_insert(has_revision) == has_revision {
+                Ok(())
+            } else {
+                Err(event.expected("a `revision` in every event or in none").found("a mixture"))
+            }
+        })?;
+        watch.batches.push(batch);
+        Ok(())
+    }
+}
