@@ -86,7 +86,7 @@ def _freeze(state: Any) -> Hashable:
 
     `==` is too coarse for this: it equates `1` with `True`, and ignores the order of a dict.
     """
-    kind = type(state)
+    kind: Any = type(state)
     if state is None or kind in (int, str, bytes):
         return (state,)
     if kind in (bool, float) or isinstance(state, (type, enum.Enum, FunctionType, BuiltinFunctionType)):
@@ -105,6 +105,8 @@ def _freeze(state: Any) -> Hashable:
 
 def _snapshot(state: Any) -> tuple[Callable[[], Any], int]:
     """Returns a function that copies a state, and an estimate of the state's size in bytes."""
+    if state is None or type(state) in (int, str):
+        return lambda: state, sys.getsizeof(state) // 16
     try:
         data = pickle.dumps(state)
     except (pickle.PicklingError, AttributeError, TypeError):
@@ -146,6 +148,7 @@ class Server:
             raise InvalidModel("`step` must take `(state, op)` and return `(state, result)`") from None
         self._model = model
         self._operations: list[str] = []
+        self._immutable: dict[int, ModelOperation] = {}
         self._read_only: list[bool] = []
         self._used_fields: set[str] = set()
         self._states: list[list[Callable[[], Any]]] = []
@@ -165,7 +168,7 @@ class Server:
 
     def load(self, operations: list[str]) -> list[tuple[str, bool]]:
         """Stores the operations. Returns the partition of each, and whether it is read-only."""
-        self._operations = operations
+        self._operations, self._immutable = operations, {}
         parsed = [self._operation(index) for index in range(len(operations))]
         read_only = getattr(self._model, "read_only", None)
         self._read_only = [bool(read_only and read_only(operation)) for operation in parsed]
@@ -210,12 +213,22 @@ class Server:
     def diagnose(self, number: int, index: int) -> str:
         """Describes the results that an operation may have in a state."""
         results = dict.fromkeys(repr(result) for _, result in self._outcomes(number, index))
+        operation = self._operation(index)
+        if "None" in results and operation.ret in (operation.arg, "OK", "ok"):
+            return (
+                "the model returns None; if the recorded result is only an acknowledgement, return `op.ret`"
+            )
         return f"the model returns {' or '.join(results)}" if results else "the model allows no result"
 
     def _operation(self, index: int) -> ModelOperation:
-        # Parse on every use, because the model may modify the argument.
+        if (operation := self._immutable.get(index)) is not None:
+            return operation
         f, key, arg, ret, unknown, client, fields = json.loads(self._operations[index])
-        return ModelOperation(f, key, arg, ret, unknown, client, _Fields(fields, self._used_fields))
+        operation = ModelOperation(f, key, arg, ret, unknown, client, _Fields(fields, self._used_fields))
+        # The model may modify a list or a dict, so an operation that has one is parsed on every use.
+        if not any(isinstance(value, (list, dict)) for value in (key, arg, ret, *fields.values())):
+            self._immutable[index] = operation
+        return operation
 
     def _outcomes(self, number: int, index: int) -> Iterator[tuple[Any, Any]]:
         for restore in self._states[number]:

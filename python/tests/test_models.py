@@ -87,6 +87,10 @@ def test_a_field_that_the_model_never_reads_prevents_a_pass() -> None:
     rows = history((1, 1), if_balance=0, request_id="r1")
     with pytest.raises(an.InputError, match="if_balance"):
         an.check(rows, model=ACCOUNT)
+    timed_out = [rows[0] | {"return": None}, history((1, 1), (1, 2))[1]]
+    with pytest.raises(an.InputError, match="if_balance"):
+        an.check(timed_out, model=ACCOUNT)
+    assert "if_balance" in an.check(history((1, 2), if_balance=0), model=ACCOUNT).notes[0]
     assert an.check(rows, model=ACCOUNT, options=["--names", "ignore=if_balance"])
     assert an.check(
         rows, model=an.Model(0, lambda n, op: account(n, op) if op.fields["if_balance"] == n else [])

@@ -62,7 +62,7 @@ impl Checker {
                     if let Some(Initial::Value(value)) = &self.initial { value } else { &Value::Null };
                 deadline.with_remaining(|budget| check_watches(history, initial, budget))?
             }
-            (RawModel::Custom, Some(path)) => python::check(path, history, &deadline)?,
+            (RawModel::Custom, Some(path)) => python::check(path, history, &deadline, &mut notes)?,
             (RawModel::Custom, None) => {
                 return Err(Error::Model("this history needs a model file".to_owned()));
             }
@@ -75,6 +75,11 @@ impl Checker {
         let verdict = combine(parts.collect());
         let explanation =
             verdict.first_violation(history).and_then(|(part, _)| explanations.remove(&part.key)?);
+        if model == RawModel::Etcd
+            && explanation.as_ref().is_some_and(|found| found.title() == "Unexplained revision")
+        {
+            notes.push("a revision is also unexplained if a client's requests are missing; check the report's entire directory".to_owned());
+        }
         Ok(self.clone().all_levels(false).custom_report(parsed, deadline, (verdict, explanation), notes))
     }
 

@@ -6,7 +6,7 @@ use anachron::check::{Checker, Verdict};
 use anachron_checker::testing::{TestRng, cases};
 use serde_json::{Value as Json, json};
 
-use super::{assert_anomaly, assert_no_field_is_dropped, assert_verdict, lines};
+use super::{assert_anomaly, assert_no_field_is_dropped, assert_verdict, check, lines};
 
 /// Returns writes of 1 to 4, at revisions 10 to 40, followed by one client's watch operations.
 fn history(watches: &[(&str, Json, &[i64])], has_revisions: bool) -> Vec<Json> {
@@ -50,6 +50,19 @@ fn a_resumed_watch_starts_where_it_asked_to() {
         history[4]["ret"].as_array_mut().unwrap().push(json!({"progress": revision}));
         assert_verdict(&history, verdict);
     }
+}
+
+#[test]
+fn extra_fields_of_a_write_are_interpreted_or_refused() {
+    let with = |name: &str, value| {
+        let mut history = history(&[("watch", Json::Null, &[1, 3])], false);
+        history[1][name] = value;
+        history
+    };
+    assert_verdict(&with("error", json!("timeout")), Verdict::Pass);
+    assert_verdict(&with("request_id", json!("r2")), Verdict::Violation);
+    assert!(check(&with("prev", Json::Null)).is_err());
+    assert!(check(&with("metadata", json!({"if_absent": true}))).is_err());
 }
 
 /// Returns a sequential history as JSON Lines, CSV, and Jepsen's events in JSON and EDN.

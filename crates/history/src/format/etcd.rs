@@ -53,6 +53,8 @@ pub(super) fn parse(text: &str, layout: Layout, options: &ReadOptions) -> ParseR
     let truncated = for_each(text, layout, |json| {
         Object::read(json, Some(&options.names), |object| {
             object.skip_metadata();
+            // A copy of the response, for Porcupine's visualization.
+            object.take("Metadata");
             match object.take("Request") {
                 Some(request) => reader.add_watch(request, object),
                 None => reader.add_operation(object),

@@ -11,7 +11,7 @@ mod translate;
 
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-pub use object::is_metadata;
+pub use object::{is_metadata, null_means_absent};
 pub use translate::to_json;
 
 use crate::History;

@@ -158,6 +158,14 @@ fn revision(object: &mut Object<'_>, name: &str) -> ParseResult<Option<i64>> {
     }
 }
 
+/// Decodes the revision of a change, under any of its names.
+fn position(object: &mut Object<'_>) -> ParseResult<Option<i64>> {
+    ["revision", "rev", "offset", "lsn"]
+        .into_iter()
+        .find_map(|name| revision(object, name).transpose())
+        .transpose()
+}
+
 fn skip_remarks(fields: &mut Object<'_>, is_ok: bool) {
     fields.skip_metadata();
     if !is_ok {
@@ -177,8 +185,8 @@ impl Decoder<'_> {
         let (is_ok, is_read) = (matches!(outcome, Outcome::Ok(_)), matches!(raw.f, "read" | "get"));
         let (mut arg, mut ret, mut access) = (object.value("arg")?, raw.ret.clone(), Access::default());
         if !is_read && ret != arg && matches!(&ret, Value::Literal(text) if text.starts_with('{')) {
-            access.revision = object.object("ret", |result| revision(result, "revision"))?.flatten();
-            ret = if raw.f == "cas" && access.revision.is_some() { arg.clone() } else { Value::Null };
+            access.revision = object.object("ret", position)?.flatten();
+            ret = Value::Null;
         }
         object.take("ret");
         object.object("fields", |fields| {
@@ -187,7 +195,7 @@ impl Decoder<'_> {
                 *value = fields.value("value")?;
             }
             if !is_read && access.revision.is_none() {
-                access.revision = revision(fields, "revision")?;
+                access.revision = position(fields)?;
             }
             skip_remarks(fields, is_ok);
             Ok(())
@@ -303,8 +311,7 @@ impl Decoder<'_> {
             if batch.progress.is_none() {
                 let key = event.take("key").map(|json| parse_name(text, json.at, "a key")).transpose()?;
                 let key = key.map_or_else(|| watch.key.clone(), String::from);
-                let change =
-                    Change { key, value: event.value("value")?, revision: revision(event, "revision")? };
+                let change = Change { key, value: event.value("value")?, revision: position(event)? };
                 match (&*event.text("type")?.to_ascii_lowercase(), change.value == Value::Null) {
                     ("", _) | ("put" | "write", false) | ("delete", true) => {}
                     _ => {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anachron_checker::stores::{Anomaly, Diagnose, event_of};
 use anachron_checker::{Budget, Event, Limit, Progress, Specification, Verdict};
-use anachron_history::format::raw::{RawModel, RawOperation, is_metadata, to_json};
+use anachron_history::format::raw::{RawModel, RawOperation, is_metadata, null_means_absent, to_json};
 use anachron_vocabulary::{Key, Outcome};
 use serde_json::{Value as Json, json};
 
@@ -95,7 +95,7 @@ struct Operations {
     /// The distinct operations, as JSON text.
     distinct: Vec<String>,
     indices: BTreeMap<OperationId, usize>,
-    /// The extra fields of successful operations that may be conditions or results.
+    /// The extra fields that may be conditions or results.
     fields: BTreeSet<String>,
 }
 
@@ -105,9 +105,10 @@ impl Operations {
         for (id, record) in history.iter().filter(|(_, record)| record.outcome != Outcome::Failed) {
             let raw = RawOperation::get(history, id, RawModel::Custom).map_err(|error| invalid(&error))?;
             let is_unknown = record.outcome == Outcome::Unknown;
-            let fields = raw
-                .named_fields()
-                .filter(|(name, value)| !is_unknown && !is_metadata(name) && **value != Value::Null);
+            let fields = raw.named_fields().filter(|(name, value)| {
+                let is_cause = is_unknown && matches!(*name, "error" | "exception");
+                !is_cause && !is_metadata(name) && (**value != Value::Null || null_means_absent(name))
+            });
             operations.fields.extend(fields.map(|(name, _)| name.to_owned()));
             let (key, ret) = (to_json(raw.key), to_json(if is_unknown { &Value::Null } else { raw.ret }));
             let (f, arg, client) = (json!(raw.f), to_json(raw.arg), to_json(raw.client));
@@ -127,6 +128,7 @@ pub(super) fn check(
     path: &Path,
     history: &mut History,
     deadline: &Deadline<'_>,
+    notes: &mut Vec<String>,
 ) -> Result<Vec<Checked>, Error> {
     let Operations { distinct, indices, mut fields } = Operations::new(history)?;
     let connection = Connection { process: RefCell::new(Ok(ModelProcess::start(path)?)), deadline };
@@ -171,9 +173,14 @@ pub(super) fn check(
     match fields.first() {
         Some(name) if objects.iter().all(|(part, _)| part.verdict.kind() == VerdictKind::Linearizable) => {
             Err(Error::Model(format!(
-                "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore=FIELD` if it is neither a condition nor a result"
+                "the model never read the field {name:?}\nhint: use `op.fields[{name:?}]`, or pass `--names ignore={name}` if it is neither a condition nor a result"
             )))
         }
-        _ => Ok(objects),
+        _ => {
+            notes.extend(fields.iter().map(|name| {
+                format!("the model never read the field {name:?}, on which the verdict may depend")
+            }));
+            Ok(objects)
+        }
     }
 }

@@ -73,9 +73,10 @@ impl WatchedStore<'_> {
         else {
             return Ok(());
         };
+        let is_from_start = watch.from.is_some_and(|from| from == 0 || feed.events[0].1.revision.is_none());
         let start = opening(watch).map_or([first, first_response], |open| [open; 2]);
         for (id, change) in &self.acknowledged {
-            if (watch.from == Some(0) || self.precedes(start[0], *id))
+            if (is_from_start || self.precedes(start[0], *id))
                 && self.precedes(*id, last)
                 && watch.covers(&change.key)
                 && !feed.indices.contains_key(&update_of(change))

@@ -14,10 +14,16 @@ use crate::format::json_fields::for_each_member;
 pub fn is_metadata(name: &str) -> bool {
     const NAMES: &str = "id uuid requestid reqid opid msgid traceid spanid correlationid node nodeid server serverid \
                          host hostname endpoint replica member memberid region zone thread threadid pid worker \
-                         attempt attempts retries time timestamp ts comment note phase test run seed metadata model";
+                         attempt attempts retries time timestamp ts comment note phase test run seed model term trace span";
     let name = normalize_name(name);
     NAMES.split(' ').any(|known| known == name)
         || ["latency", "duration", "elapsed"].iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// Returns whether `null` in a field with this name says that a key was absent, rather than that the field is unused.
+pub fn null_means_absent(name: &str) -> bool {
+    let name = normalize_name(name);
+    ["prev", "old", "prior", "expect", "ifvalue"].iter().any(|prefix| name.starts_with(prefix))
 }
 
 /// The fields of an object that have not been decoded yet. A field that is `null` counts as missing.
@@ -39,14 +45,17 @@ impl<'a> Object<'a> {
         let mut object = Self { at: json.at, members: Vec::new(), names };
         if !json.token("null") {
             object.members = members(json)?;
-            object.members.retain(|(_, value)| value.peek() != Some(b'n'));
         }
         let decoded = decode(&mut object)?;
+        object.members.retain(|(name, value)| value.peek() != Some(b'n') || null_means_absent(name));
         match object.members.iter().find(|(name, _)| names.is_some_and(|names| !names.ignores(name))) {
             None => Ok(decoded),
             Some((name, value)) => Err(RawError::expected(value.at, "only fields that the model checks")
                 .found(format!("the field {}", quoted(name)))
-                .note("if this field is neither a condition nor a result, pass `--names ignore=FIELD`")),
+                .note(format!(
+                    "if this field is neither a condition nor a result, pass {}",
+                    quoted(&format!("--names ignore={name}"))
+                ))),
         }
     }
 
@@ -57,7 +66,7 @@ impl<'a> Object<'a> {
     /// Removes a field. As in Go, its name is case-insensitive.
     pub(in crate::format) fn take(&mut self, name: &str) -> Option<Json<'a>> {
         let index = self.members.iter().position(|(member, _)| member.eq_ignore_ascii_case(name))?;
-        Some(self.members.remove(index).1)
+        Some(self.members.remove(index).1).filter(|value| value.peek() != Some(b'n'))
     }
 
     /// Returns an error at the start of the object.

@@ -357,7 +357,13 @@ impl<'a> Line<'a> {
         let [client, key] = &self.recorded;
         let raw =
             RawOperation { model, f: &self.f, client, key, arg: &self.arg, ret: &self.ret, fields: &fields };
+        let has_error = self
+            .fields
+            .get("error")
+            .is_some_and(|error| matches!(error, Value::Text(text) if !text.is_empty()));
         let outcome = match (self.outcome, self.times[1]) {
+            // For a custom model, an error may be a result.
+            (None, _) if has_error && model == RawModel::Watch => Outcome::Unknown,
             (Some(ReportedOutcome::Ok), _) | (None, Some(_)) => succeeded(&self.ret.to_string()),
             (Some(ReportedOutcome::Fail), _) => Outcome::Failed,
             _ => Outcome::Unknown,
