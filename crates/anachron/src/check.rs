@@ -36,6 +36,7 @@ mod hints;
 pub(crate) mod inference;
 mod input;
 mod pipeline;
+mod raw;
 mod report;
 mod syntax;
 

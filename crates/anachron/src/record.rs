@@ -34,7 +34,7 @@
 //! Each thread records into its own buffer, because waiting for another thread could hide a race.
 //! If more than 64 threads in the process have recorded an operation, some may share a buffer.
 
-mod custom;
+pub(crate) mod custom;
 mod log;
 mod nondeterministic;
 mod operations;

@@ -21,11 +21,14 @@ pub fn operation(label: &str, is_read: bool) -> Operation {
 
 /// Returns the label of a custom operation, or `None` for a built-in operation.
 pub fn label(operation: &Operation) -> Option<&Value> {
-    let (Operation::Contains(Value::List(tagged)) | Operation::Write(Value::List(tagged))) = operation else {
+    let (Operation::Contains(Value::List(tagged))
+    | Operation::Write(Value::List(tagged))
+    | Operation::Resign(Value::List(tagged))) = operation
+    else {
         return None;
     };
     match &**tagged {
-        [Value::Literal(tag), label] if tag.is_empty() => Some(label),
+        [Value::Literal(tag), label, ..] if tag.is_empty() => Some(label),
         _ => None,
     }
 }

@@ -122,6 +122,11 @@ pub fn operation_with_node(history: &History, id: OperationId, node: Option<&str
         "outcome": outcome,
         "unit": unit,
     });
+    if let Some(raw) = anachron_history::format::raw::RawOperation::unpack(&record.operation) {
+        (fields["f"], fields["arg"], fields["ret"]) =
+            (json!(raw.f), json_value(raw.arg), json_value(raw.ret));
+        raw.named_fields().for_each(|(name, value)| fields["fields"][name] = json_value(value));
+    }
     set_optional(&mut fields, "node", node);
     line("operation", fields)
 }

@@ -26,6 +26,9 @@ use super::{Certificate, Input, Verified, VerifyError};
 /// Fails if the certificate is wrong, is for another history, or is inconclusive.
 pub fn verify(certificate: &Certificate, input: Input) -> Result<Verified, VerifyError> {
     let Input(mut parsed) = input;
+    if let Some(model) = anachron_history::format::raw::RawModel::of(&parsed.history) {
+        return Err(VerifyError::Rejected(format!("the `{}` model has no certificates", model.name())));
+    }
     normalize(&mut parsed.history, certificate.model());
     match certificate.verify(&parsed.history) {
         // The certificate does not record how failed compare-and-sets were interpreted.

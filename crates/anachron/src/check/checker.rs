@@ -40,6 +40,7 @@ pub struct Checker {
     pub(crate) verify: bool,
     pub(crate) detail: Detail,
     pub(crate) syntax: Syntax,
+    pub(crate) model_file: Option<std::path::PathBuf>,
     observer: Option<Observer>,
 }
 
@@ -99,6 +100,7 @@ impl Default for Checker {
             verify: false,
             detail: Detail::default(),
             syntax: Syntax::default(),
+            model_file: None,
             observer: None,
         }
     }
@@ -151,7 +153,8 @@ impl Checker {
     }
 
     /// Replaces all of the parser's options, including [`format`](Self::format) and [`failed_cas`](Self::failed_cas).
-    pub fn read_options(self, read_options: ReadOptions) -> Self {
+    pub fn read_options(self, mut read_options: ReadOptions) -> Self {
+        read_options.raw = self.model_file.is_some();
         Self { read_options, ..self }
     }
 
@@ -258,6 +261,9 @@ impl Checker {
         if parsed.history.is_vacuous() {
             return Ok(Report::empty(self, parsed, notes));
         }
+        if self.is_raw(&parsed.history) {
+            return self.check_raw(parsed, notes);
+        }
         // Normalization strips the tokens unless the model uses them.
         let tokens = caveats::count_fencing_tokens(&parsed.history);
         let options = self.prepare(&mut parsed)?;
@@ -307,6 +313,9 @@ impl Checker {
 
     /// Returns the chosen model, or infers one.
     pub(crate) fn resolve_model(&self, parsed: &Parsed) -> Result<Model, Error> {
+        if self.is_raw(&parsed.history) {
+            return Err(Error::Model("this history must be checked as a file".to_owned()));
+        }
         let infer = || infer_model(parsed, self.initial.is_some(), self.syntax).map_err(Error::UnknownModel);
         self.model.map_or_else(infer, Ok)
     }

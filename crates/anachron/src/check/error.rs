@@ -60,6 +60,9 @@ pub enum Error {
         /// The flaw that the verifier found.
         flaw: Flaw,
     },
+    /// A custom model failed, or the `etcd`, `watch` or custom model cannot check this history with these settings.
+    #[error("{0}")]
+    Model(String),
 }
 
 impl From<ParseError> for Error {

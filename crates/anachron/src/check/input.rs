@@ -40,6 +40,9 @@ impl Input {
     /// # Errors
     /// Fails if the file cannot be read or parsed.
     pub fn read(path: impl AsRef<Path>, options: &ReadOptions) -> Result<Self, Error> {
+        if let Some(report) = super::raw::read_etcd_report(path.as_ref(), options)? {
+            return Ok(report);
+        }
         match std::fs::read(&path) {
             Ok(bytes) => Self::parse(&bytes, options),
             Err(error) if error.kind() == ErrorKind::OutOfMemory => Err(Error::TooLarge),

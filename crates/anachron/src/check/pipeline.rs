@@ -114,7 +114,18 @@ impl Checker {
             return Ok(Report::empty(self, parsed, Vec::new()));
         }
         let deadline = Deadline::start(self.limits, self.interrupt);
-        let (verdict, explanation) = deadline.with_remaining(|budget| decide(&parsed.history, budget));
+        let result = deadline.with_remaining(|budget| decide(&parsed.history, budget));
+        Ok(self.custom_report(parsed, deadline, result, Vec::new()))
+    }
+
+    /// Creates the report on a history of custom operations.
+    pub(super) fn custom_report(
+        &self,
+        parsed: Parsed,
+        deadline: Deadline<'static>,
+        (verdict, explanation): (HistoryVerdict, Option<Explanation>),
+        notes: Vec<String>,
+    ) -> Report {
         let findings = Findings {
             verdict: Some(Arc::new(verdict)),
             explanation,
@@ -124,7 +135,7 @@ impl Checker {
         // The model is a placeholder: `Task` requires one, but it is never applied to custom operations.
         let options = CheckOptions::new(Model::Register);
         let task = Task { checker: self.clone(), parsed, options, deadline, is_excerpt: false };
-        Ok(Report::new(Arc::new(task), findings, Vec::new()))
+        Report::new(Arc::new(task), findings, notes)
     }
 }
 

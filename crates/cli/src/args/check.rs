@@ -47,6 +47,12 @@ pub(crate) struct CheckArgs {
     /// Input options.
     #[command(flatten)]
     pub input: InputArgs,
+    /// Python file that defines a custom model
+    ///
+    /// The file defines `initial` and `step(state, op)`, which returns the next state and the correct result. See
+    /// docs/guides/write-a-model.md.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["model", "initial", "certificate", "verify"])]
+    pub model_file: Option<PathBuf>,
     /// Maximum number of lines by which an operation on standard input may be out of order
     ///
     /// Use 0 if the lines are sorted by call time. With a smaller lag, violations are reported sooner.
@@ -235,6 +241,9 @@ pub(crate) struct InputArgs {
     /// Allow negative balances in histories of Jepsen's bank workload
     #[arg(long, help_heading = "Input")]
     pub negative_balances: bool,
+    /// Whether to read operations for a custom model.
+    #[arg(skip)]
+    pub raw: bool,
 }
 
 fn parse_failed_cas() -> impl TypedValueParser<Value = FailedCas> {
@@ -248,6 +257,7 @@ impl InputArgs {
     pub(crate) fn options(&self, format: Option<Format>) -> ReadOptions {
         let mut options = ReadOptions::default();
         options.format = format;
+        options.raw = self.raw;
         options.keys = self.keys;
         options.names = self.names.clone();
         options.failed_cas = self.failed_cas;

@@ -149,6 +149,9 @@ fn checker(args: &CheckArgs, format: args::Format) -> Checker {
     if let Some(model) = args.model.as_deref().and_then(Model::from_name) {
         checker = checker.model(model);
     }
+    if let Some(path) = &args.model_file {
+        checker = checker.model_file(path);
+    }
     if let Some(level) = args.expect.and_then(|expected| expected.level) {
         checker = checker.level(level);
     }
@@ -251,10 +254,11 @@ fn check_file(
     tally: &mut Tally,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    let input = read_history(path, buffered_stdin, &args.input, output)?;
+    let input_args = args::InputArgs { raw: args.model_file.is_some(), ..args.input.clone() };
+    let input = read_history(path, buffered_stdin, &input_args, output)?;
     let printed_notes = input.notes().len();
     // Open the outputs first, so that a bad path does not waste a long check.
-    let mut outputs = Outputs::new(&[path]);
+    let mut outputs = Outputs::new(&[path, args.model_file.as_deref().unwrap_or(path)]);
     let writes_files = !input.history().is_vacuous();
     let mut open = |path: &Option<PathBuf>| {
         path.as_deref().filter(|_| writes_files).map(|path| outputs.open(path)).transpose()
@@ -373,12 +377,17 @@ fn save(
     let (style, name) = (output.style, quote_path(path, output.style));
     let certificate_result = certificate.map(|target| {
         let certificate = exit_on_signal(|| report.certificate()).ok_or_else(|| {
-            CliError::usage(format!("cannot write a certificate for {name}: its first operation uses an encoding that is reserved for custom specifications"))
+            CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches and custom specifications have none"))
         })?;
         target.write(|file| certificate.write(file))
     });
     let html_result = html.map_or(Ok(()), |target| {
-        let command = format!("anachron check {name} --model {}", report.model());
+        let command = match (&args.model_file, Model::from_name(report.model_name())) {
+            (Some(file), _) if is_stdin(file) => String::new(),
+            (Some(file), _) => format!("anachron check {name} --model-file {}", quote_path(file, style)),
+            (None, Some(model)) => format!("anachron check {name} --model {model}"),
+            (None, None) => format!("anachron check {name}"),
+        };
         target.write(|file| report.write_html_with(path, &command, !args.small, file))
     });
     if let (Some(()), Some(certificate)) = (certificate_result.transpose()?, &args.certificate) {

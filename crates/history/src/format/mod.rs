@@ -39,7 +39,8 @@ mod edn_atom;
 mod edn_history;
 mod encoding;
 mod error;
-mod etcd;
+#[doc(hidden)]
+pub mod etcd;
 mod gzip;
 mod jepsen_log;
 mod json;
@@ -61,6 +62,8 @@ mod order;
 mod pairing;
 mod plume;
 mod porcupine_events;
+#[doc(hidden)]
+pub mod raw;
 mod registers;
 mod results;
 mod rewrite;
@@ -69,6 +72,8 @@ mod table;
 mod timestamp;
 mod verb;
 mod versions;
+#[doc(hidden)]
+pub mod watch;
 
 use std::borrow::Cow;
 use std::fmt;
@@ -180,6 +185,9 @@ impl Parsed {
 pub struct ReadOptions {
     /// The file's format.
     pub format: Option<Format>,
+    /// Whether to keep operations as they were recorded, for a custom model.
+    #[doc(hidden)]
+    pub raw: bool,
     /// Whether event values are `[key value]` tuples.
     pub keys: Keys,
     /// The file's names for fields and operations.
@@ -261,6 +269,10 @@ fn parse_text(text: &str, options: &ReadOptions) -> Result<Parsed, ParseError> {
 }
 
 fn parse_as(format: Format, text: &str, options: &ReadOptions) -> ParseResult<Parsed> {
+    raw::reader::parse_or(format, text, options, || parse_built_in(format, text, options))
+}
+
+fn parse_built_in(format: Format, text: &str, options: &ReadOptions) -> ParseResult<Parsed> {
     Ok(match format {
         Format::JsonLines => {
             let JsonFile { mut paired, servers, truncated } = read_json(text, options)?;
@@ -293,7 +305,7 @@ fn read_json(text: &str, options: &ReadOptions) -> ParseResult<JsonFile> {
     };
     match json_objects::first(&text, layout) {
         Some(json) if porcupine_events::is_event(&json) => porcupine_events::parse(&text, layout, options),
-        Some(json) if etcd::is_etcd(json.clone()) => etcd::parse(&text, layout),
+        Some(json) if etcd::is_etcd(&json) => etcd::parse(&text, layout, options),
         _ if contains_events(&text, layout, options) => json_events::parse(&text, layout, options),
         _ => json_lines::parse(&text, layout, options),
     }

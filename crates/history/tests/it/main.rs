@@ -11,7 +11,6 @@ mod aliases;
 mod clockless;
 mod corpus;
 mod errors;
-mod etcd;
 mod golden;
 mod jepsen;
 mod json_events;

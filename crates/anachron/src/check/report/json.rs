@@ -60,7 +60,7 @@ impl Report {
         }
         records.push(jsonl::file_verdict(&jsonl::FileVerdict {
             file,
-            model: if self.is_empty && checker.model.is_none() { "" } else { self.model().name() },
+            model: if self.is_empty && checker.model.is_none() { "" } else { self.model_name() },
             operations: self
                 .large_file_totals
                 .as_ref()

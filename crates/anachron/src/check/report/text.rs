@@ -121,6 +121,7 @@ impl Report {
 
     pub(super) fn model_label(&self) -> String {
         match self.task.checker.model {
+            _ if self.model_name() != self.model().name() => format!("model {}", self.model_name()),
             _ if self.is_custom() => "custom specification".to_owned(),
             Some(model) => format!("model {model}"),
             None => format!("model {} (inferred)", self.model()),
