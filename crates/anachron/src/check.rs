@@ -37,6 +37,7 @@ pub(crate) mod inference;
 mod initial;
 mod input;
 mod pipeline;
+mod raw;
 mod report;
 mod syntax;
 

@@ -38,7 +38,7 @@
 //! [`repeat`] runs a test many times. If several clients pass without any overlap, the report has a note, which
 //! [`Report::assert`] prints as a warning.
 
-mod custom;
+pub(crate) mod custom;
 mod log;
 mod nondeterministic;
 mod operations;

@@ -63,6 +63,9 @@ pub enum Error {
     /// The history has no violation of its model, but it has a result that the model does not check and that may be wrong.
     #[error("{0}")]
     Unchecked(String),
+    /// A custom model failed, or the `etcd`, `watch` or custom model cannot check this history with these settings.
+    #[error("{0}")]
+    Model(String),
 }
 
 impl From<ParseError> for Error {
