@@ -147,7 +147,7 @@ impl Cluster {
     /// Runs one seed and checks its history.
     ///
     /// # Errors
-    /// Fails if the cluster does not start, if the client is broken, or on an interrupt.
+    /// Fails if the cluster does not start, if the client breaks before it has printed an operation, or on an interrupt.
     pub fn run(
         &self,
         seed: u64,
@@ -172,11 +172,13 @@ impl Cluster {
             &RunOptions::default(),
             interrupted,
         ) {
-            Ok(run) => Some(run.sweep_outcome()),
+            Ok(run) => Some(run.sweep_entry()),
             Err(Error::Interrupted) => None,
-            Err(error) => Some(run::failed_outcome(seed, &error)),
+            Err(error) => Some(run::failed_entry(seed, &error)),
         };
-        Sweep::with_runner(&self.path, &self.name(), &self.digest(), options, Arc::new(run))
+        let name = self.name();
+        Ok(Sweep::with_rows((&name, &self.digest()), &[&name], &[&self.path], options)?
+            .with_runner(Arc::new(run)))
     }
 
     /// Returns the file's name without its extension or, for `cluster.toml`, the name of its directory.

@@ -19,6 +19,7 @@
 //!
 //! To award points for several tests, see [`suite`].
 
+mod assessment;
 mod availability;
 mod consistency;
 mod html;
@@ -28,7 +29,9 @@ mod progress;
 mod recording;
 mod report;
 mod run;
+mod search;
 mod server;
+mod shrink;
 mod statistics;
 mod store;
 pub mod suite;
@@ -45,6 +48,8 @@ pub use consistency::ConsistencyModel;
 pub use program::Program;
 pub use progress::Progress;
 pub use run::TestRun;
+#[doc(hidden)]
+pub use search::SearchError;
 pub use server::Server;
 pub use test::{Latency, Test};
 
@@ -66,6 +71,14 @@ pub enum Error {
         /// The path as it was given.
         path: PathBuf,
         /// The cause, which may be followed by a hint.
+        reason: String,
+    },
+    /// This machine cannot run programs in virtual time.
+    #[error("cannot run `{}`: {reason}", display_path(path))]
+    Unsupported {
+        /// The path as it was given.
+        path: PathBuf,
+        /// The cause, followed by a hint.
         reason: String,
     },
     /// The settings or the scenario cannot be used with this program or workload.

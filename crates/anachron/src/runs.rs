@@ -39,6 +39,8 @@ use crate::check::Limits;
 use crate::check::analysis::Deadline;
 use crate::scenarios::{self, Source};
 pub use anachron_experiment::metrics::CustomMetric;
+#[doc(hidden)]
+pub use anachron_experiment::shrink::REDUCED_SUFFIX;
 pub use anachron_experiment::shrink::{ShrinkError, Shrunk, Size};
 pub use anachron_experiment::watch::invariant_title;
 pub use anachron_trace::Fingerprint;
@@ -166,7 +168,7 @@ impl<'a> Runner<'a> {
         progress: &(dyn Fn(Size) + Sync),
     ) -> Result<Shrunk, ShrinkError> {
         self.with_shrinker(max_runs, interrupt, progress, |shrinker| {
-            shrinker.shrink(&self.source.scenario, self.variant, self.seed)
+            shrinker.shrink_case(&self.source.scenario, self.variant, self.seed, self.experiment.requirements)
         })
     }
 

@@ -157,6 +157,9 @@ pub enum Error {
     /// A scenario is invalid.
     #[error(transparent)]
     Scenario(#[from] scenarios::Error),
+    /// The file for a campaign's results cannot be used.
+    #[error(transparent)]
+    Sweep(Box<crate::sweeps::Error>),
 }
 
 fn escape(input: &str) -> String {

@@ -54,3 +54,4 @@ pub use plot::{ImageFile, PlotFiles, PlotStyle};
 pub use records::RunRecord;
 pub use results::{Results, Row};
 pub use run::Sweep;
+pub(crate) use tally::Entry;

@@ -22,6 +22,7 @@ mod explore;
 mod grade;
 mod overview;
 mod run;
+mod search;
 mod serve;
 mod shrink;
 mod site;
@@ -43,7 +44,7 @@ pub(crate) use shrink::{ArtefactArgs, MutantsArgs, ReproduceArgs, ShrinkArgs};
 pub(crate) use site::SiteArgs;
 pub(crate) use sweep::{CompareArgs, MergeArgs, SweepArgs};
 pub(crate) use test::{Concurrency, TestArgs};
-pub(crate) use values::{Expected, Initial, Seeds, parse_expected};
+pub(crate) use values::{Expected, Initial, parse_expected};
 use values::{parse_size, parse_threads, parse_time};
 
 /// Deterministic simulator and linearizability checker for distributed systems

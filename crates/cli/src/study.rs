@@ -118,6 +118,7 @@ impl From<Error> for CliError {
         let message = error.to_string();
         let hint = match error {
             Error::Scenario(error) => return error.into(),
+            Error::Sweep(error) => return (*error).into(),
             Error::DuplicateName { .. } => return Self::internal(message),
             Error::Panicked { .. } => return Self::Message(Exit::Violation, message),
             Error::Nondeterministic { .. } => return Self::Message(Exit::Diverged, message),

@@ -1,6 +1,9 @@
 //! Runs scenarios and checks their histories. Also provides sweeps, shrinking and model checking.
 
 #[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub mod assess;
+#[cfg(feature = "simulation")]
 pub mod campaign;
 #[cfg(feature = "simulation")]
 pub mod catalogue;

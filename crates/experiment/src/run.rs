@@ -35,6 +35,9 @@ pub struct Experiment {
     pub weighs_messages: bool,
     /// The custom metrics.
     pub own: Vec<CustomMetric>,
+    /// What a campaign requires of the runs, if the scenario is one of its cases.
+    #[doc(hidden)]
+    pub requirements: Option<crate::assess::Requirements>,
     /// The node names.
     pub(crate) nodes: Vec<String>,
     /// The members of each region.
@@ -174,6 +177,7 @@ impl Experiment {
             options: check_options(scenario),
             weighs_messages: false,
             own: Vec::new(),
+            requirements: None,
             nodes: scenario.cluster.nodes.clone(),
             regions: scenario.cluster.network.regions.members.clone(),
             entry,

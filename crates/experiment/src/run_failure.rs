@@ -40,6 +40,13 @@ pub enum RunFailure {
     /// Some clients that should have received a response received none. This is checked only for the
     /// variant's default seed.
     Unanswered(Unanswered),
+    /// These operations of a campaign's probe clients did not succeed after healing.
+    Incomplete(Vec<String>),
+    /// A run of a campaign reached its step limit.
+    StepLimit,
+    /// A failure of a node program or a cluster.
+    #[doc(hidden)]
+    Other(Box<crate::assess::Finding>),
 }
 
 impl RunFailure {
@@ -58,6 +65,9 @@ impl RunFailure {
             Self::Diverged => "diverged",
             Self::Vanished(_) => "vanished",
             Self::Unanswered(_) => "unanswered",
+            Self::Incomplete(_) => "incomplete",
+            Self::StepLimit => "step-limit",
+            Self::Other(finding) => finding.rule,
         }
     }
 }
@@ -86,6 +96,11 @@ impl fmt::Display for RunFailure {
                 write!(f, "{values} {verb} lost after healing, although no later write superseded {pronoun}")
             }
             Self::Unanswered(unanswered) => unanswered.fmt(f),
+            Self::Incomplete(operations) => {
+                write!(f, "operations do not complete after healing: {}", operations.join(", "))
+            }
+            Self::StepLimit => f.write_str("the run reached its step limit"),
+            Self::Other(finding) => f.write_str(&finding.text),
         }
     }
 }

@@ -16,6 +16,7 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_sim::Ending;
 use anachron_trace::Fingerprint;
 
+use crate::assess::{Assessment, Checked, Kind, SeedSearch, Severity};
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
 use crate::{Experiment, RunResult};
@@ -50,6 +51,33 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// Summarizes the assessment of a run. The verdict refers to the consistency model that the run had to satisfy.
+    #[doc(hidden)]
+    pub fn from_assessment(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
+        let violation = assessment.find(Kind::Consistency);
+        let failures =
+            assessment.findings().iter().filter(|finding| finding.kind.severity() == Severity::Failure);
+        let mut troubles: Vec<RunFailure> =
+            failures.map(|finding| RunFailure::Other(finding.clone().into())).collect();
+        troubles.dedup_by_key(|failure| failure.name());
+        Self {
+            seed,
+            fingerprint,
+            decision: match (violation, assessment.find(Kind::Undecided)) {
+                (Some(_), _) => VerdictKind::NotLinearizable,
+                (None, Some(_)) => VerdictKind::Undecided,
+                (None, None) => VerdictKind::Linearizable,
+            },
+            kind: violation.and_then(|violation| violation.anomaly),
+            core: violation.map_or(0, |violation| violation.operations.len()),
+            converged: assessment.find(Kind::Divergence).map(|_| false),
+            progressed: assessment.find(Kind::Liveness).map(|_| false),
+            cut_off: false,
+            observes_nothing: assessment.find(Kind::Empty).is_some(),
+            troubles,
+        }
+    }
+
     /// Returns whether the run failed for a reason other than its verdict. If the history is not
     /// linearizable, only a panic counts.
     pub fn has_run_failure(&self) -> bool {
@@ -259,33 +287,35 @@ pub fn sweep_together<M: Send>(
     on_seed: &mut SeedCallback<'_, M>,
 ) {
     let per_thread_limits = Limits { threads, ..limits }.per_thread();
-    let experiment_count = experiments.len() as u64;
-    let work = |run_index: u64| {
-        let experiment_index =
-            usize::try_from(run_index % experiment_count).expect("an experiment index fits in usize");
-        let (experiment, seed) = (experiments[experiment_index], seeds.start + run_index / experiment_count);
-        let result = experiment.run(seed, per_thread_limits, interrupted);
-        // Discard an undecided verdict that may have been caused by the interrupt.
-        let check_interrupted =
-            result.verdict_kind() == VerdictKind::Undecided && interrupted.load(Ordering::Relaxed);
-        let is_complete = result.run.ending != Ending::Interrupted && !check_interrupted;
-        is_complete.then(|| (summarize(experiment, &result), measure(experiment, &result)))
+    let work = |row: usize, seed| {
+        let (outcome, result, _) = run_seed(experiments[row], seed, per_thread_limits, interrupted)?;
+        Some((outcome, measure(experiments[row], &result)))
     };
-    let runs = seeds.end.saturating_sub(seeds.start).saturating_mul(experiment_count);
-    let mut seed_outcomes = Vec::with_capacity(experiments.len());
-    in_order(0..runs, threads, interrupted, &work, &mut |outcome| {
-        seed_outcomes.push(outcome);
-        if seed_outcomes.len() < experiments.len() {
-            return ControlFlow::Continue(());
-        }
-        let flow = on_seed(&seed_outcomes);
-        seed_outcomes.clear();
-        flow
-    });
+    SeedSearch { seeds, rows: experiments.len(), time: None, threads, is_slow: false, interrupted }
+        .run(&work, &mut |outcomes| on_seed(&outcomes));
+}
+
+/// Runs and assesses one seed of a sweep. Returns `None` if an interrupt may have affected the result.
+#[doc(hidden)]
+pub fn run_seed(
+    experiment: &Experiment,
+    seed: u64,
+    limits: Limits,
+    interrupted: &AtomicBool,
+) -> Option<(Outcome, RunResult, Assessment)> {
+    let result = experiment.run(seed, limits, interrupted);
+    if result.run.ending == Ending::Interrupted {
+        return None;
+    }
+    let (checked, assessment) = experiment.assess(result, experiment.requirements, limits, interrupted);
+    let is_doubtful =
+        checked.result.verdict_kind() == VerdictKind::Undecided || experiment.requirements.is_some();
+    (!is_doubtful || !interrupted.load(Ordering::Relaxed))
+        .then(|| (summarize(&checked), checked.result, assessment))
 }
 
 /// Summarizes the result of a run.
-fn summarize(experiment: &Experiment, result: &RunResult) -> Outcome {
+fn summarize(Checked { result, anomaly, .. }: &Checked) -> Outcome {
     let violation = result.verdict().first_violation(&result.run.history);
     let counterexample_size = violation.map_or(0, |(_, counterexample)| counterexample.operations.len());
     let final_state = result.run.rest.as_ref();
@@ -293,7 +323,7 @@ fn summarize(experiment: &Experiment, result: &RunResult) -> Outcome {
         seed: result.seed,
         fingerprint: result.run.fingerprint,
         decision: result.verdict_kind(),
-        kind: experiment.explain(result).map(|explanation| explanation.kind),
+        kind: *anomaly,
         core: counterexample_size,
         converged: final_state.map(|final_state| final_state.converged),
         progressed: final_state.map(|final_state| final_state.progressed),

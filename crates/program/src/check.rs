@@ -28,7 +28,7 @@ use anachron_vocabulary::{ClientId, Operation, OperationId, Outcome, Reply, Valu
 use crate::Workload;
 use crate::consumer::is_complete;
 pub(crate) use liveness::fixed_node;
-pub use liveness::{Liveness, OperationStats, check_liveness, operation_stats};
+pub use liveness::{LIVENESS, Liveness, OperationStats, check_liveness, operation_stats};
 pub use set_stats::{SetStats, set_stats};
 use sums::Sums;
 pub use write_order::check_write_order;

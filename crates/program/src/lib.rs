@@ -47,7 +47,7 @@ mod workload;
 
 pub use causality::{causal_messages, summarize_message};
 pub use check::{
-    Finding, Liveness, OperationStats, SetStats, check_history, check_liveness, check_write_order,
+    Finding, LIVENESS, Liveness, OperationStats, SetStats, check_history, check_liveness, check_write_order,
     lacks_final_reads, operation_stats, set_stats,
 };
 pub use export::write_history;

@@ -9,12 +9,14 @@
 //! | Poll and commit | `"f": "dequeue", "key": "new"` |
 //! | Seek to the committed offsets | `"f": "dequeue", "key": "committed"` |
 //! | Read all logs | `"f": "dequeue", "key": "all"` |
+//!
+//! A transaction is sent in one request, and is stored as a plan with the same steps.
 
 use std::collections::BTreeSet;
 
 use anachron_history::History;
 use anachron_scenario::{AfterTimeout, ClientPlan, Scenario, ScriptedOperation};
-use anachron_vocabulary::{Key, Operation, Value, VirtualTime};
+use anachron_vocabulary::{Clause, Interactive, Key, Operation, Step, Value, VirtualTime};
 use anachron_world::{Fault, Workload as ClientWorkload};
 
 use crate::Workload;
@@ -27,7 +29,7 @@ const READS: [(Operation, &str); 3] =
 /// Converts a test's scenario to the form stored in a file.
 pub fn to_file_form(workload: Workload, mut scenario: Scenario) -> Scenario {
     if workload != Workload::Kafka {
-        return scenario;
+        return encode_transactions(scenario);
     }
     let mut keys: Vec<String> = Vec::new();
     for scripted in scripted_operations(&mut scenario) {
@@ -50,6 +52,36 @@ pub fn to_file_form(workload: Workload, mut scenario: Scenario) -> Scenario {
         (scripted.key, scripted.operation) = (Key::from_index(index), operation);
     }
     Scenario { keys, ..scenario }
+}
+
+/// Replaces each transaction with a plan, and adds its registers to the scenario's keys, as parsing a file does.
+fn encode_transactions(mut scenario: Scenario) -> Scenario {
+    let mut keys = std::mem::take(&mut scenario.keys);
+    for scripted in scripted_operations(&mut scenario) {
+        let Operation::Transaction(steps) = &scripted.operation else { continue };
+        for register in steps.iter().map(|step| String::from(&step.register()[..])) {
+            if !keys.contains(&register) {
+                keys.push(register);
+            }
+        }
+        scripted.operation =
+            Operation::Interactive(Interactive::Plan(steps.iter().cloned().map(Clause::Take).collect()));
+    }
+    Scenario { keys, ..scenario }
+}
+
+/// Converts a plan to a transaction that is sent in one request.
+fn decode_transaction(workload: Workload, plan: &[Clause]) -> Result<Operation, String> {
+    let update = if workload == Workload::TxnListAppend { "append" } else { "w" };
+    let steps = plan.iter().map(|clause| match (workload, clause) {
+        (_, Clause::Take(step @ Step::Read(_)))
+        | (Workload::TxnListAppend, Clause::Take(step @ Step::Append(..)))
+        | (Workload::TxnRwRegister, Clause::Take(step @ Step::Write(..))) => Ok(step.clone()),
+        _ => Err(format!(
+            "the `{workload}` workload supports only the transaction steps `r` and `{update}`\nhint: select a matching workload with `-w`"
+        )),
+    });
+    Ok(Operation::Transaction(steps.collect::<Result<_, _>>()?))
 }
 
 /// Converts a scenario from a file to the form that a test runs.
@@ -76,6 +108,9 @@ pub fn from_file_form(workload: Workload, mut scenario: Scenario) -> Result<Scen
     let (mut first_key, mut headroom) = (None, i64::MAX);
     for ScriptedOperation { key, operation, .. } in scripted_operations(&mut scenario) {
         let (first, key) = (&keys[first_key.get_or_insert(*key).index()], &keys[key.index()]);
+        if let Operation::Interactive(Interactive::Plan(plan)) = operation {
+            *operation = decode_transaction(workload, plan)?;
+        }
         if workload.encode_request(operation, key).is_none() {
             let name = operation.name();
             return Err(format!(
@@ -203,7 +238,7 @@ mod tests {
 
     #[test]
     fn scenario_round_trips_through_file() {
-        for workload in Workload::ALL.into_iter().filter(|workload| workload.has_dedicated_checker()) {
+        for workload in Workload::ALL {
             let generated = test(workload).scenario(3);
             let text =
                 to_file_form(workload, generated.clone()).to_json().expect("the scenario is serializable");

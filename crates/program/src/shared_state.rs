@@ -134,6 +134,8 @@ pub(crate) struct Inner {
     /// The nodes' standard error lines, in the order written.
     pub(crate) logs: Vec<(NodeId, String)>,
     pub(crate) start_error: Option<String>,
+    /// Whether `start_error` is due to the machine rather than the program.
+    pub(crate) lacks_virtual_time: bool,
     /// Whether a node has been killed for exceeding a limit. The other nodes run the same program, so they then
     /// get a lower CPU limit.
     pub(crate) is_cpu_limit_reduced: bool,
@@ -200,6 +202,11 @@ impl SharedState {
     /// Returns the error message if the program could not be started.
     pub fn start_error(&self) -> Option<String> {
         self.lock().start_error.clone()
+    }
+
+    /// Returns whether a node did not start because this machine cannot run programs in virtual time.
+    pub fn lacks_virtual_time(&self) -> bool {
+        self.lock().lacks_virtual_time
     }
 
     /// Returns a directory for a node's files, which starts empty and survives restarts.

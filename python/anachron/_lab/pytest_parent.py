@@ -107,8 +107,11 @@ class Simulation:
         if record["failure"] is not None:
             raise AnachronError(f"it did not finish within {TIME_LIMIT} s of virtual time")
         # Files outside the host's disk carry state from one run to the next.
-        if match := re.search(r"^warning: (.* files outside .*)", output.diagnostics, re.MULTILINE):
-            message = f"{match[1]}\nhint: keep them in `tmp_path`, or the seed may not replay the run"
+        if paths := ", ".join(f"`{path}`" for path in record.get("outside_writes", [])[:5]):
+            message = (
+                f"programs tried to change files outside their hosts' disks: {paths}\n"
+                "hint: keep them in `tmp_path`, or the seed may not replay the run"
+            )
             self._warn(message, UserWarning, str(self._item.path), (self._item.location[1] or 0) + 1)
         return record
 

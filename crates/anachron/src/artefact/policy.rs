@@ -48,10 +48,11 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Output, "--plot --out --resume"),
             (Value, "--seeds --variant --vary --set --against --inject-bug --metric --define --expect"),
             (Value, "--until-violation --fail-fast --replace --every-run --shard --label --axis --title"),
+            (Value, "--seed --seed-count --keep-going"),
             (Value, "--extra-nodes"),
         ],
     ),
-    ("compare", &[(Scenario, "SCENARIO"), (Output, "--plot"), (Value, "MODE --seeds")]),
+    ("compare", &[(Scenario, "SCENARIO"), (Output, "--plot"), (Value, "MODE --seeds --seed --seed-count")]),
     ("merge", &[(Input, "FILE"), (Output, "--out --plot"), (Value, "--replace --label --axis --title")]),
     (
         "check",
@@ -62,7 +63,14 @@ const COMMANDS: [(&str, Arguments); 11] = [
             (Value, "--input-format --keys --names --failed-cas --negative-balances"),
         ],
     ),
-    ("campaign", &[(Output, "--cases --report"), (Value, "MODE --all --inject-bug --seeds --generator")]),
+    (
+        "campaign",
+        &[
+            (Output, "--cases --report --out --resume"),
+            (Value, "MODE --all --inject-bug --seeds --generator"),
+            (Value, "--seed --seed-count --keep-going --fail-fast --replace --shard"),
+        ],
+    ),
     ("matrix", &[(Output, "--report"), (Value, "MODE --seeds")]),
     (
         "explore",

@@ -40,6 +40,11 @@ pub(super) fn check(
     .check_input(input)
 }
 
+/// Returns `text` without a last line that has no line feed, which a client that was cut short may not have finished.
+pub(super) fn complete_lines(text: &str) -> &str {
+    &text[..text.rfind('\n').map_or(0, |end| end + 1)]
+}
+
 /// Returns the model in the first line's `model` field, which the Python client sets.
 fn declared_model(text: &str) -> Option<Model> {
     let first: Json = serde_json::from_str(text.trim_start().lines().next()?).ok()?;

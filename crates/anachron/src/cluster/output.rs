@@ -89,6 +89,7 @@ impl ClusterRun {
     pub(super) fn finding_headline(&self) -> Option<String> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
+            Finding::Broken(breakage) => breakage.problem.clone(),
             Finding::Exit(exit) => {
                 let context = if exit.command == Command::Restart { ", after a restart" } else { "" };
                 format!(
@@ -106,6 +107,7 @@ impl ClusterRun {
         let nodes = match &self.finding {
             Some(Finding::Exit(exit)) => vec![exit.node],
             Some(Finding::NoRecovery) => self.scenario.node_ids().collect(),
+            Some(Finding::Broken(breakage)) => return format!("{}\n", breakage.details.trim_end()),
             None => Vec::new(),
         };
         nodes.into_iter().map(|node| log_excerpt(&self.outcome, node, self.host(node))).collect()
@@ -246,6 +248,8 @@ impl ClusterRun {
             "faults": faults.collect::<Vec<_>>(),
             "unsupported": self.outcome.unsupported,
             "replay": replay,
+            "cause": self.assess().cause().map(anachron_experiment::assess::Finding::label),
+            "outside_writes": self.outcome.outside_writes.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>(),
         });
         jsonl::line("cluster", fields)
     }

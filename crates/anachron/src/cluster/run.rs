@@ -4,10 +4,11 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use anachron_cluster::{Command, Outcome, START_LIMIT, Termination, simulate};
+use anachron_experiment::assess::{self, Assessment, Kind};
 use anachron_experiment::run_failure::RunFailure;
-use anachron_experiment::sweep;
 use anachron_experiment::watch::InvariantViolation;
 use anachron_scenario::Scenario;
 use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
@@ -17,9 +18,10 @@ use anachron_world::Environment;
 use super::output::{log_excerpt, merged_log};
 use super::{Cluster, Error, RunOptions, faults, history};
 use crate::artefact::sha256;
-use crate::check::{Report, Verdict, VerdictKind};
+use crate::check::{Report, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
+use crate::sweeps::Entry;
 
 /// The time allowed for the client to exit after the faults have healed.
 const FINISH_LIMIT: VirtualDuration = VirtualDuration::secs(180);
@@ -34,6 +36,26 @@ pub(super) enum Finding {
     Exit(Termination),
     /// The client reported that the cluster was unavailable, or did not exit within [`FINISH_LIMIT`].
     NoRecovery,
+    /// The test broke after the client had printed some operations.
+    Broken(Breakage),
+}
+
+/// A problem with the test itself, such as a client that exits with an error.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Breakage {
+    pub(super) problem: String,
+    /// The last lines of the relevant logs, and possibly a hint.
+    pub(super) details: String,
+}
+
+impl Breakage {
+    fn to_error(&self, scenario: &Scenario, outcome: &Outcome) -> Error {
+        let log = merged_log(scenario, outcome).fold(String::new(), |text, line| text + &line + "\n");
+        Error::BrokenTest {
+            message: format!("{}\n{}", self.problem, self.details).trim_end().to_owned(),
+            log,
+        }
+    }
 }
 
 /// The result of running a cluster with one seed.
@@ -86,8 +108,19 @@ impl ClusterRun {
         };
         let outcome = simulate(&cluster.hosts(&scenario, seed), &environment, &directory, interrupted)?
             .ok_or(Error::Interrupted)?;
-        let (start, finding) = classify(&scenario, &outcome, until.is_some())?;
-        let report = history::check(&cluster.file, &outcome.history, start, cluster.limits).map_err(|error| {
+        let (start, finding) = classify(&scenario, &outcome, until.is_some())
+            .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
+        let check = |text| history::check(&cluster.file, text, start, cluster.limits);
+        let report = check(&outcome.history).or_else(|error| match finding {
+            Some(_) => check(history::complete_lines(&outcome.history)),
+            None => Err(error),
+        });
+        if let Some(Finding::Broken(breakage)) = &finding
+            && !report.as_ref().is_ok_and(|report| !report.history().records.is_empty())
+        {
+            return Err(breakage.to_error(&scenario, &outcome));
+        }
+        let report = report.map_err(|error| {
             Error::Invalid(format!("cannot check the history that the client printed: {error}\nhint: the client must print only its history to standard output"))
         })?;
         let report = report.named(cluster.name());
@@ -109,17 +142,60 @@ impl ClusterRun {
         &self.report
     }
 
-    /// Returns the overall result. Unless the history has a violation, a server that exits or a cluster that does not recover
-    /// gives [`Status::Failure`]. An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`].
+    /// Returns the overall result. Unless the history has a violation, a server that exits, a cluster that does not recover or
+    /// a [`test_error`](Self::test_error) gives [`Status::Failure`].
+    /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`].
     pub fn status(&self) -> Status {
-        match self.report.verdict() {
-            Verdict::Violation => Status::Violation,
-            _ if self.finding.is_some() => Status::Failure,
-            Verdict::Pass if self.all_writes_failed() => Status::Empty,
-            Verdict::Pass => Status::Pass,
-            Verdict::Undecided => Status::Undecided,
-            Verdict::Empty => Status::Empty,
-        }
+        Status::new(self.assess().severity())
+    }
+
+    /// Returns the error that ended the test early, such as a client that exited with an error. The history up to that point
+    /// is still checked.
+    pub fn test_error(&self) -> Option<Error> {
+        let Some(Finding::Broken(breakage)) = &self.finding else { return None };
+        Some(breakage.to_error(&self.scenario, &self.outcome))
+    }
+
+    /// Runs the seed again, and returns the second run if it differs from this one.
+    ///
+    /// # Errors
+    /// Fails as [`Cluster::run`] does.
+    pub fn differing_rerun(&self, interrupted: &AtomicBool) -> Result<Option<Self>, Error> {
+        let options = RunOptions {
+            until: self.until.map(|until| Duration::from_nanos(until.0)),
+            ..RunOptions::default()
+        };
+        let second = Self::new(&self.cluster, self.scenario.clone(), self.seed, &options, interrupted)?;
+        Ok((second.fingerprint() != self.fingerprint()).then_some(second))
+    }
+
+    /// Returns the findings of every check.
+    pub(super) fn assess(&self) -> Assessment {
+        let of_history = match self.report.verdict() {
+            Verdict::Violation => Some(assess::Finding {
+                anomaly: self.report.anomaly(),
+                ..assess::Finding::new(Kind::Consistency, "Consistency", "the history is not consistent")
+            }),
+            Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
+            Verdict::Empty => Some(assess::Finding::empty()),
+            Verdict::Pass => {
+                (self.finding.is_none() && self.all_writes_failed()).then(assess::Finding::empty)
+            }
+        };
+        self.run_failure().iter().map(assess::Finding::from).chain(of_history).collect()
+    }
+
+    fn run_failure(&self) -> Option<RunFailure> {
+        Some(match self.finding.as_ref()? {
+            Finding::NoRecovery => RunFailure::Stuck,
+            Finding::Exit(_) => RunFailure::Broken(InvariantViolation {
+                invariant: "Server Uptime",
+                at: VirtualTime::ZERO + self.end().since(self.start),
+                text: self.finding_headline()?,
+                times: 1,
+            }),
+            Finding::Broken(breakage) => RunFailure::Other(broken_test(&breakage.problem).into()),
+        })
     }
 
     /// Returns whether a complete run has attempted writes and none was acknowledged. Reads of the initial value prove nothing.
@@ -150,32 +226,15 @@ impl ClusterRun {
     }
 
     /// Returns the run's entry in a sweep.
-    pub(super) fn sweep_outcome(&self) -> sweep::Outcome {
-        let failure = self.finding.as_ref().map(|finding| match finding {
-            Finding::NoRecovery => RunFailure::Stuck,
-            Finding::Exit(_) => invariant_violation(
-                "Server Uptime",
-                self.finding_headline().unwrap_or_default(),
-                self.end().since(self.start),
-            ),
-        });
-        sweep::Outcome {
-            decision: match self.report.verdict() {
-                Verdict::Violation => VerdictKind::NotLinearizable,
-                Verdict::Undecided => VerdictKind::Undecided,
-                Verdict::Pass | Verdict::Empty => VerdictKind::Linearizable,
-            },
-            kind: self.report.anomaly().filter(|_| self.status() == Status::Violation),
-            core: self
-                .report
-                .counterexample()
-                .filter(|_| self.status() == Status::Violation)
-                .map_or(0, |operations| operations.len()),
-            progressed: (!matches!(self.finding, Some(Finding::Exit(_)))).then_some(self.finding.is_none()),
-            observes_nothing: self.report.verdict() == Verdict::Empty || self.status() == Status::Empty,
-            troubles: failure.into_iter().collect(),
-            ..empty_outcome(self.seed, self.fingerprint())
-        }
+    pub(super) fn sweep_entry(&self) -> Entry {
+        let mut entry = Entry::new(self.seed, self.fingerprint(), &self.assess());
+        let counterexample = self.report.counterexample().filter(|_| self.status() == Status::Violation);
+        entry.outcome.core = counterexample.map_or(0, |operations| operations.len());
+        entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
+        entry.outcome.troubles = self.run_failure().into_iter().collect();
+        // The faults of one seed may block every write, which is counted but does not end the search.
+        entry.cause.take_if(|_| self.status() == Status::Empty);
+        entry
     }
 
     /// Returns the time at which the run ended.
@@ -197,33 +256,14 @@ pub(super) fn log_lines(outcome: &Outcome) -> impl Iterator<Item = (VirtualTime,
 }
 
 /// Returns the entry in a sweep for a seed that could not be run.
-pub(super) fn failed_outcome(seed: u64, error: &Error) -> sweep::Outcome {
-    let headline = error.to_string().lines().next().unwrap_or_default().to_owned();
-    let troubles = vec![invariant_violation("Test Setup", headline, VirtualDuration::ZERO)];
-    sweep::Outcome {
-        observes_nothing: true,
-        troubles,
-        ..empty_outcome(seed, FingerprintHasher::default().fingerprint())
-    }
+pub(super) fn failed_entry(seed: u64, error: &Error) -> Entry {
+    let finding = broken_test(error.to_string().lines().next().unwrap_or_default());
+    let assessment = Assessment::from_iter([finding, assess::Finding::empty()]);
+    Entry::new(seed, FingerprintHasher::default().fingerprint(), &assessment)
 }
 
-fn empty_outcome(seed: u64, fingerprint: Fingerprint) -> sweep::Outcome {
-    sweep::Outcome {
-        seed,
-        fingerprint,
-        decision: VerdictKind::Linearizable,
-        kind: None,
-        core: 0,
-        converged: None,
-        progressed: None,
-        cut_off: false,
-        observes_nothing: false,
-        troubles: Vec::new(),
-    }
-}
-
-fn invariant_violation(invariant: &'static str, text: String, after: VirtualDuration) -> RunFailure {
-    RunFailure::Broken(InvariantViolation { invariant, at: VirtualTime::ZERO + after, text, times: 1 })
+fn broken_test(problem: &str) -> assess::Finding {
+    assess::Finding::new(Kind::BrokenTest, "test-error", problem)
 }
 
 /// Creates the directory for the hosts' disks, and returns its canonical path. Fails if it exists and is not empty.
@@ -243,14 +283,13 @@ fn classify(
     scenario: &Scenario,
     outcome: &Outcome,
     was_stopped: bool,
-) -> Result<(VirtualTime, Option<Finding>), Error> {
+) -> Result<(VirtualTime, Option<Finding>), Breakage> {
     let hosts = &scenario.cluster.nodes;
     let client = NodeId::from_index(hosts.len() - 1);
     let error = |problem: String, nodes: &[NodeId], hint: &str| {
         let logs: String =
             nodes.iter().map(|&node| log_excerpt(outcome, node, &hosts[node.index()])).collect();
-        let log = merged_log(scenario, outcome).fold(String::new(), |text, line| text + &line + "\n");
-        Err(Error::BrokenTest { message: format!("{problem}\n{logs}{hint}").trim_end().to_owned(), log })
+        Err(Breakage { problem, details: logs + hint })
     };
     // A client may exit slightly early if the end of the workload falls between two operations.
     let slack = VirtualDuration(scenario.duration.0 / 20).min(VirtualDuration::secs(1));

@@ -1,14 +1,12 @@
 //! Shrinks the fault schedule of a failing run, and writes the result as a cluster file.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::shrink::{RuleViolation, Settings, shrink_faults};
+use anachron_experiment::shrink::{Settings, shrink_schedule};
 use anachron_scenario::Scenario;
 
-use super::run::Finding;
 use super::{ClusterRun, Error, RunOptions, schedule};
-use crate::runs::Status;
 
 /// The maximum number of runs for shrinking. It is low because each run takes seconds.
 const MAX_RUNS: u64 = 100;
@@ -28,50 +26,35 @@ pub struct Shrunk {
 }
 
 impl ClusterRun {
-    /// Returns the kind of failure that shrinking preserves, or `None` if the run has not failed.
-    fn failure(&self) -> Option<&'static str> {
-        match (self.status(), &self.finding) {
-            (Status::Violation, _) => Some("consistency"),
-            (_, Some(Finding::Exit(_))) => Some("server exit"),
-            (_, Some(Finding::NoRecovery)) => Some("recovery"),
-            (_, None) => None,
-        }
-    }
-
     /// Removes faults and shortens the run while it fails in the same way. The resulting file is meant to be saved at `path`.
     ///
-    /// `on_progress` receives the number of runs and of faults after each improvement.
+    /// `on_progress` receives the number of runs and of faults after each improvement. After an interrupt, the
+    /// result is the smallest schedule found so far.
     ///
     /// # Errors
-    /// Fails if the run has not failed, if the result cannot be represented in TOML, or on an interrupt.
+    /// Fails if the run has not failed, or if the result cannot be represented in TOML.
     pub fn shrink(
         &self,
         path: &Path,
         interrupted: &AtomicBool,
         on_progress: &(dyn Fn(u64, usize) + Sync),
     ) -> Result<Shrunk, Error> {
-        let rule = self
-            .failure()
-            .ok_or_else(|| Error::Invalid("nothing to shrink: the run has not failed".to_owned()))?;
+        let original = self.assess();
+        if !original.has_failed() {
+            return Err(Error::Invalid("nothing to shrink: the run has not failed".to_owned()));
+        }
         let (mut cluster, limits) = (self.cluster.clone(), self.cluster.limits);
         cluster.limits = limits.per_thread();
         let run = |scenario: &Scenario, seed| {
             // The clocks depend on the seed.
             let scenario = Scenario { cluster: cluster.scenario(seed).cluster, ..scenario.clone() };
-            let run = Self::new(&cluster, scenario, seed, &RunOptions::default(), interrupted).ok();
-            run.and_then(|run| run.failure())
-                .map(|rule| RuleViolation { rule, operations: Vec::new() })
-                .into_iter()
-                .collect()
+            Some(Self::new(&cluster, scenario, seed, &RunOptions::default(), interrupted).ok()?.assess())
         };
         let settings = Settings { threads: limits.threads, limits, most_runs: MAX_RUNS };
         let (smallest, runs) =
-            shrink_faults(&self.scenario, rule, &run, settings, interrupted, &|runs, size| {
+            shrink_schedule(&self.scenario, &original, &run, settings, interrupted, &|runs, size| {
                 on_progress(runs, size.faults);
             });
-        if interrupted.load(Ordering::Relaxed) {
-            return Err(Error::Interrupted);
-        }
         let file = self
             .explicit_file(&smallest, path)
             .map_err(|error| Error::Invalid(format!("cannot write the cluster file: {error}")))?;

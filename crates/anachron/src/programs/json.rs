@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use anachron_experiment::assess::Finding;
 use anachron_program::{JournalEntry, MessageCounts};
 use anachron_report::jsonl;
 use serde_json::{Value as Json, json};
@@ -49,7 +50,7 @@ impl TestRun<'_> {
                 "first": first.map(message_json), "second": second.map(message_json),
             })
         });
-        let record = json!({
+        let mut record = json!({
             "workload": self.test.workload.name(), "nodes": self.scenario().cluster.nodes.len(), "seed": self.seed(),
             "runs": runs, "verdict": verdict, "broken": violations, "findings": findings,
             "operations": self.history().records.len(), "messages": self.shared_state.messages_between_nodes(),
@@ -63,11 +64,13 @@ impl TestRun<'_> {
             "deterministic": self.is_deterministic(), "divergence": divergence,
             "store": store.map(Path::to_string_lossy),
         });
+        record["cause"] = self.assessment.cause().map(Finding::label).into();
+        record["excused"] = self.assessment.excused().into();
         jsonl::line("test", record)
     }
 
     /// Returns the headline of a violation of linearizability or of a consistency model.
-    fn anomaly(&self) -> Option<String> {
+    pub(super) fn anomaly(&self) -> Option<String> {
         let Verdict::ConsistencyViolation(violated) = &self.verdict else { return None };
         if let Some(explanation) = violated.as_ref().and_then(|violated| violated.explanation.as_ref()) {
             return Some(explanation.headline.clone());

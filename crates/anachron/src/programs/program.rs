@@ -60,6 +60,11 @@ impl Program {
         Self { name: PathBuf::new(), path: PathBuf::new(), arguments: Vec::new() }
     }
 
+    /// Returns the program and those of its arguments that name files, such as a script.
+    pub(super) fn files(&self) -> impl Iterator<Item = &Path> {
+        self.arguments.iter().map(Path::new).chain([&*self.path]).filter(|path| path.is_file())
+    }
+
     /// Appends an argument.
     pub fn arg(self, argument: impl Into<OsString>) -> Self {
         self.args([argument])

@@ -62,8 +62,8 @@ impl TestRun<'_> {
             Verdict::Incorrect(findings) => {
                 failures + &self.render_incorrect_responses(findings, fail, style)
             }
-            // Omit the pass headline, which would be misleading after a liveness failure.
-            Verdict::Pass if !self.liveness_failures.is_empty() => failures,
+            // Omit the pass headline, which would be misleading after another failure.
+            Verdict::Pass if self.assessment.has_failed() => failures,
             // The availability failure below says the same.
             Verdict::Empty if self.low_availability().is_some() => failures,
             Verdict::Pass => format!("{failures}{pass} {}\n", self.pass_headline()),
@@ -75,6 +75,7 @@ impl TestRun<'_> {
             text.extend(first.map(|(id, _)| paragraph("  ", &self.describe_result(id), style)));
         }
         text.extend(self.shared_state.warnings().iter().map(|warning| paragraph("! ", warning, style)));
+        text.extend(self.assessment.excused().iter().map(|label| paragraph("Excused: ", label, style)));
         let was_killed = self.violations.iter().any(|violation| violation.invariant == IDLE_INVARIANT);
         text.extend(self.divergence().map(|divergence| render_divergence(&divergence, was_killed, style)));
         Ok(text)
@@ -133,6 +134,17 @@ impl TestRun<'_> {
                 warning.unwrap_or_default()
             )
         })
+    }
+
+    /// Describes on one line why the run did not pass.
+    pub(super) fn failure_message(&self) -> String {
+        let first = self.assessment.findings().first();
+        let message = match (self.anomaly(), self.violations.first()) {
+            (Some(headline), _) => format!("NOT LINEARIZABLE: {headline}"),
+            (None, Some(violation)) => format!("At {}, {}", describe_time(violation.at), violation.text),
+            (None, None) => first.map(|finding| finding.text.clone()).unwrap_or_default(),
+        };
+        sanitize(&message.replace('\n', " "), Style::default())
     }
 
     /// Returns the sentence that reports low availability, if any.
@@ -274,11 +286,14 @@ impl TestRun<'_> {
     }
 }
 
+fn describe_time(time: VirtualTime) -> String {
+    if time == VirtualTime::ZERO { "startup".to_owned() } else { time.to_string() }
+}
+
 /// Describes a protocol error, followed by the last lines that the node wrote.
 fn render_protocol_error(violation: &InvariantViolation, marker: &str, style: Style) -> String {
     let mut lines = violation.text.lines();
-    let when =
-        if violation.at == VirtualTime::ZERO { "startup".to_owned() } else { violation.at.to_string() };
+    let when = describe_time(violation.at);
     let mut out = paragraph(marker, &format!("At {when}, {}", lines.next().unwrap_or_default()), style);
     out.extend(lines.map(|line| indented(line, style)));
     if violation.times > 1 {

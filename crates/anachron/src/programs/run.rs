@@ -1,32 +1,34 @@
-//! Runs, checks and shrinks one seed of a test.
+//! Runs and checks one seed of a test.
 
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Instant;
 
-use anachron_checker::CheckOptions;
-use anachron_checker::explain::Explanation;
+use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
+use anachron_checker::{Budget, CheckOptions, HistoryVerdict};
+use anachron_experiment::assess::{self, Assessment, judge};
 use anachron_experiment::check::check_history as check_linearizability;
-use anachron_experiment::shrink::RuleViolation;
 use anachron_experiment::watch::InvariantViolation;
 use anachron_experiment::{Experiment, ExperimentError};
 use anachron_history::Record;
 use anachron_program::{
     Finding, Liveness, ProgramConfig, Recording as LiveRecording, SetStats, SharedState,
     Test as TestGenerator, check_history as check_workload, check_liveness, check_write_order,
-    final_reads_start, lacks_final_reads, set_stats, to_file_form, variant,
+    final_reads_start, lacks_final_reads, set_stats, variant,
 };
 use anachron_report::number::thousands;
 use anachron_scenario::{ClientPlan, NodeChoice, Scenario};
 use anachron_sim::{Environment, Run, Workload as ClientWorkload};
-use anachron_vocabulary::{ClientId, OperationId, Outcome, VirtualTime};
+use anachron_vocabulary::{ClientId, VirtualTime};
 
+use super::assessment::Generated;
 use super::consistency::Decision;
 use super::recording::{Detail, Recording, Simulation, simulate};
-use super::{ConsistencyModel, Error, Test, Workload};
+use super::{ConsistencyModel, Error, Generator, Test, Workload};
 use crate::check::analysis::Deadline;
 use crate::check::{self, History};
-use crate::runs::{Fingerprint, Runner, ShrinkError, Shrunk, Size, Status};
+use crate::runs::{Fingerprint, Status};
 use crate::scenarios::Source;
 
 /// The result of the workload's checker.
@@ -68,6 +70,12 @@ pub struct TestRun<'a> {
     /// Kinds of operations that never succeeded, nodes that never responded, and unmet `available` expectations.
     pub(super) liveness_failures: Vec<Finding>,
     pub(super) verdict: Verdict,
+    /// The evidence, if the verdict is a violation of linearizability.
+    pub(super) not_linearizable: Option<assess::Finding>,
+    pub(super) assessment: Assessment,
+    pub(super) fault_generator: Generator,
+    /// Whether the scenario was generated from the seed.
+    is_generated: bool,
     /// The time from which reads must return every update, or `None` if a fault lasts until the end of the
     /// run.
     pub(super) final_reads_start: Option<VirtualTime>,
@@ -82,49 +90,66 @@ pub struct TestRun<'a> {
 }
 
 impl<'a> TestRun<'a> {
-    /// Runs and checks the first variant of `scenario`. `generator` is the generator that produced the scenario,
-    /// if any.
-    pub(super) fn new(
+    /// Runs and assesses a given scenario.
+    pub(super) fn of_scenario(
         test: &'a Test,
-        scenario: Scenario,
-        generator: Option<&TestGenerator>,
+        scenario: &Scenario,
+        seed: u64,
         detail: Detail,
         interrupt: &'a AtomicBool,
     ) -> Result<Self, Error> {
-        let simulate =
-            |scenario, stop_if_late| Self::simulate(test, scenario, detail, stop_if_late, interrupt);
-        let (mut run, mut options) = simulate(scenario, generator.is_some())?;
-        if let Some(generator) = generator {
-            let scheduled = count_scripted_operations(run.scenario());
-            if let Some(later) = generator.with_later_start(run.scenario(), &run.shared_state) {
-                (run, options) = simulate(later, false)?;
-            }
-            // Slow nodes leave clients with a backlog that would delay the final reads or hide anomalies.
-            // Run again without it.
-            if !run.shared_state.is_aborted()
-                && let Some(shorter) = generator.without_backlog(run.scenario(), run.history())
-                && !run.fails_regardless_of_backlog(&options)
-            {
-                (run, options) = simulate(shorter, false)?;
-            }
-            if !run.shared_state.is_aborted() {
-                run.unsent_operations = scheduled.saturating_sub(run.history().records.len());
-            }
-            run.final_reads_start = Some(generator.convergence_deadline(run.scenario(), run.history()));
-        } else {
-            run.final_reads_start = final_reads_start(run.scenario(), run.history());
+        let seeded = Scenario { variants: vec![variant(seed)], ..scenario.clone() };
+        let (mut run, options) = Self::simulate(test, seeded, detail, false, interrupt)?;
+        run.final_reads_start = final_reads_start(run.scenario(), run.history());
+        let mut run = run.checked(&options, false)?;
+        run.check_availability(&scenario.variants[0]);
+        Ok(Self { assessment: run.assess(), ..run })
+    }
+
+    /// Runs and assesses a scenario that `generator` produced, and adapts it to slow nodes if necessary.
+    pub(super) fn generated(
+        test: &'a Test,
+        scenario: Scenario,
+        generator: &TestGenerator,
+        interrupt: &'a AtomicBool,
+    ) -> Result<Self, Error> {
+        let scheduled = count_scripted_operations(&scenario);
+        let (mut run, mut options) = Self::simulate(test, scenario, Detail::Start, true, interrupt)?;
+        // Such a run was stopped at the end of the nodes' setup, which the next one repeats.
+        if let Some(later) = generator.with_later_start(run.scenario(), &run.shared_state) {
+            (run, options) = Self::simulate(test, later, Detail::Start, false, interrupt)?;
         }
+        let without_backlog = generator
+            .without_backlog(run.scenario(), run.history())
+            .filter(|_| !run.shared_state.is_aborted());
+        run.final_reads_start =
+            without_backlog.is_none().then(|| generator.convergence_deadline(run.scenario(), run.history()));
+        let mut run = run.checked(&options, true)?;
+        if without_backlog.is_some() && matches!(run.verdict, Verdict::NoFinalRead) {
+            run.verdict =
+                Verdict::Inconclusive("the nodes were too slow for the final reads to be checked".to_owned());
+        }
+        let (mut run, assessment) = judge(&Generated { test, generator, interrupt, without_backlog }, run)?;
+        if !run.shared_state.is_aborted() {
+            run.unsent_operations = scheduled.saturating_sub(run.history().records.len());
+        }
+        Ok(Self { assessment, ..run })
+    }
+
+    /// Checks liveness and the history.
+    pub(super) fn checked(self, options: &CheckOptions, is_generated: bool) -> Result<Self, Error> {
+        let mut run = Self { is_generated, ..self };
         if !run.shared_state.is_aborted() && !run.run.step_limit_reached {
             run.liveness_failures = check_liveness(Liveness {
-                workload: test.workload,
+                workload: run.test.workload,
                 environment: &run.environment,
                 run: &run.run,
                 shared: &run.shared_state,
                 node_names: &run.config.nodes,
-                is_generated: generator.is_some(),
+                is_generated,
             });
         }
-        run.verdict = match run.check(&options) {
+        run.verdict = match run.check(options) {
             Verdict::Pass | Verdict::NoFinalRead if run.run.step_limit_reached => {
                 Verdict::Inconclusive(format!(
                     "the run was stopped at the limit of {} simulation steps",
@@ -133,10 +158,10 @@ impl<'a> TestRun<'a> {
             }
             verdict => verdict,
         };
-        if interrupt.load(Ordering::Relaxed) { Err(Error::Interrupted) } else { Ok(run) }
+        if run.interrupt.load(Ordering::Relaxed) { Err(Error::Interrupted) } else { Ok(run) }
     }
 
-    fn simulate(
+    pub(super) fn simulate(
         test: &'a Test,
         scenario: Scenario,
         detail: Detail,
@@ -157,7 +182,12 @@ impl<'a> TestRun<'a> {
         let Simulation { run, shared_state, violations, recording: first } =
             simulate(test, (&environment, &config), detail, stop_if_late, interrupt);
         if let Some(reason) = shared_state.start_error() {
-            return Err(Error::Start { path: test.program.name.clone(), reason });
+            let path = test.program.name.clone();
+            return Err(if shared_state.lacks_virtual_time() {
+                Error::Unsupported { path, reason }
+            } else {
+                Error::Start { path, reason }
+            });
         }
         if interrupt.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
@@ -171,6 +201,10 @@ impl<'a> TestRun<'a> {
             violations,
             liveness_failures: Vec::new(),
             verdict: Verdict::Undecided,
+            not_linearizable: None,
+            assessment: Assessment::default(),
+            fault_generator: Generator::Swarm,
+            is_generated: false,
             final_reads_start: None,
             config,
             environment,
@@ -182,7 +216,7 @@ impl<'a> TestRun<'a> {
         Ok((test_run, experiment.options))
     }
 
-    fn check(&self, options: &CheckOptions) -> Verdict {
+    fn check(&mut self, options: &CheckOptions) -> Verdict {
         let (Test { workload, limits, .. }, history) = (self.test, self.history());
         if self.success_count() == 0 {
             return Verdict::Empty;
@@ -209,25 +243,30 @@ impl<'a> TestRun<'a> {
         {
             return verdict;
         }
-        let checked = check_linearizability(history, options, *limits, self.interrupt);
-        match checked.map_or(check::Verdict::Undecided, |verdict| verdict.kind().into()) {
+        let Ok(checked) = check_linearizability(history, options, *limits, self.interrupt) else {
+            return Verdict::Undecided;
+        };
+        match checked.kind().into() {
             check::Verdict::Pass => Verdict::Pass,
-            check::Verdict::Violation => Verdict::ConsistencyViolation(None),
+            check::Verdict::Violation => {
+                let anomaly = self.classify(&checked, options);
+                self.not_linearizable = Some(assess::Finding::not_linearizable(history, &checked, anomaly));
+                Verdict::ConsistencyViolation(None)
+            }
             check::Verdict::Undecided | check::Verdict::Empty => Verdict::Undecided,
         }
     }
 
-    /// Returns whether the run has a failure that a second run with fewer operations could hide.
-    ///
-    /// Call this before setting `final_reads_start`, so that final reads, which a backlog delays, are not checked.
-    fn fails_regardless_of_backlog(&self, options: &CheckOptions) -> bool {
-        !self.violations.is_empty()
-            || match self.check(options) {
-                Verdict::Incorrect(_) => true,
-                _ if self.test.workload.has_final_reads() => false,
-                Verdict::Pass => self.low_availability().is_some(),
-                _ => true,
-            }
+    fn classify(&self, verdict: &HistoryVerdict, options: &CheckOptions) -> Option<AnomalyKind> {
+        let (part, counterexample) = verdict.first_violation(self.history())?;
+        let subject =
+            Subject::new(self.history(), part.key, options.model, options.initial_of(part.key).clone());
+        let start = Instant::now();
+        let mut stop = || {
+            self.interrupt.load(Ordering::Relaxed)
+                || self.test.limits.time.is_some_and(|time| start.elapsed() >= time)
+        };
+        Some(explain_within(&subject, counterexample, &mut Budget::with_stop(&mut stop))?.kind)
     }
 
     /// Checks every required model. Returns `None` if the models are not defined for the history.
@@ -256,17 +295,7 @@ impl<'a> TestRun<'a> {
     /// Returns the overall result. A protocol error, a liveness failure or low availability is a
     /// [`Status::Failure`], unless the history also has a violation.
     pub fn status(&self) -> Status {
-        let has_failure = !self.violations.is_empty()
-            || !self.liveness_failures.is_empty()
-            || self.low_availability().is_some();
-        match self.verdict {
-            Verdict::Incorrect(_) | Verdict::ConsistencyViolation(_) => Status::Violation,
-            Verdict::Aborted => Status::Failure,
-            _ if has_failure => Status::Failure,
-            Verdict::Undecided | Verdict::Inconclusive(_) | Verdict::NoFinalRead => Status::Undecided,
-            Verdict::Empty => Status::Empty,
-            Verdict::Pass => Status::Pass,
-        }
+        Status::new(self.assessment.severity())
     }
 
     /// Returns the seed.
@@ -298,7 +327,7 @@ impl<'a> TestRun<'a> {
     pub(super) fn success_fraction(&self) -> f64 {
         // In a generated test, an operation is still pending at the end only if it started after the time
         // limit, so its node did not get the full timeout.
-        let is_counted = |record: &&Record| record.end.is_some() || self.test.scenario.is_some();
+        let is_counted = |record: &&Record| record.end.is_some() || !self.is_generated;
         let total = self.history().records.iter().filter(is_counted).count();
         if total == 0 { 1.0 } else { self.success_count() as f64 / total as f64 }
     }
@@ -320,65 +349,6 @@ impl<'a> TestRun<'a> {
         anachron_program::write_history(self.test.workload, self.history(), out)
     }
 
-    /// Returns whether the run has an incorrect response, a consistency violation or a protocol error for
-    /// [`shrink`](Self::shrink) to preserve. Always returns `false` for a live run.
-    pub fn can_shrink(&self) -> bool {
-        !self.test.is_live && (self.status() == Status::Violation || !self.violations.is_empty())
-    }
-
-    /// Reduces the run to a small scenario that fails in the same way, calling `progress` with the best size so far.
-    ///
-    /// Pass the scenario to [`Test::scenario`] to run it again.
-    ///
-    /// # Errors
-    /// Fails unless [`can_shrink`](Self::can_shrink), or on an interrupt.
-    pub fn shrink(&self, progress: &(dyn Fn(Size) + Sync)) -> Result<Shrunk, ShrinkError> {
-        let (test, interrupt) = (self.test, self.interrupt);
-        if test.is_live {
-            return Err(ShrinkError::Experiment(ExperimentError::World(
-                "a live run cannot be shrunk".to_owned(),
-            )));
-        }
-        let runner = self.runner().map_err(ShrinkError::Experiment)?;
-        if !test.workload.has_dedicated_checker() {
-            return runner.shrink(None, interrupt, progress);
-        }
-        let check = |scenario: &Scenario, seed| {
-            let scenario = Scenario { variants: vec![variant(seed)], ..scenario.clone() };
-            Self::new(test, scenario, None, Detail::Nothing, interrupt)
-                .map(|run| run.violated_rules())
-                .unwrap_or_default()
-        };
-        let shrunk =
-            runner.with_shrinker(None, interrupt, progress, |s| s.shrink_by(&check, self.scenario()))?;
-        Ok(Shrunk { scenario: to_file_form(test.workload, shrunk.scenario), ..shrunk })
-    }
-
-    /// Returns each violated rule once: the workload's rules first, then those that apply to every node
-    /// program.
-    fn violated_rules(&self) -> Vec<RuleViolation> {
-        let records = &self.history().records;
-        let client_and_index = |id: &OperationId| {
-            let client = records[id.index()].client;
-            (client.index(), records[..id.index()].iter().filter(|other| other.client == client).count())
-        };
-        let mut rules: Vec<RuleViolation> = Vec::new();
-        for Finding { rule, operations, .. } in self.findings() {
-            if rules.iter().all(|existing| existing.rule != *rule) {
-                rules.push(RuleViolation {
-                    rule,
-                    operations: operations.iter().map(client_and_index).collect(),
-                });
-            }
-        }
-        rules.extend(
-            self.violations
-                .iter()
-                .map(|violation| RuleViolation { rule: violation.invariant, operations: Vec::new() }),
-        );
-        rules
-    }
-
     /// Returns the statistics of a set workload. They are cached, because computing them visits every value of every read.
     pub(super) fn set_stats(&self) -> Option<&SetStats> {
         self.set_stats.get_or_init(|| set_stats(self.test.workload, self.history())).as_ref()
@@ -388,14 +358,8 @@ impl<'a> TestRun<'a> {
         if let Verdict::Incorrect(findings) = &self.verdict { findings } else { &[] }
     }
 
-    fn runner(&self) -> Result<Runner<'_>, ExperimentError> {
-        let runner =
-            Runner::with_experiment(&self.source, &self.scenario().variants[0], prepare(&self.source)?);
-        Ok(runner.limits(self.test.limits))
-    }
-
     pub(super) fn success_count(&self) -> usize {
-        self.history().records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count()
+        self.successes().count()
     }
 }
 
@@ -407,6 +371,6 @@ fn count_scripted_operations(scenario: &Scenario) -> usize {
     scenario.clients.iter().map(length).sum()
 }
 
-fn prepare(source: &Source) -> Result<Experiment, ExperimentError> {
+pub(super) fn prepare(source: &Source) -> Result<Experiment, ExperimentError> {
     source.prepare(&source.scenario, &source.scenario.variants[0])
 }

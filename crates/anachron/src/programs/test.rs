@@ -1,11 +1,10 @@
-//! The settings of a test, and the search for a failing seed.
+//! The settings of a test.
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
-use std::{panic, thread};
 
-use anachron_program::{Test as TestGenerator, from_file_form, variant};
+use anachron_program::{Test as TestGenerator, from_file_form};
 use anachron_scenario::Scenario;
 use anachron_vocabulary::VirtualDuration;
 use anachron_world::Distribution;
@@ -19,7 +18,7 @@ use crate::check::analysis::Wording;
 use crate::check::assertion::save_report;
 use crate::check::{IsolationLevel, Limits};
 use crate::runs::Status;
-use crate::strategy::assertion::{replay_command, replayed_seed};
+use crate::strategy::assertion::{replay_command, replayed_generator, replayed_seed};
 
 /// The message latency within a single machine. With zero latency, requests would never overlap.
 const LOCAL_LATENCY: Distribution =
@@ -57,7 +56,7 @@ pub struct Test {
     pub(super) scenario: Option<Scenario>,
     pub(super) scenario_generator: TestGenerator,
     /// The fault generator, if the user chose one.
-    fault_generator: Option<Generator>,
+    pub(super) fault_generator: Option<Generator>,
     /// The total number of clients, which overrides `clients_per_node`.
     pub(super) clients: Option<usize>,
     pub(super) clients_per_node: usize,
@@ -266,7 +265,7 @@ impl Test {
     /// # Errors
     /// Fails if the settings are invalid or the program cannot start, or on an interrupt.
     pub fn run<'a>(&'a self, seed: u64, interrupt: &'a AtomicBool) -> Result<TestRun<'a>, Error> {
-        self.run_with(self.fault_generator.unwrap_or_default(), seed, interrupt)
+        self.run_with(self.fault_generator.unwrap_or(Generator::Swarm), seed, interrupt)
     }
 
     /// Like [`run`](Self::run), but for a seed from a replay command, which may not record the fault generator.
@@ -279,14 +278,28 @@ impl Test {
     /// Fails as [`run`](Self::run) does.
     pub fn replay<'a>(&'a self, seed: u64, interrupt: &'a AtomicBool) -> Result<TestRun<'a>, Error> {
         let run = self.run(seed, interrupt)?;
-        let has_failed = |run: &TestRun<'_>| matches!(run.status(), Status::Violation | Status::Failure);
-        let generators_differ = self.scenario.is_none()
-            && self.scenario_generator.nemeses.iter().any(|&nemesis| nemesis != Nemesis::Partition);
-        if has_failed(&run) || self.fault_generator.is_some() || !generators_differ || self.is_live {
-            return Ok(run);
+        Ok(self.classic_failure(&run)?.unwrap_or(run))
+    }
+
+    /// Returns the second run of [`replay`](Self::replay), if there is one and it fails.
+    ///
+    /// # Errors
+    /// Fails as [`run`](Self::run) does.
+    #[doc(hidden)]
+    pub fn classic_failure<'a>(&'a self, run: &TestRun<'a>) -> Result<Option<TestRun<'a>>, Error> {
+        if run.assessment.has_failed() || self.implicit_generator().is_none() || self.is_live {
+            return Ok(None);
         }
-        let classic = self.run_with(Generator::Classic, seed, interrupt)?;
-        Ok(if has_failed(&classic) { classic } else { run })
+        let classic = self.run_with(Generator::Classic, run.seed(), run.interrupt)?;
+        Ok(classic.assessment.has_failed().then_some(classic))
+    }
+
+    /// Returns the fault generator if it was chosen by default and affects the runs, so that a replay command must name it.
+    #[doc(hidden)]
+    pub fn implicit_generator(&self) -> Option<Generator> {
+        let matters = self.scenario.is_none()
+            && self.scenario_generator.nemeses.iter().any(|&nemesis| nemesis != Nemesis::Partition);
+        (matters && self.fault_generator.is_none()).then_some(Generator::Swarm)
     }
 
     fn run_with<'a>(
@@ -302,65 +315,20 @@ impl Test {
             return Err(Error::Invalid("at least one consistency model is required".to_owned()));
         }
         if let Some(scenario) = &self.scenario {
-            let seeded = Scenario { variants: vec![variant(seed)], ..scenario.clone() };
-            let mut run = TestRun::new(self, seeded, None, Detail::Start, interrupt)?;
-            run.check_availability(&scenario.variants[0]);
-            return Ok(run);
+            return TestRun::of_scenario(self, scenario, seed, Detail::Start, interrupt);
         }
         let generator = self.validated_generator()?;
         let mut scenario = generator.scenario_with_operations(seed, &self.validated_operations()?);
-        if faults == Generator::Swarm {
+        if faults != Generator::Classic {
             reschedule_faults(&mut scenario, &generator.nemeses, seed);
         }
-        TestRun::new(self, scenario, Some(&generator), Detail::Start, interrupt)
+        let mut run = TestRun::generated(self, scenario, &generator, interrupt)?;
+        run.fault_generator = faults;
+        Ok(run)
     }
 
-    /// Runs seeds in parallel until one does not pass, calling `progress` after each run.
-    /// Returns the run with the lowest seed that did not pass, or with the highest seed if all pass, together with
-    /// the number of runs.
-    ///
-    /// # Errors
-    /// Fails if `seeds` is empty, or as [`run`](Self::run) does.
-    pub fn run_until_failure<'a>(
-        &'a self,
-        seeds: Range<u64>,
-        interrupt: &'a AtomicBool,
-        progress: &(dyn Fn() + Sync),
-    ) -> Result<(TestRun<'a>, u64), Error> {
-        let (next, end, runs) = (AtomicU64::new(seeds.start), AtomicU64::new(seeds.end), AtomicU64::new(0));
-        // Each worker takes increasing seeds and stops at its first failure, so only its last run matters.
-        let worker = || {
-            let mut last = None;
-            let advance = |seed: u64| (seed < end.load(Ordering::Relaxed)).then(|| seed + 1);
-            while let Ok(seed) = next.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance) {
-                let run = self.run(seed, interrupt).inspect_err(|_| end.store(0, Ordering::Relaxed))?;
-                runs.fetch_add(1, Ordering::Relaxed);
-                progress();
-                if run.status() != Status::Pass {
-                    end.fetch_min(seed, Ordering::Relaxed);
-                }
-                last = Some(run);
-            }
-            Ok(last)
-        };
-        // Live runs would disturb each other's timing.
-        let threads = if self.is_live { 1 } else { self.limits.threads.get() };
-        let last_runs: Result<Vec<_>, Error> = thread::scope(|scope| {
-            let workers: Vec<_> = (0..threads).map(|_| scope.spawn(worker)).collect();
-            workers
-                .into_iter()
-                .map(|worker| worker.join().unwrap_or_else(|p| panic::resume_unwind(p)))
-                .collect()
-        });
-        let rank = |run: &TestRun<'_>| match run.status() {
-            Status::Pass => (1, u64::MAX - run.seed()),
-            _ => (0, run.seed()),
-        };
-        let run = last_runs?.into_iter().flatten().min_by_key(rank).ok_or(Error::NoSeeds)?;
-        Ok((run, runs.into_inner()))
-    }
-
-    /// Asserts that every seed passes. If `ANACHRON_SEED` is set, only that seed runs.
+    /// Asserts that every seed passes. If `ANACHRON_SEED` is set, only that seed is [replayed](Self::replay), with the
+    /// generator that `ANACHRON_GENERATOR` names, if any.
     ///
     /// # Panics
     /// Panics with the explanation, the path of an HTML report and the seed if a run does not pass, which includes an undecided
@@ -368,17 +336,20 @@ impl Test {
     #[track_caller]
     pub fn assert(&self, seeds: Range<u64>) {
         let interrupt = AtomicBool::new(false);
-        let result = match replayed_seed() {
-            Ok(Some(seed)) => self.replay(seed, &interrupt),
-            Ok(None) => self.run_until_failure(seeds, &interrupt, &|| {}).map(|(run, _)| run),
-            Err(message) => panic!("{message}"),
+        let result = match (replayed_seed(), replayed_generator()) {
+            (Ok(Some(seed)), Ok(Some(named))) => {
+                self.run_with(self.fault_generator.unwrap_or(named), seed, &interrupt)
+            }
+            (Ok(Some(seed)), Ok(None)) => self.replay(seed, &interrupt),
+            (Ok(None), _) => self.run_until_failure(seeds, &interrupt, &|| {}).map(|(run, _)| run),
+            (Err(message), _) | (_, Err(message)) => panic!("{message}"),
         };
         let run = match result {
             Ok(run) if run.status() == Status::Pass => return,
             Ok(run) => run,
             Err(error) => panic!("{error}"),
         };
-        let command = replay_command(run.seed());
+        let command = replay_command(run.fault_generator, run.seed());
         let text = run.text(Wording::default()).unwrap_or_else(|error| format!("{error}\n"));
         let report = save_report(|file| run.write_html(command.clone(), file));
         let replay = if self.is_live { String::new() } else { format!("\nReplay: {command}") };

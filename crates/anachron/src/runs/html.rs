@@ -22,7 +22,8 @@ pub struct Html<'a> {
 }
 
 impl Report<'_> {
-    /// Prepares the HTML report. This runs each of the other variants with its own seed.
+    /// Prepares the HTML report. This runs each of the other variants with its own seed, except for those whose
+    /// strategy lacks an injected bug.
     ///
     /// If the run is long and has no [full trace](Runner::full_trace), the other variants are skipped to save time, and the
     /// browser runs them on request. For a built-in scenario, they are skipped only if the trace is truncated.
@@ -37,7 +38,7 @@ impl Report<'_> {
         let is_built_in = built_in(&source.scenario.id).is_some();
         let shows_others = full_trace || self.traced_interval().is_none() && (is_cheap || is_built_in);
         let others = variants.iter().filter(|variant| shows_others && variant.name != self.variant().name);
-        let others = others.map(|other| {
+        let others = others.filter(|other| source.has_injected_bugs(other)).map(|other| {
             Runner::new(source, other)?
                 .limits(limits)
                 .full_trace(full_trace)
@@ -84,8 +85,11 @@ impl Html<'_> {
 
     fn with_page<T>(&self, write: impl FnOnce(&Page<'_>, &[Coverage]) -> T) -> T {
         let source = self.selected.source();
-        let scenario = &source.scenario;
-        let selected_index = source.variant_index(self.selected.variant()).min(self.others.len());
+        let mut scenario = source.scenario.clone();
+        scenario.variants.retain(|variant| source.has_injected_bugs(variant));
+        let earlier =
+            scenario.variants.iter().take_while(|variant| variant.name != self.selected.variant().name);
+        let selected_index = earlier.count().min(self.others.len());
         let mut reports: Vec<&Report<'_>> = self.others.iter().collect();
         reports.insert(selected_index, self.selected);
         let views = reports.iter().map(|report| report.view(report.replay_command())).collect();
@@ -103,7 +107,7 @@ impl Html<'_> {
         });
         // Injected bugs are not in the source text, so serialize the scenario again if it differs.
         let is_current =
-            Scenario::parse_named(&source.text, &scenario.id).is_ok_and(|parsed| parsed == *scenario);
+            Scenario::parse_named(&source.text, &scenario.id).is_ok_and(|parsed| parsed == scenario);
         let rewritten = if is_current { None } else { scenario.to_json().ok() };
         let text = rewritten.unwrap_or_else(|| canonical_json(&source.text));
         let editable_source = anachron_page::Source::Story { text: &text, name: &source.name };

@@ -1,6 +1,7 @@
 //! The JSON Lines output of a run.
 
 use anachron_experiment::ENGINE;
+use anachron_experiment::assess::Finding;
 use anachron_experiment::run_failure::RunFailure;
 use anachron_report::{Style, jsonl};
 use anachron_vocabulary::{Outcome, VirtualTime};
@@ -45,12 +46,16 @@ impl Report<'_> {
         };
         let mut failures = result.failures().to_vec();
         failures.extend((!self.unanswered.is_told).then(|| RunFailure::Unanswered(self.unanswered.clone())));
-        let extra_fields = json!({
+        let mut extra_fields = json!({
             "answered": result.answering.answered,
             "none_answered_since_ns": result.answering.none_since.map(|since| since.0),
             "unanswered": self.unanswered.clients,
             "troubles": failures_json(&failures),
         });
+        if self.experiment().requirements.is_some() {
+            extra_fields["cause"] = self.assessment.cause().map(Finding::label).into();
+            extra_fields["excused"] = self.assessment.excused().into();
+        }
         jsonl::run_with_fields(&summary, extra_fields)
     }
 }

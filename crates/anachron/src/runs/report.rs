@@ -4,7 +4,8 @@ use std::io::{self, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::run_failure::Unanswered;
+use anachron_experiment::assess::{Assessment, Checked, Finding, Kind, LINEARIZABILITY, Severity};
+use anachron_experiment::run_failure::{RunFailure, Unanswered};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_history::write_json_lines;
 use anachron_page::{ScenarioRun, node_names};
@@ -13,7 +14,7 @@ use anachron_scenario::{Claims, ExpectedVerdict, Variant};
 use anachron_trace::{NoopObserver, Trace};
 use anachron_vocabulary::VirtualTime;
 
-use super::{Error, Runner};
+use super::{Error, REDUCED_SUFFIX, Runner};
 use crate::Run;
 use crate::check::analysis::{
     Deadline, Isolation, IsolationOptions, Levels, Verification, Wording, check_levels, verify_objects,
@@ -39,6 +40,18 @@ pub enum Status {
     Empty,
 }
 
+impl Status {
+    pub(crate) fn new(severity: Severity) -> Self {
+        match severity {
+            Severity::Pass => Self::Pass,
+            Severity::Empty => Self::Empty,
+            Severity::Undecided => Self::Undecided,
+            Severity::Failure => Self::Failure,
+            Severity::Violation => Self::Violation,
+        }
+    }
+}
+
 /// A finished run with its verdict and explanation. `Display` prints it as `anachron run` does.
 ///
 /// [`levels`](Self::levels) and [`verify`](Self::verify) use what is left of the run's time limit.
@@ -47,6 +60,7 @@ pub struct Report<'a> {
     pub(super) runner: Runner<'a>,
     pub(super) interrupt: &'a AtomicBool,
     pub(super) run: Run,
+    pub(super) assessment: Assessment,
     /// The clients that should have received a response and did not.
     pub(super) unanswered: Unanswered,
     pub(super) nodes: Vec<NodeName>,
@@ -72,13 +86,24 @@ impl<'a> Report<'a> {
             variant.expect.verdict = ExpectedVerdict::NotLinearizable;
         }
         let explanation = deadline.explain_run(&runner.experiment, &result);
-        let unanswered = if result.verdict_kind() == VerdictKind::Linearizable && !history.is_vacuous() {
+        let (experiment, limits) = (&runner.experiment, deadline.verdict_limits(runner.all_levels));
+        let unanswered = if experiment.requirements.is_none()
+            && result.verdict_kind() == VerdictKind::Linearizable
+            && !history.is_vacuous()
+        {
             let prepare = &|scenario: &_, variant: &_| source.prepare(scenario, variant);
             Unanswered::find_with(prepare, &source.scenario, &variant, history)
         } else {
             Unanswered::default()
         };
+        let anomaly = explanation.as_ref().map(|explanation| explanation.kind);
+        let (Checked { result, .. }, mut assessment) =
+            experiment.assess_explained(result, anomaly, experiment.requirements, limits, interrupt);
+        assessment.extend(
+            (!unanswered.is_told).then(|| Finding::from(&RunFailure::Unanswered(unanswered.clone()))),
+        );
         Self {
+            assessment,
             nodes: node_names(&source.scenario.cluster),
             run: Run { trial: result, events: trace.events, explanation },
             traced_interval: trace.part,
@@ -118,8 +143,12 @@ impl<'a> Report<'a> {
         &self.runner.experiment
     }
 
-    /// Returns the overall result for a history that should be linearizable.
+    /// Returns the overall result for a history that should be linearizable. A shrunk failure of a campaign needs to satisfy
+    /// only the guarantee of its mode.
     pub fn status(&self) -> Status {
+        if self.experiment().requirements.is_some() && self.source().scenario.id.ends_with(REDUCED_SUFFIX) {
+            return Status::new(self.assessment.severity());
+        }
         self.status_expecting(VerdictKind::Linearizable, None)
     }
 
@@ -127,18 +156,23 @@ impl<'a> Report<'a> {
     pub fn status_expecting(&self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Status {
         let (result, actual) = (&self.run.trial, self.run.verdict());
         let is_expected = actual == verdict && (anomaly.is_none() || anomaly == self.anomaly());
-        let has_failure = !result.failures().is_empty() || !self.unanswered.is_told;
-        if result.run.history.is_vacuous() && result.invariant_violations().next().is_none() {
-            Status::Empty
-        } else if !is_expected && actual != VerdictKind::Undecided {
-            Status::Violation
-        } else if has_failure && (actual != VerdictKind::NotLinearizable || result.panic().is_some()) {
-            Status::Failure
-        } else if is_expected {
-            Status::Pass
-        } else {
-            Status::Undecided
-        }
+        let is_vacuous = result.run.history.is_vacuous() && result.invariant_violations().next().is_none();
+        let of_verdict = match actual {
+            _ if is_expected || is_vacuous => Severity::Pass,
+            VerdictKind::Undecided => Severity::Undecided,
+            _ => Severity::Violation,
+        };
+        let counts = |finding: &&Finding| match finding.kind {
+            _ if finding.rule == LINEARIZABILITY => false,
+            Kind::Panic | Kind::Consistency => true,
+            Kind::Empty => is_vacuous,
+            // Outside a campaign, a scenario in which nothing ever succeeds is reported as empty rather than as stuck.
+            _ if is_vacuous => self.experiment().requirements.is_some(),
+            // The bug behind an expected violation may have other symptoms.
+            _ => actual != VerdictKind::NotLinearizable,
+        };
+        let others = self.assessment.findings().iter().filter(counts).map(|finding| finding.kind.severity());
+        Status::new(others.fold(of_verdict, Severity::max))
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.

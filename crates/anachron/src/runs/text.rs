@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use anachron_experiment::assess::Kind;
 use anachron_experiment::run_failure::RunFailure;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
@@ -160,7 +161,8 @@ impl Report<'_> {
     fn failures(&self, style: Style) -> String {
         let result = &self.run.trial;
         let mut failures: Vec<&str> = self.report_input().run_failures().iter().map(String::as_str).collect();
-        if let Some(state) = &result.run.rest {
+        let excused = self.assessment.excused();
+        if let Some(state) = result.run.rest.as_ref().filter(|_| excused.is_empty()) {
             if !state.converged && !result.failures().contains(&RunFailure::Diverged) {
                 failures.push("the replicas did not converge after all faults healed");
             }
@@ -171,7 +173,25 @@ impl Report<'_> {
         if !self.unanswered.is_told {
             failures.push("the scenario does not expect this unavailability; if it is intended, declare it in `expect.available`");
         }
-        failures.iter().map(|failure| paragraph("! ", failure, style)).collect()
+        let mut text: String = failures.iter().map(|failure| paragraph("! ", failure, style)).collect();
+        let mode = self.experiment().requirements.map(|requirements| requirements.mode);
+        if let Some(mode) = mode.filter(|mode| !mode.is_linearizable() && !self.run.is_linearizable()) {
+            text += &if let Some(finding) = self.assessment.find(Kind::Consistency) {
+                paragraph("! ", &finding.text, style)
+            } else {
+                paragraph(
+                    "  ",
+                    &format!(
+                        "A campaign checks only the guarantee of {}: {}.",
+                        mode.name,
+                        mode.promise.label()
+                    ),
+                    style,
+                )
+            };
+        }
+        text.extend(excused.iter().map(|label| paragraph("Excused: ", label, style)));
+        text
     }
 
     /// Renders the scenario's lesson, setup and outcome.

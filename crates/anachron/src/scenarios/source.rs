@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::{fmt, fs};
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_experiment::assess::Requirements;
 use anachron_experiment::memory::memory_allowance;
 use anachron_experiment::strategy::{self, OptionError, STRATEGIES, StrategyEntry, option_warning};
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
@@ -216,12 +217,18 @@ impl Source {
         {
             return Err(Error::UnknownBug { strategy: strategy.clone(), name: name.clone(), available });
         }
-        let experiment = self.prepare(&self.scenario, variant).map_err(|error| {
+        let mut experiment = self.prepare(&self.scenario, variant).map_err(|error| {
             let errors = vec![self.locate(variant, &error.fields(), error.message())];
             Error::Invalid { name: self.name.clone(), errors }
         })?;
+        experiment.requirements = Requirements::of_scenario(self.strategies, &self.scenario, variant);
         ensure_memory(&experiment, 1)?;
         Ok(experiment)
+    }
+
+    /// Returns whether a variant's strategy has every injected bug, so that the variant can run.
+    pub(crate) fn has_injected_bugs(&self, variant: &Variant) -> bool {
+        self.injected_bugs.is_empty() || !matches!(self.experiment(variant), Err(Error::UnknownBug { .. }))
     }
 
     /// Returns the shell command that runs a variant with a seed.

@@ -6,6 +6,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 use std::{env, fs, thread};
 
+use anachron_experiment::assess::Requirements;
 use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
@@ -19,6 +20,8 @@ use crate::check::assertion::{report_path, save_report};
 
 /// The environment variable that selects a single seed.
 const SEED_VARIABLE: &str = "ANACHRON_SEED";
+/// The environment variable that names the generator of that seed.
+const GENERATOR_VARIABLE: &str = "ANACHRON_GENERATOR";
 
 // The limits on shrinking. Tests are usually unoptimized, and a timely result matters more than a minimal one.
 const MAX_SHRINK_RUNS: u64 = 8_000;
@@ -31,8 +34,8 @@ impl Campaign {
     /// saved in `$ANACHRON_REPORT_DIR`, or by default in `target/anachron`.
     ///
     /// If the environment variable `ANACHRON_SEED` is set, only that seed is run, and a replica's panic is also passed to the
-    /// panic hook, so that `RUST_BACKTRACE=1` shows its backtrace. Unless the campaign has a [`generator`](Self::generator), that
-    /// seed is run with both the swarm and the classic generator, so that a replay command from either works.
+    /// panic hook, so that `RUST_BACKTRACE=1` shows its backtrace. Unless the campaign has a [`generator`](Self::generator) or
+    /// `ANACHRON_GENERATOR` names one, as in the printed replay command, that seed is run with every generator.
     ///
     /// If every run passes, the [coverage](Findings::coverage) is printed to standard error, where `cargo test -- --show-output`
     /// shows it.
@@ -50,9 +53,12 @@ impl Campaign {
 
     fn try_assert(&self) -> Result<Findings, String> {
         let replayed = replayed_seed()?;
-        let findings = self.try_assert_with(self.generator.unwrap_or_default(), replayed)?;
-        if replayed.is_some() && self.generator.is_none() {
-            let _ = self.try_assert_with(Generator::Classic, replayed)?;
+        let chosen = self.generator.or(replayed_generator()?.filter(|_| replayed.is_some()));
+        let findings = self.try_assert_with(chosen.unwrap_or_default(), replayed)?;
+        if replayed.is_some() && chosen.is_none() {
+            for (_, other) in Generator::ALL.into_iter().filter(|(_, other)| *other != Generator::default()) {
+                let _ = self.try_assert_with(other, replayed)?;
+            }
         }
         Ok(findings)
     }
@@ -75,7 +81,7 @@ impl Campaign {
             // Rerun only so that the panic hook prints the panic. Its message is already in `failure`.
             let _ = catch_unwind(AssertUnwindSafe(|| self.replica.simulate_unguarded(&environment)));
         }
-        let replay = replay_command(failure.seed);
+        let replay = replay_command(generator, failure.seed);
         let mut sections = vec![format!("campaign failed at {failure}")];
         match failure.kind {
             // Skip the explanation, because rerunning this seed would produce different events.
@@ -96,15 +102,21 @@ impl Campaign {
     fn explain(&self, plan: &Plan<'_>, failure: &Failure, replay: &str) -> Vec<String> {
         let case = plan.runner.case(failure.seed);
         let (original_experiment, original) = (&case.experiment, &case.scenario);
-        let shrunk = self.shrink(original_experiment, original, failure);
+        let requirements = self.requirements(plan, &case);
+        let shrunk = self.shrink(original, failure.seed, requirements);
         let (experiment, scenario, seed, summary) = match &shrunk {
-            Some((experiment, Shrunk { scenario, before, after, .. })) => {
-                let summary = format!("Shrunk from {before}\n         to {after}:\n{}", scenario.story);
+            Some((experiment, shrunk @ Shrunk { scenario, before, .. })) => {
+                let summary =
+                    format!("Shrunk from {before}\n         to {}:\n{}", shrunk.size_text(), scenario.story);
                 (experiment, scenario, scenario.variants[0].seed, summary)
             }
             None => (original_experiment, original, failure.seed, "The run was not shrunk.".to_owned()),
         };
         let (result, events) = experiment.run_with_events(seed, self.limits, &AtomicBool::new(false));
+        // A shrunk safety violation may leave the nodes no time to recover.
+        let requirements =
+            matches!(failure.kind, FailureKind::Liveness | FailureKind::Divergence).then_some(requirements);
+        let result = experiment.assess(result, requirements, self.limits, &AtomicBool::new(false)).0.result;
         let explanation = experiment.explain(&result);
         let nodes = node_names(&scenario.cluster);
         let run = ScenarioRun {
@@ -138,37 +150,34 @@ impl Campaign {
     /// Returns a smaller scenario with the same kind of failure, if one can be found.
     fn shrink(
         &self,
-        experiment: &Experiment,
         scenario: &Scenario,
-        failure: &Failure,
+        seed: u64,
+        requirements: Requirements,
     ) -> Option<(Experiment, Shrunk)> {
-        let never_interrupted = &AtomicBool::new(false);
-        let original = experiment.run(failure.seed, self.limits, never_interrupted);
-        // The shrinker rejects runs that hit the step limit, or that have neither a successful operation nor a panic.
-        if original.run.step_limit_reached || original.run.history.is_vacuous() && original.panic().is_none()
-        {
-            return None;
-        }
         let settings = Settings { limits: self.limits, most_runs: MAX_SHRINK_RUNS, ..Settings::default() };
         let prepare = &|scenario: &_, variant: &_| self.prepare(scenario, variant);
         let variant = &scenario.variants[0];
         let shrunk = with_timeout(MAX_SHRINK_TIME, |interrupted| {
-            Shrinker { prepare, is_slow: false, settings, interrupted, observe: &|_, _| {} }.shrink(
+            Shrinker { prepare, is_slow: false, settings, interrupted, observe: &|_, _| {} }.shrink_case(
                 scenario,
                 variant,
-                failure.seed,
+                seed,
+                Some(requirements),
             )
         })
         .ok()?;
-        let variant = &shrunk.scenario.variants[0];
-        let experiment = self.prepare(&shrunk.scenario, variant).ok()?;
-        let reproduced = Failure::from_run(
-            &experiment,
-            &experiment.run(variant.seed, self.limits, never_interrupted),
-            &[],
-        )?;
-        (reproduced.kind == failure.kind).then_some((experiment, shrunk))
+        Some((self.prepare(&shrunk.scenario, &shrunk.scenario.variants[0]).ok()?, shrunk))
     }
+}
+
+/// Returns the generator that `ANACHRON_GENERATOR` names, or `None` if it is unset or empty. Fails if there is no such generator.
+pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
+    let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
+    let found = Generator::ALL.into_iter().find(|(name, _)| text == *name);
+    found.map(|(_, generator)| Some(generator)).ok_or_else(|| {
+        let names = Generator::ALL.map(|(name, _)| name).join(", ");
+        format!("{GENERATOR_VARIABLE} must be one of {names}, but is `{}`", text.display())
+    })
 }
 
 /// Returns the seed in `ANACHRON_SEED`, or `None` if it is unset or empty. Fails if it is not a valid seed.
@@ -180,12 +189,12 @@ pub(crate) fn replayed_seed() -> Result<Option<u64>, String> {
 }
 
 /// Returns the command that reruns the current test with one seed.
-pub(crate) fn replay_command(seed: u64) -> String {
+pub(crate) fn replay_command(generator: Generator, seed: u64) -> String {
     // The test harness names each thread after its test.
     let thread = thread::current();
     let filter =
         thread.name().filter(|&name| name != "main").map_or(String::new(), |name| format!(" {name}"));
-    format!("{SEED_VARIABLE}={seed} cargo test{filter}")
+    format!("{GENERATOR_VARIABLE}={} {SEED_VARIABLE}={seed} cargo test{filter}", generator.name())
 }
 
 /// Calls `f` with a flag that is set once `timeout` has passed.

@@ -1,19 +1,19 @@
 //! Configures and runs a campaign for a replica type.
 
-use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anachron_experiment::campaign::{Cause, Generator, Runner, incomplete_after_healing, scenarios};
+use anachron_experiment::assess::{Requirements, SeedSearch};
+use anachron_experiment::campaign::{Case, Generator, Runner, SeedReport, scenarios};
 use anachron_experiment::check::Limits;
-use anachron_experiment::sweep::in_order;
-use anachron_experiment::{Experiment, ExperimentError, determinism};
+use anachron_experiment::strategy::mode::Convergence;
+use anachron_experiment::{Experiment, ExperimentError};
 use anachron_scenario::{Expectation, ExpectedVerdict, Variant};
 use anachron_sim::Environment;
 use anachron_trace::NoopObserver;
 
-use super::{Configured, Failure, FailureKind, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
+use super::{Configured, Failure, Findings, Mode, Model, Replica, Retries, Scenario, Strategy};
 
 /// The number of seeds that are run unless [`Campaign::seeds`] is called.
 const DEFAULT_SEEDS: u64 = 200;
@@ -92,7 +92,7 @@ impl Campaign {
         Self { time: Some(time), ..self }
     }
 
-    /// Sets the fault generator. The default is [`Generator::Swarm`].
+    /// Sets the fault generator. The default is that of [`Generator`].
     pub fn generator(self, generator: Generator) -> Self {
         Self { generator: Some(generator), ..self }
     }
@@ -218,48 +218,47 @@ impl Campaign {
         Experiment::with_strategy(self.replica.strategy(), scenario, &Variant { expect, ..variant.clone() })
     }
 
+    pub(super) fn requirements(&self, plan: &Plan<'_>, case: &Case<'_>) -> Requirements {
+        // A generated scenario keeps its probes when it is saved, unless it was shrunk to a safety violation.
+        let has_probes = self.scenario.as_ref().is_none_or(|given| {
+            let prefix = given.id.split('-').next().unwrap_or_default();
+            let is_generated = Generator::ALL.iter().any(|(name, _)| *name == prefix);
+            (is_generated || prefix == "campaign") && !given.id.ends_with("-smallest")
+        });
+        let mut requirements =
+            Requirements { has_probes, serves_every_client: true, ..plan.runner.requirements(case) };
+        requirements.mode.at_rest =
+            if self.convergence { Convergence::AllAgree } else { Convergence::MayDiffer };
+        requirements
+    }
+
     pub(super) fn run_seeds(&self, plan: &Plan<'_>, seeds: Range<u64>, stop_at_failure: bool) -> Findings {
-        let never_interrupted = &AtomicBool::new(false);
-        let threads = self.limits.threads;
-        let limits =
-            Limits { threads: NonZeroUsize::MIN, memory: self.limits.memory / threads.get(), ..self.limits };
-        let deadline = self.time.and_then(|time| Instant::now().checked_add(time));
-        let run = |seed| {
-            if seed > seeds.start && deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-                return None;
-            }
+        let (interrupted, first, limits) = (&AtomicBool::new(false), seeds.start, self.limits.per_thread());
+        let run = |_, seed| {
             let case = plan.runner.case(seed);
-            let experiment = &case.experiment;
-            let (result, coverage) =
-                experiment.run_with_coverage(&experiment.environment(seed), limits, never_interrupted);
-            // A generated scenario that was saved without shrinking and passed to `Campaign::scenario` also counts as
-            // generated, so that it fails in the same way.
-            let is_generated = self.scenario.as_ref().is_none_or(|given| {
-                given.id.starts_with("campaign-") && given.fault_plan.is_some()
-                    || given.id.starts_with("swarm-") && !given.id.ends_with("-smallest")
-            });
-            let incomplete =
-                if is_generated { incomplete_after_healing(&result.run.history) } else { Vec::new() };
-            let mut failure = Failure::from_run(experiment, &result, &incomplete);
-            if (failure.is_some() || determinism::is_sampled(seed - seeds.start))
-                && let Some(difference) =
-                    determinism::check(experiment, seed, result.run.fingerprint, never_interrupted)
-            {
-                failure = Some(Failure {
-                    seed,
-                    kind: FailureKind::Nondeterminism,
-                    message: difference.to_string(),
-                    cause: Cause::Nondeterminism,
-                });
-            }
-            Some((result.answering.answered as u64, coverage, failure))
+            let mut report =
+                SeedReport::new(&case.experiment, self.requirements(plan, &case), seed, limits, interrupted);
+            report.check_determinism(&case.experiment, seed - first, interrupted);
+            Some(report)
         };
         let mut findings = Findings::default();
-        in_order(seeds.clone(), threads, never_interrupted, &run, &mut |(successes, coverage, failure)| {
+        let search = SeedSearch {
+            seeds,
+            rows: 1,
+            time: self.time,
+            threads: self.limits.threads,
+            is_slow: false,
+            interrupted,
+        };
+        search.run(&run, &mut |reports| {
+            let report = &reports[0];
             findings.runs += 1;
-            findings.coverage.merge(&coverage);
-            findings.successful_operations += successes;
-            findings.failures.extend(failure);
+            findings.coverage.merge(&report.coverage);
+            findings.successful_operations += report.result.answered as u64;
+            findings.failures.extend(Failure::from_report(report));
+            for label in report.assessment.excused() {
+                *findings.excused.entry(label).or_default() += 1;
+            }
             if stop_at_failure && !findings.failures.is_empty() {
                 ControlFlow::Break(())
             } else {

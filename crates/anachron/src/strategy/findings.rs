@@ -1,11 +1,10 @@
 //! The results of a campaign.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
-use anachron_checker::VerdictKind;
-use anachron_experiment::campaign::{Cause, Coverage};
-use anachron_experiment::run_failure::RunFailure;
-use anachron_experiment::{Experiment, RunResult};
+use anachron_experiment::assess::Kind;
+use anachron_experiment::campaign::{Cause, Coverage, SeedReport};
 use anachron_report::number::{count, thousands};
 
 /// The results of a campaign.
@@ -21,6 +20,8 @@ pub struct Findings {
     pub failures: Vec<Failure>,
     /// The number of runs that reached each state of interest.
     pub coverage: Coverage,
+    /// The number of runs for each kind of liveness or convergence failure that did not recur with longer to recover.
+    pub excused: BTreeMap<String, u64>,
 }
 
 impl Findings {
@@ -46,6 +47,9 @@ impl Findings {
 impl fmt::Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}, {} failed", count(self.runs, "run"), thousands(self.failures.len() as u64))?;
+        for (label, runs) in &self.excused {
+            writeln!(f, "  excused in {}: {label}", count(*runs, "run"))?;
+        }
         for (cause, failures) in self.by_cause() {
             writeln!(f, "  {cause} ({}), first at {}", count(failures.len() as u64, "run"), failures[0])?;
         }
@@ -114,51 +118,19 @@ pub enum FailureKind {
 }
 
 impl Failure {
-    /// Returns how a run failed, if it did. `incomplete` lists the operations that had to succeed but did not.
-    pub(super) fn from_run(
-        experiment: &Experiment,
-        result: &RunResult,
-        incomplete: &[String],
-    ) -> Option<Self> {
-        let find =
-            |is_match: fn(&RunFailure) -> bool| result.failures().iter().find(|failure| is_match(failure));
-        let anomaly = experiment.explain(result).map(|explanation| explanation.kind);
-        let (kind, message) = if let Some(panic) = result.panic() {
-            (FailureKind::Panic, panic.text.clone())
-        } else if result.verdict_kind() == VerdictKind::NotLinearizable {
-            let anomaly = anomaly.map_or(String::new(), |kind| format!(" ({})", kind.title().to_lowercase()));
-            (FailureKind::NotLinearizable, format!("the history is not linearizable{anomaly}"))
-        } else if let Some(violation) = result.invariant_violations().next() {
-            (FailureKind::Invariant, violation.to_string())
-        } else if result.run.step_limit_reached {
-            let steps = result.run.statistics.steps;
-            (FailureKind::Liveness, format!("the run did not finish within {steps} steps"))
-        } else if let Some(stuck) =
-            find(|failure| matches!(failure, RunFailure::Stuck | RunFailure::LockedOut(_)))
-        {
-            let is_vacuous = result.run.history.is_vacuous();
-            (
-                FailureKind::Liveness,
-                if is_vacuous { "no operation succeeded".to_owned() } else { stuck.to_string() },
-            )
-        } else if !incomplete.is_empty() {
-            (
-                FailureKind::Liveness,
-                format!("operations do not complete after healing: {}", incomplete.join(", ")),
-            )
-        } else if let Some(diverged) = find(|failure| matches!(failure, RunFailure::Diverged)) {
-            (FailureKind::Divergence, diverged.to_string())
-        } else if result.verdict_kind() == VerdictKind::Undecided {
-            (FailureKind::Undecided, "undecided: the checker reached its time or memory limit".to_owned())
-        } else {
-            return None;
+    /// Returns how a run failed, if it did.
+    pub(super) fn from_report(report: &SeedReport) -> Option<Self> {
+        let (cause, first) = (report.cause.clone()?, report.assessment.findings().first()?);
+        let kind = match first.kind {
+            Kind::Nondeterminism => FailureKind::Nondeterminism,
+            Kind::Panic => FailureKind::Panic,
+            Kind::Consistency => FailureKind::NotLinearizable,
+            Kind::Invariant | Kind::LostWrite | Kind::BrokenTest => FailureKind::Invariant,
+            Kind::Liveness | Kind::Availability => FailureKind::Liveness,
+            Kind::Divergence => FailureKind::Divergence,
+            Kind::Undecided | Kind::Empty => FailureKind::Undecided,
         };
-        let cause = Cause::violated_invariant(result).unwrap_or(match kind {
-            FailureKind::NotLinearizable => Cause::Anomaly(anomaly),
-            FailureKind::Liveness => Cause::Liveness,
-            FailureKind::Divergence => Cause::Divergence,
-            _ => Cause::Undecided,
-        });
-        Some(Self { seed: result.seed, kind, message, cause })
+        let empty = report.assessment.find(Kind::Empty).filter(|_| kind == FailureKind::Liveness);
+        Some(Self { seed: report.result.seed, kind, message: empty.unwrap_or(first).text.clone(), cause })
     }
 }

@@ -2,19 +2,22 @@
 
 mod render;
 
-use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
 use std::time::{Duration, Instant};
 
+use anachron_experiment::ENGINE;
+use anachron_experiment::assess::Kind;
 use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedReport, SeedResult, Tally};
 use anachron_experiment::shrink::{Settings, Shrunk, Size};
-use anachron_experiment::strategy::StrategyEntry;
-use anachron_experiment::sweep::in_order;
-use anachron_experiment::{ENGINE, determinism};
+use anachron_experiment::strategy::{Mode, StrategyEntry};
+use anachron_trace::Fingerprint;
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
-use crate::check::Limits;
+use crate::sweeps::{self, Entry, Row, Sweep};
 use render::RunRecord;
+
+/// The name under which a sweep counts the seeds whose generated scenario the strategy rejected.
+const FALLBACKS: &str = "fallbacks";
 
 /// The settings of [`Evaluator::campaign_with`]. Start from [`CampaignOptions::default`] and assign to its fields.
 #[derive(Clone, Debug)]
@@ -43,6 +46,7 @@ pub struct CampaignResults {
     modes: Vec<ModeResult>,
     options: CampaignOptions,
     is_complete: bool,
+    is_shard: bool,
 }
 
 struct ModeResult {
@@ -51,6 +55,12 @@ struct ModeResult {
     coverage: Coverage,
     /// The runs that did not pass, grouped by cause, in the order of each cause's first seed.
     failures: Vec<FailureGroup>,
+    /// The number of runs for each kind of excused finding.
+    excused: Vec<(String, u64)>,
+    /// See [`FALLBACKS`].
+    fallbacks: u64,
+    /// The number of seeds that were loaded from a file. The coverage, the anomalies and the digest omit them.
+    resumed: u64,
 }
 
 /// The runs of one mode that did not pass and have the same cause. Undecided runs form a group too.
@@ -94,6 +104,21 @@ impl Evaluator<'_> {
         modes: &[StrategyMode],
         options: &CampaignOptions,
     ) -> Result<CampaignResults, Error> {
+        let search =
+            sweeps::Options { seeds: Some(options.seeds.clone()), time: options.time, ..Default::default() };
+        self.campaign_search(modes, options, &search)
+    }
+
+    /// Like [`campaign_with`](Self::campaign_with), but takes the seeds, time, shard, stop condition and storage from `search`.
+    ///
+    /// # Errors
+    /// Also fails if the file is unusable or belongs to another campaign.
+    pub fn campaign_search(
+        &self,
+        modes: &[StrategyMode],
+        options: &CampaignOptions,
+        search: &sweeps::Options,
+    ) -> Result<CampaignResults, Error> {
         let bug = options.bug.as_deref();
         let bugs = |entry: &StrategyEntry| entry.injectable_bugs().into_iter().map(|bug| bug.name);
         let has_bug = |(entry, _): &&StrategyMode| bug.is_none_or(|bug| bugs(entry).any(|name| name == bug));
@@ -102,83 +127,122 @@ impl Evaluator<'_> {
             let available = self.strategies.iter().flat_map(bugs).filter(|&name| name != bug).collect();
             return Err(Error::UnknownBug { name: bug.to_owned(), available });
         }
-        let total = options.seeds.end.saturating_sub(options.seeds.start);
-        let (mut results, mut remaining_time) = (Vec::new(), options.time);
-        for &(entry, mode) in modes.iter().take_while(|_| !self.is_interrupted()) {
-            let runner = Runner::new(entry, mode, bug, options.generator)
-                .map_err(|error| Error::UnsupportedMode { mode: mode.name, reason: error.message() })?;
-            let remaining_modes = u32::try_from(modes.len() - results.len()).unwrap_or(u32::MAX);
-            let start = Instant::now();
-            let deadline = remaining_time.and_then(|time| start.checked_add(time / remaining_modes));
-            let progress = options.time.is_none().then_some((total, "seed"));
-            let mut result =
-                self.task(mode.name, progress, || self.test_mode((entry, mode), &runner, options, deadline))?;
-            remaining_time = remaining_time.map(|time| time.saturating_sub(start.elapsed()));
-            if options.shrinks {
-                result.failures.iter_mut().for_each(|group| self.shrink_first(&runner, group));
-            }
-            self.emit(Event::Result(&result));
-            results.push(result);
-        }
-        let is_finished = |result: &ModeResult| {
-            result.tally.seeds == total || options.time.is_some() && !self.is_interrupted()
+        let mut results = CampaignResults {
+            modes: Vec::new(),
+            options: options.clone(),
+            is_complete: true,
+            is_shard: false,
         };
-        let is_complete = results.len() == modes.len() && results.iter().all(is_finished);
-        Ok(CampaignResults { modes: results, options: options.clone(), is_complete })
+        if search.seeds.as_ref().is_some_and(Range::is_empty) {
+            results.modes.extend(modes.iter().map(|(_, mode)| ModeResult::new(mode, options.generator)));
+            return Ok(results);
+        }
+        // A file records each seed for all modes at once. Without one, the modes take turns, so that they get equal time.
+        let batches = modes.chunks(if search.storage.path().is_some() { modes.len().max(1) } else { 1 });
+        let mut remaining_time = search.time;
+        for (remaining, batch) in (1..=u32::try_from(batches.len()).unwrap_or(u32::MAX)).rev().zip(batches) {
+            let runners = batch.iter().map(|(entry, mode)| {
+                Runner::new(entry, mode, bug, options.generator)
+                    .map_err(|error| Error::UnsupportedMode { mode: mode.name, reason: error.message() })
+            });
+            let runners = runners.collect::<Result<Vec<_>, _>>()?;
+            let (start, time) = (Instant::now(), remaining_time.map(|time| time / remaining));
+            let search = sweeps::Options { time, limits: self.limits, ..search.clone() };
+            let (totals, tested) = self.test_modes(batch, &runners, options, &search)?;
+            remaining_time = remaining_time.map(|time| time.saturating_sub(start.elapsed()));
+            for (mut result, runner) in tested.into_iter().zip(&runners) {
+                if options.shrinks {
+                    result.failures.iter_mut().for_each(|group| self.shrink_first(runner, group));
+                }
+                self.emit(Event::Result(&result));
+                results.modes.push(result);
+            }
+            (results.is_complete, results.is_shard) =
+                (!self.is_interrupted() && !totals.is_interrupted(), totals.is_shard());
+            if !results.is_complete
+                || search.stop_at.is_some() && totals.rows().any(|row| !row.causes().is_empty())
+            {
+                break;
+            }
+        }
+        Ok(results)
     }
 
-    fn test_mode(
+    /// Runs one sweep with a row for each mode.
+    fn test_modes(
         &self,
-        (entry, mode): StrategyMode,
-        runner: &Runner<'_>,
-        CampaignOptions { seeds, generator, time, .. }: &CampaignOptions,
-        deadline: Option<Instant>,
-    ) -> Result<ModeResult, Error> {
-        let threads = self.limits.threads;
-        let per_run =
-            Limits { threads: NonZeroUsize::MIN, memory: self.limits.memory / threads, ..self.limits };
-        let run = |seed| {
-            // The first seed always runs, so that no mode passes untested.
-            if seed > seeds.start && deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-                return None;
-            }
+        modes: &[StrategyMode],
+        runners: &[Runner<'_>],
+        options: &CampaignOptions,
+        search: &sweeps::Options,
+    ) -> Result<(sweeps::Results, Vec<ModeResult>), Error> {
+        let sweep_error = |error| Error::Sweep(Box::new(error));
+        let names: Vec<&str> = modes.iter().map(|(_, mode)| mode.name).collect();
+        let digest =
+            options.bug.iter().fold(options.generator.name().to_owned(), |name, bug| format!("{name}+{bug}"));
+        let sweep = Sweep::with_rows(("campaign", &digest), &names, &[], search).map_err(sweep_error)?;
+        sweep.warnings().iter().for_each(|warning| self.emit(Event::Warning(warning)));
+        let (seeds, limits) = (sweep.remaining_seeds(), self.limits.per_thread());
+        let run = |row: usize, seed: u64| {
+            let ((strategy, mode), runner) = (modes[row], &runners[row]);
             let case = runner.case(seed);
-            let report = runner.run(&case, per_run, self.interrupted);
-            // Discard an undecided verdict that may be due to the interrupt rather than the strategy.
-            if report.cause == Some(Cause::Undecided) && self.is_interrupted() {
-                return None;
+            let mut report = runner.run(&case, limits, self.interrupted);
+            if is_custom(strategy) {
+                report.check_determinism(
+                    &case.experiment,
+                    seed.saturating_sub(seeds.start),
+                    self.interrupted,
+                );
             }
-            let should_rerun = report.cause.is_some() || determinism::is_sampled(seed - seeds.start);
-            let fingerprint = report.result.fingerprint.filter(|_| is_custom(entry) && should_rerun);
-            let nondeterminism = fingerprint.and_then(|fingerprint| {
-                determinism::check(&case.experiment, seed, fingerprint, self.interrupted)
-            });
-            Some((report, case.name(), nondeterminism))
+            // The interrupt may have cut short a check, or the check of a retry.
+            (report.cause.is_none() || !self.is_interrupted())
+                .then(|| (sweep_entry(mode, &report, runner.is_fallback(&case)), (report, case.name())))
         };
-        let (tally, coverage) = (Tally::new(mode), Coverage::default());
-        let (mut result, mut error) =
-            (ModeResult { tally, generator: *generator, coverage, failures: Vec::new() }, None);
-        in_order(seeds.clone(), threads, self.interrupted, &run, &mut |(
-            report,
-            scenario,
-            nondeterminism,
-        )| {
-            if let Some(details) = nondeterminism {
-                error = Some(Error::Nondeterministic { mode: mode.name, details: details.to_string() });
-                return ControlFlow::Break(());
+        let mut results: Vec<_> =
+            modes.iter().map(|(_, mode)| ModeResult::new(mode, options.generator)).collect();
+        // A file has only the first seed of each cause, so run those again to describe them.
+        for (index, (result, row)) in results.iter_mut().zip(sweep.results().rows()).enumerate() {
+            result.resumed = row.summary().seeds;
+            for (cause, _, seed) in row.causes() {
+                let Some((entry, (report, scenario))) = run(index, seed) else { break };
+                if entry.cause.as_deref() != Some(cause) && row.summary().first_undecided != Some(seed) {
+                    let details = format!(
+                        "the saved failure of seed {seed} ({cause}) does not recur\nhint: if the strategy has changed, start a new file"
+                    );
+                    return Err(Error::Nondeterministic { mode: modes[index].1.name, details });
+                }
+                result.add_failure(report, scenario, self.executable);
             }
+        }
+        let mut error = None;
+        let observer = |_: &[sweeps::RunRecord<'_>], runs: Vec<(SeedReport, String)>| {
             self.emit(Event::Advanced);
-            if time.is_some() && result.tally.seeds.is_multiple_of(256) {
-                self.emit(Event::Message(&format!("seed {}", report.result.seed)));
+            for ((report, scenario), result) in runs.into_iter().zip(&mut results) {
+                let mode = result.tally.mode;
+                if let Some(finding) = report.assessment.find(Kind::Nondeterminism) {
+                    error = Some(Error::Nondeterministic { mode: mode.name, details: finding.text.clone() });
+                    return ControlFlow::Break(());
+                }
+                if search.time.is_some() && result.tally.seeds.is_multiple_of(256) {
+                    self.emit(Event::Message(&format!("seed {}", report.result.seed)));
+                }
+                if report.cause.is_some() {
+                    self.emit(Event::Failed);
+                }
+                self.emit(Event::Result(&RunRecord { mode, report: &report, scenario: &scenario }));
+                result.tally.add(&report.result);
+                result.coverage.merge(&report.coverage);
+                result.add_failure(report, scenario, self.executable);
             }
-            if report.cause.is_some() {
-                self.emit(Event::Failed);
-            }
-            self.emit(Event::Result(&RunRecord { mode, report: &report, scenario: &scenario }));
-            result.add(report, scenario, self.executable);
             ControlFlow::Continue(())
-        });
-        error.map_or(Ok(result), Err)
+        };
+        let task = if let [name] = names[..] { name } else { "campaign" };
+        let progress = search.time.is_none().then_some((seeds.end - seeds.start, "seed"));
+        let totals = self
+            .task(task, progress, || sweep.drive(false, self.interrupted, &run, observer))
+            .map_err(sweep_error)?;
+        results.iter_mut().zip(totals.rows()).for_each(|(result, row)| result.set_totals(row));
+        error.map_or(Ok((totals, results)), Err)
     }
 
     fn shrink_first(&self, runner: &Runner<'_>, group: &mut FailureGroup) {
@@ -195,20 +259,78 @@ impl Evaluator<'_> {
 /// The maximum number of runs for shrinking one failure.
 const MAX_SHRINK_RUNS: u64 = 10_000;
 
+/// Returns the totals of a campaign that a sweep file stores, with their names in the file.
+fn stored_counts(tally: &mut Tally) -> [(&'static str, &mut u64); 10] {
+    [
+        ("called", &mut tally.called),
+        ("answered", &mut tally.answered),
+        ("faults", &mut tally.faults),
+        ("violations", &mut tally.violations),
+        ("undecided", &mut tally.undecided),
+        ("graded", &mut tally.graded),
+        ("holds", &mut tally.holds),
+        ("broken", &mut tally.broken),
+        ("diverged", &mut tally.diverged),
+        ("stuck", &mut tally.stuck),
+    ]
+}
+
+fn sweep_entry(mode: &'static Mode, report: &SeedReport, is_fallback: bool) -> Entry {
+    let mut entry = Entry::new(
+        report.result.seed,
+        report.result.fingerprint.unwrap_or(Fingerprint(0)),
+        &report.assessment,
+    );
+    // Only a whole campaign, not each run, needs a successful operation.
+    (entry.cause, entry.outcome.observes_nothing) = (report.cause.as_ref().map(ToString::to_string), false);
+    let mut tally = Tally::new(mode);
+    tally.add(&report.result);
+    entry.counts.extend(stored_counts(&mut tally).map(|(name, count)| (name, *count)));
+    entry.counts.push((FALLBACKS, is_fallback.into()));
+    entry
+}
+
 impl ModeResult {
-    fn add(
+    fn new(mode: &'static Mode, generator: Generator) -> Self {
+        let (tally, coverage) = (Tally::new(mode), Coverage::default());
+        Self {
+            tally,
+            generator,
+            coverage,
+            failures: Vec::new(),
+            excused: Vec::new(),
+            fallbacks: 0,
+            resumed: 0,
+        }
+    }
+
+    /// Takes the totals from the sweep, which includes any seeds that were loaded from its file.
+    fn set_totals(&mut self, row: Row<'_>) {
+        (self.tally.seeds, self.fallbacks) = (row.summary().seeds, row.count(FALLBACKS));
+        for (name, count) in stored_counts(&mut self.tally) {
+            *count = row.count(name);
+        }
+        self.tally.undecided = self.tally.undecided.max(row.summary().undecided);
+        self.excused = row.excused().map(|(label, runs)| (label.to_owned(), runs)).collect();
+        for (_, runs, seed) in row.causes() {
+            self.failures
+                .iter_mut()
+                .filter(|group| group.first.seed == seed)
+                .for_each(|group| group.runs = runs);
+        }
+    }
+
+    /// Starts a group if the run is the first with its cause.
+    fn add_failure(
         &mut self,
-        SeedReport { result, cause, coverage, .. }: SeedReport,
+        SeedReport { result, cause, .. }: SeedReport,
         scenario: String,
         executable: &str,
     ) {
-        self.tally.add(&result);
-        self.coverage.merge(&coverage);
-        let Some(cause) = cause else { return };
-        if let Some(group) = self.failures.iter_mut().find(|group| group.cause == cause) {
-            group.runs += 1;
+        let Some(cause) = cause.filter(|cause| self.failures.iter().all(|group| group.cause != *cause))
+        else {
             return;
-        }
+        };
         let expect =
             result.fingerprint.map(|fingerprint| format!(" --expect-run {fingerprint}")).unwrap_or_default();
         let replay = format!("{executable} run {scenario} --seed {} --engine {ENGINE}{expect}", result.seed);
@@ -218,12 +340,6 @@ impl ModeResult {
     /// Returns whether a run failed, as opposed to being merely undecided.
     fn has_failed(&self) -> bool {
         self.failures.iter().any(|group| group.cause != Cause::Undecided)
-    }
-
-    /// Returns the number of runs for which the checker could not decide the mode's guarantee.
-    fn undecided(&self) -> u64 {
-        let group = self.failures.iter().find(|group| group.cause == Cause::Undecided);
-        self.tally.undecided.max(group.map_or(0, |group| group.runs))
     }
 }
 
@@ -254,6 +370,11 @@ impl CampaignResults {
         }
     }
 
+    /// Returns whether these are the results of one shard of a larger campaign.
+    pub fn is_shard(&self) -> bool {
+        self.is_shard
+    }
+
     /// Returns the number of runs, over all modes.
     pub fn runs(&self) -> u64 {
         self.modes.iter().map(|mode| mode.tally.seeds).sum()
@@ -276,6 +397,6 @@ impl CampaignResults {
     }
 
     fn undecided(&self) -> u64 {
-        self.modes.iter().map(ModeResult::undecided).sum()
+        self.modes.iter().map(|mode| mode.tally.undecided).sum()
     }
 }

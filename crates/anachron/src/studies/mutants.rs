@@ -4,7 +4,7 @@ use anachron_experiment::ENGINE;
 use anachron_experiment::mutants::{
     Detection, Exemption, MutantSearch, Oracle, Undetected, fault_kinds, meets_expectations, seeds_to_detect,
 };
-use anachron_experiment::shrink::{Settings, Size};
+use anachron_experiment::shrink::{Settings, Size, expect_observed};
 use anachron_report::number::count;
 use anachron_report::{Style, jsonl};
 use anachron_scenario::Scenario;
@@ -93,6 +93,10 @@ impl Evaluator<'_> {
                 let mut scenario =
                     search.shrink_failures(&mutant, detection.as_ref().ok()?, settings, on_smaller)?.scenario;
                 scenario.id.clone_from(&id);
+                let prepare = &|scenario: &_, variant: &_| {
+                    crate::Experiment::with_strategies(strategies, scenario, variant)
+                };
+                expect_observed(prepare, &mut scenario, limits);
                 Some(scenario)
             });
             MutantResult { smallest, id: id.clone(), mutant, generator, detection }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -14,8 +15,10 @@ use crate::scenarios::Change;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {
-    /// The seeds to run. The default is `0..1000`.
+    /// The seeds to run. The default is `0..1000`, or all seeds if `time` is set.
     pub seeds: Option<Range<u64>>,
+    /// The time after which no further seed starts. A sweep that it ends can be resumed.
+    pub time: Option<Duration>,
     /// The part of `seeds` to run. The default is all of them.
     pub shard: Option<Shard>,
     /// The variants to run. The default is all of them.
@@ -65,7 +68,7 @@ pub enum Storage {
 }
 
 impl Storage {
-    pub(super) fn path(&self) -> Option<&Path> {
+    pub(crate) fn path(&self) -> Option<&Path> {
         match self {
             Self::None => None,
             Self::Create(path) | Self::Replace(path) | Self::Resume(path) => Some(path),

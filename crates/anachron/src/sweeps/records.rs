@@ -133,6 +133,13 @@ pub(super) fn summary_json(row: Row<'_>) -> String {
         };
         extra_fields["measures"] = row.statistics().into_iter().map(entry).collect();
     }
+    if !row.causes().is_empty() {
+        let to_json = |(cause, runs, seed)| json!({ "cause": cause, "runs": runs, "first_seed": seed });
+        extra_fields["causes"] = row.causes().into_iter().map(to_json).collect();
+    }
+    if row.excused().next().is_some() {
+        extra_fields["excused"] = row.excused().collect();
+    }
     jsonl::sweep_with_fields(&sweep, extra_fields)
 }
 

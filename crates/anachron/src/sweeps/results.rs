@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::path::Path;
 
+use anachron_experiment::assess::Severity;
 use anachron_trace::Fingerprint;
 use serde_json::{Map, Value as Json};
 
@@ -30,6 +31,8 @@ pub struct Results {
     /// For each row, the index of the row that it is compared with.
     pub(super) baselines: Vec<usize>,
     pub(super) replay_commands: Vec<String>,
+    pub(super) is_out_of_time: bool,
+    pub(super) nondeterministic_seed: Option<u64>,
 }
 
 impl Results {
@@ -39,7 +42,14 @@ impl Results {
             next_seed: header.first_seed,
             tallies: vec![Tally::default(); header.cases.len()],
         });
-        Ok(Self { baselines: header.baselines()?, header, progress, replay_commands: Vec::new() })
+        Ok(Self {
+            baselines: header.baselines()?,
+            header,
+            progress,
+            replay_commands: Vec::new(),
+            is_out_of_time: false,
+            nondeterministic_seed: None,
+        })
     }
 
     /// Reads a sweep file. For an unfinished sweep, the results are those of its last checkpoint.
@@ -74,24 +84,30 @@ impl Results {
         self.progress.is_complete
     }
 
-    /// Returns the most severe result of any run. An incomplete sweep is at best undecided.
+    /// Returns whether the sweep ended before it was complete and before its [time](super::Options::time) was up.
+    pub fn is_interrupted(&self) -> bool {
+        !self.is_complete() && !self.is_out_of_time
+    }
+
+    /// Returns a seed that gave two different runs. The sweep of a cluster repeats its first seed if none fails.
+    pub fn nondeterministic_seed(&self) -> Option<u64> {
+        self.nondeterministic_seed
+    }
+
+    /// Returns the most severe result of any run. An interrupted sweep is at best undecided.
     pub fn status(&self) -> Status {
         let any = |count: fn(&Tally) -> u64| self.progress.tallies.iter().any(|tally| count(tally) > 0);
         let (has_violation, is_undecided) = match self.header.expect {
             Some(_) => (any(|tally| tally.unexpected), any(|tally| tally.unconfirmed)),
             None => (any(|tally| tally.summary.violations), any(|tally| tally.summary.undecided)),
         };
-        if has_violation {
-            Status::Violation
-        } else if any(|tally| tally.summary.unsound) {
-            Status::Failure
-        } else if is_undecided || !self.is_complete() {
-            Status::Undecided
-        } else if self.runs() == 0 || any(|tally| tally.summary.nothing_observed) {
-            Status::Empty
-        } else {
-            Status::Pass
-        }
+        let severities = [
+            has_violation.then_some(Severity::Violation),
+            any(|tally| tally.summary.unsound).then_some(Severity::Failure),
+            (is_undecided || self.is_interrupted()).then_some(Severity::Undecided),
+            (self.runs() == 0 || any(|tally| tally.summary.nothing_observed)).then_some(Severity::Empty),
+        ];
+        Status::new(severities.into_iter().flatten().fold(Severity::Pass, Severity::max))
     }
 
     /// Returns whether this is one shard of a larger sweep.
@@ -186,6 +202,25 @@ impl<'a> Row<'a> {
     /// Returns the number of runs that were undecided although another verdict was expected.
     pub fn unconfirmed(self) -> u64 {
         self.tally().unconfirmed
+    }
+
+    /// Returns each cause of a run that did not pass, with its number of runs and its first seed, in seed order. For the sweep
+    /// of a scenario, the list is empty and the [`summary`](Self::summary) has the groups.
+    pub fn causes(self) -> Vec<(&'a str, u64, u64)> {
+        let mut causes: Vec<_> =
+            self.tally().causes.iter().map(|(cause, &(runs, seed))| (&**cause, runs, seed)).collect();
+        causes.sort_by_key(|&(.., seed)| seed);
+        causes
+    }
+
+    /// Returns each kind of finding that a second run showed to be a false alarm, with its number of runs.
+    pub fn excused(self) -> impl Iterator<Item = (&'a str, u64)> {
+        self.tally().excused.iter().map(|(label, &runs)| (&**label, runs))
+    }
+
+    /// Returns the sum of one of the [`counts`](super::Entry::counts) of the runs.
+    pub(crate) fn count(self, name: &str) -> u64 {
+        self.tally().counts.get(name).copied().unwrap_or(0)
     }
 
     /// Returns the first seed with which a replica panicked, and the panic's message.

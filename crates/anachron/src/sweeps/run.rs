@@ -4,21 +4,26 @@ use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
+use anachron_experiment::Experiment;
+use anachron_experiment::assess::SeedSearch;
 use anachron_experiment::metrics::{Metrics, statistic_names};
-use anachron_experiment::sweep::{Outcome, in_batches, sweep_together};
-use anachron_experiment::{Experiment, RunResult};
+use anachron_experiment::sweep::run_seed;
 
-use super::file::{Appender, StoredSweep, SweepFile};
-use super::header::Header;
+use super::file::{StoredSweep, SweepFile};
+use super::header::{Case, Header};
 use super::metrics::{self, CustomMetric};
-use super::tally::Expectation;
+use super::tally::{Entry, Expectation};
 use super::{Error, Limits, Mismatch, Options, Results, RunRecord, StopAt, Storage};
 use crate::output::{Outputs, display_path};
 use crate::scenarios::{Source, ensure_memory, strategy_warning};
 
 /// A function that runs one seed of an input that is not a scenario, such as a cluster file. It returns `None` if interrupted.
-pub(crate) type Runner = Arc<dyn Fn(u64, &AtomicBool) -> Option<Outcome> + Send + Sync>;
+pub(crate) type Runner = Arc<dyn Fn(u64, &AtomicBool) -> Option<Entry> + Send + Sync>;
+
+/// A function that runs one seed of one row, and returns its entry with a value for the observer. `None` ends the sweep.
+type Work<'a, T> = &'a (dyn Fn(usize, u64) -> Option<(Entry, T)> + Sync);
 
 /// A sweep that has been validated and is ready to run. No file is modified until it runs.
 pub struct Sweep {
@@ -29,6 +34,7 @@ pub struct Sweep {
     runner: Option<Runner>,
     expectation: Option<Expectation>,
     limits: Limits,
+    time: Option<Duration>,
     outputs: Outputs,
     file: Option<SweepFile>,
     /// The part of the sweep that `file` already holds.
@@ -62,20 +68,32 @@ impl Sweep {
             .with_storage(options, resumed)
     }
 
-    /// Plans a single-row sweep that calls `runner` for each seed. `name` and `digest` identify the `input` file.
-    #[cfg(feature = "clusters")]
-    pub(crate) fn with_runner(
-        input: &Path,
-        name: &str,
-        digest: &str,
+    /// Plans a sweep of something other than a scenario, which `name` and `digest` identify. Its file must not overwrite
+    /// any of `inputs`.
+    pub(crate) fn with_rows(
+        (name, digest): (&str, &str),
+        rows: &[&str],
+        inputs: &[&Path],
         options: &Options,
-        runner: Runner,
     ) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
-        let header =
-            Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?;
-        let sweep = Self::from_header(header, Outputs::new(&[input]), options.limits)?;
-        Self { runner: Some(runner), ..sweep }.with_storage(options, resumed)
+        let header = Header {
+            cases: rows.iter().copied().map(Case::new).collect(),
+            ..Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
+        };
+        Self::from_header(header, Outputs::new(inputs), options.limits)?.with_storage(options, resumed)
+    }
+
+    /// Sets the function that [`run_with`](Self::run_with) calls for each seed.
+    #[cfg(feature = "clusters")]
+    pub(crate) fn with_runner(self, runner: Runner) -> Self {
+        Self { runner: Some(runner), ..self }
+    }
+
+    /// Returns whether the first run that does not pass ends the sweep.
+    #[cfg(feature = "programs")]
+    pub(crate) fn stops_at_failure(&self) -> bool {
+        self.results.header.stop_at == Some(StopAt::Failure)
     }
 
     /// Opens the sweep's file, and loads the results that it holds.
@@ -90,7 +108,7 @@ impl Sweep {
         if let Some(progress) = stored.as_ref().and_then(|stored| stored.progress.clone()) {
             sweep.results.progress = progress;
         }
-        Ok(Self { stored, ..sweep })
+        Ok(Self { stored, time: options.time, ..sweep })
     }
 
     /// Plans a sweep that has no file. `experiments` has one element per case of the header.
@@ -121,6 +139,7 @@ impl Sweep {
             runner: None,
             expectation,
             limits,
+            time: None,
             outputs,
             file: None,
             stored: None,
@@ -186,51 +205,69 @@ impl Sweep {
         interrupted: &AtomicBool,
         mut observer: impl FnMut(&[RunRecord<'_>]) -> ControlFlow<()> + Send,
     ) -> Result<Results, Error> {
-        let file = self.file.take().filter(|_| !self.stored.as_ref().is_some_and(StoredSweep::is_final));
-        let mut appender =
-            file.map(|file| file.append(&self.results.header, self.stored.as_ref())).transpose()?;
-        self.run_seeds(appender.as_mut(), interrupted, &mut observer)?;
-        let Self { mut results, experiments, .. } = self;
-        results.progress.is_complete |= results.progress.next_seed == results.header.end_seed;
-        appender.map_or(Ok(()), |appender| appender.finish(&results))?;
+        if let Some(runner) = self.runner.take() {
+            let mut first = None;
+            let work = |_, seed| Some((runner(seed, interrupted)?, ()));
+            let mut results = self.drive(true, interrupted, &work, |records, _| {
+                first.get_or_insert((records[0].outcome.seed, records[0].outcome.fingerprint));
+                observer(records)
+            })?;
+            // Reporting a failure repeats its seed anyway.
+            if let Some((seed, fingerprint)) = first
+                && !results.is_interrupted()
+                && results.rows().all(|row| row.first_failure().is_none())
+                && runner(seed, interrupted).is_some_and(|second| second.outcome.fingerprint != fingerprint)
+            {
+                results.nondeterministic_seed = Some(seed);
+            }
+            return Ok(results);
+        }
+        let (experiments, limits) = (std::mem::take(&mut self.experiments), self.limits.per_thread());
+        let names = self.results.header.metrics.clone();
+        let work = |row: usize, seed| {
+            let (_, experiment) = &experiments[row];
+            let (outcome, result, assessment) = run_seed(experiment, seed, limits, interrupted)?;
+            let mut metrics = Metrics::default();
+            if !names.is_empty() {
+                metrics = Metrics::with_groups(experiment, &result, &names);
+                metrics.retain(&names);
+            }
+            Some((
+                Entry { outcome, metrics, cause: None, excused: assessment.excused(), counts: Vec::new() },
+                (),
+            ))
+        };
+        let mut results = self.drive(false, interrupted, &work, |records, _| observer(records))?;
         results.replay_commands = replay_commands(&results, &experiments)?;
         Ok(results)
     }
 
-    fn run_seeds(
-        &mut self,
-        mut appender: Option<&mut Appender>,
+    /// Calls `work` for the remaining seeds, adds up and saves the entries, and passes those of each seed to `observer`.
+    pub(crate) fn drive<T: Send>(
+        mut self,
+        is_slow: bool,
         interrupted: &AtomicBool,
-        observer: &mut (dyn FnMut(&[RunRecord<'_>]) -> ControlFlow<()> + Send),
-    ) -> Result<(), Error> {
-        let (seeds, limits, expectation) = (self.remaining_seeds(), self.limits, self.expectation);
+        work: Work<'_, T>,
+        mut observer: impl FnMut(&[RunRecord<'_>], Vec<T>) -> ControlFlow<()> + Send,
+    ) -> Result<Results, Error> {
+        let file = self.file.take().filter(|_| !self.stored.as_ref().is_some_and(StoredSweep::is_final));
+        let mut appender =
+            file.map(|file| file.append(&self.results.header, self.stored.as_ref())).transpose()?;
+        let (seeds, rows, expectation) =
+            (self.remaining_seeds(), self.results.rows().len(), self.expectation);
+        let search =
+            SeedSearch { seeds, rows, time: self.time, threads: self.limits.threads, is_slow, interrupted };
         let Results { header, progress, baselines, .. } = &mut self.results;
-        let header = &*header;
-        let measure = |experiment: &Experiment, run: &RunResult| {
-            if header.metrics.is_empty() {
-                return Metrics::default();
-            }
-            let mut run_metrics = Metrics::with_groups(experiment, run, &header.metrics);
-            run_metrics.retain(&header.metrics);
-            run_metrics
-        };
-        let mut save_result = Ok(());
-        let mut on_seed = |runs: &[(Outcome, Metrics)]| {
-            let mut records = Vec::with_capacity(runs.len());
-            for (index, ((outcome, run_metrics), tally)) in runs.iter().zip(&mut progress.tallies).enumerate()
-            {
-                let passed = tally.add(outcome, expectation);
-                tally.metrics.add(run_metrics);
+        let (header, mut save_result) = (&*header, Ok(()));
+        let is_out_of_time = search.run(work, &mut |runs| {
+            let (entries, values): (Vec<Entry>, Vec<T>) = runs.into_iter().unzip();
+            let mut records = Vec::with_capacity(rows);
+            for (index, (entry, tally)) in entries.iter().zip(&mut progress.tallies).enumerate() {
+                let (passed, Entry { outcome, metrics, .. }) = (tally.add(entry, expectation), entry);
                 if baselines[index] != index {
-                    tally.pairs.add(run_metrics, &runs[baselines[index]].1);
+                    tally.pairs.add(metrics, &entries[baselines[index]].metrics);
                 }
-                records.push(RunRecord {
-                    header,
-                    case: &header.cases[index],
-                    outcome,
-                    metrics: run_metrics,
-                    passed,
-                });
+                records.push(RunRecord { header, case: &header.cases[index], outcome, metrics, passed });
             }
             progress.next_seed += 1;
             progress.is_complete = records.iter().any(|record| match header.stop_at {
@@ -239,24 +276,17 @@ impl Sweep {
                 None => false,
             });
             save_result = appender.as_mut().map_or(Ok(()), |appender| appender.add(&records, progress));
-            observer(&records)?;
+            observer(&records, values)?;
             if progress.is_complete || save_result.is_err() {
                 ControlFlow::Break(())
             } else {
                 ControlFlow::Continue(())
             }
-        };
-        if let Some(runner) = &self.runner {
-            let run = |seed| runner(seed, interrupted);
-            in_batches(1, seeds, limits.threads, interrupted, &run, &mut |outcome| {
-                on_seed(&[(outcome, Metrics::default())])
-            });
-            return save_result;
-        }
-        let experiments: Vec<&Experiment> =
-            self.experiments.iter().map(|(_, experiment)| experiment).collect();
-        sweep_together(&experiments, seeds, limits.threads, limits, interrupted, &measure, &mut on_seed);
-        save_result
+        });
+        save_result?;
+        progress.is_complete |= progress.next_seed == header.end_seed;
+        appender.map_or(Ok(()), |appender| appender.finish(&self.results))?;
+        Ok(Results { is_out_of_time, ..self.results })
     }
 }
 

@@ -5,7 +5,8 @@ use std::sync::{Mutex, PoisonError};
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::metrics::{Pairs, Sums};
+use anachron_experiment::assess::{Assessment, Finding};
+use anachron_experiment::metrics::{Metrics, Pairs, Sums};
 use anachron_experiment::sweep::{Outcome, SameRun, Summary};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,30 @@ impl Expectation {
     }
 }
 
+/// What one run contributes to a [`Tally`].
+pub(crate) struct Entry {
+    pub outcome: Outcome,
+    pub metrics: Metrics,
+    /// The group of a run that does not pass. A scenario's runs have none, because their summary already groups them.
+    pub cause: Option<String>,
+    /// The labels of the findings that a retry excused.
+    pub excused: Vec<String>,
+    /// Further numbers to add up, by name.
+    pub counts: Vec<(&'static str, u64)>,
+}
+
+impl Entry {
+    pub(crate) fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
+        Self {
+            outcome: Outcome::from_assessment(seed, fingerprint, assessment),
+            metrics: Metrics::default(),
+            cause: assessment.cause().map(Finding::label),
+            excused: assessment.excused(),
+            counts: Vec::new(),
+        }
+    }
+}
+
 #[derive(Clone, PartialEq, Default, Debug)]
 pub(crate) struct Tally {
     pub summary: Summary,
@@ -49,11 +74,28 @@ pub(crate) struct Tally {
     pub metrics: Sums,
     /// The metrics paired, seed by seed, with those of the baseline row.
     pub pairs: Pairs,
+    /// The number of runs and the first seed of each [`Entry::cause`].
+    pub causes: BTreeMap<String, (u64, u64)>,
+    /// The number of runs for each of [`Entry::excused`].
+    pub excused: BTreeMap<String, u64>,
+    /// The sums of [`Entry::counts`].
+    pub counts: BTreeMap<String, u64>,
 }
 
 impl Tally {
     /// Counts a run and returns whether it passed.
-    pub(super) fn add(&mut self, outcome: &Outcome, expectation: Option<Expectation>) -> bool {
+    pub(super) fn add(&mut self, entry: &Entry, expectation: Option<Expectation>) -> bool {
+        let Entry { outcome, metrics, cause, excused, counts } = entry;
+        self.metrics.add(metrics);
+        if let Some(cause) = cause {
+            self.causes.entry(cause.clone()).or_insert((0, outcome.seed)).0 += 1;
+        }
+        for label in excused {
+            *self.excused.entry(label.clone()).or_default() += 1;
+        }
+        for &(name, count) in counts.iter().filter(|(_, count)| *count > 0) {
+            *self.counts.entry(name.to_owned()).or_default() += count;
+        }
         self.summary.add(outcome);
         let is_unexpected = expectation.is_some_and(|expectation| !expectation.is_met(outcome));
         let is_undecided = outcome.decision == VerdictKind::Undecided;
@@ -75,7 +117,7 @@ impl Tally {
         } else {
             outcome.decision == VerdictKind::Linearizable
         };
-        verdict_passes && !outcome.has_run_failure()
+        verdict_passes && !outcome.has_run_failure() && cause.is_none()
     }
 
     /// Adds the totals of `later`, whose seeds follow those of this tally.
@@ -85,6 +127,14 @@ impl Tally {
         self.unconfirmed += later.unconfirmed;
         self.metrics.merge(&later.metrics);
         self.pairs.merge(&later.pairs);
+        for (cause, &(runs, first_seed)) in &later.causes {
+            self.causes.entry(cause.clone()).or_insert((0, first_seed)).0 += runs;
+        }
+        for (sums, later) in [(&mut self.excused, &later.excused), (&mut self.counts, &later.counts)] {
+            for (name, count) in later {
+                *sums.entry(name.clone()).or_default() += count;
+            }
+        }
         for (example, later) in self.examples.iter_mut().zip(later.examples) {
             *example = example.or(later);
         }
@@ -138,6 +188,12 @@ pub(super) struct StoredTally {
     metrics: Sums,
     #[serde(default, skip_serializing_if = "is_default")]
     pairs: Pairs,
+    #[serde(default, skip_serializing_if = "is_default")]
+    causes: BTreeMap<String, (u64, u64)>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    excused: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    counts: BTreeMap<String, u64>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -182,6 +238,9 @@ impl From<&Tally> for StoredTally {
                 .map(|example| example.map(|(seed, fingerprint)| (seed, fingerprint.to_string()))),
             metrics: tally.metrics.clone(),
             pairs: tally.pairs.clone(),
+            causes: tally.causes.clone(),
+            excused: tally.excused.clone(),
+            counts: tally.counts.clone(),
         }
     }
 }
@@ -231,8 +290,8 @@ impl TryFrom<StoredTally> for Tally {
             },
             interrupted: false,
         };
-        let StoredTally { unexpected, unconfirmed, metrics, pairs, .. } = stored;
-        Ok(Self { summary, unexpected, unconfirmed, examples, metrics, pairs })
+        let StoredTally { unexpected, unconfirmed, metrics, pairs, causes, excused, counts, .. } = stored;
+        Ok(Self { summary, unexpected, unconfirmed, examples, metrics, pairs, causes, excused, counts })
     }
 }
 

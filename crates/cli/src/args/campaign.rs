@@ -3,19 +3,19 @@
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use anachron::studies::{Generator, MATRIX_SEEDS};
 use clap::Args;
 
 use super::Budget;
-use super::values::{Seeds, parse_generator, parse_seed_count, parse_seeds, parse_threads, parse_time};
+use super::search::{SearchArgs, SeedArgs};
+use super::values::{parse_generator, parse_seed_count, parse_threads};
 
 pub(super) const CAMPAIGN_HELP: &str = "\
 Examples:
-  anachron campaign --seeds 0..100
+  anachron campaign --seed-count 100
   anachron campaign raft-lease chain --time 10min
-  anachron campaign --seeds 0..10_000 --report campaign.md
+  anachron campaign --seed-count 10_000 --report campaign.md
 
 Exit codes: 0 all guarantees held, 1 a run failed, 2 invalid input,
 3 undecided, 5 no seeds, or a mode with no successful operations";
@@ -36,14 +36,12 @@ pub(crate) struct CampaignArgs {
     /// `anachron list --strategies <NAME>` lists a strategy's bugs.
     #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG", conflicts_with = "report")]
     pub bug: Option<String>,
-    /// Seeds to run: A..B (excluding B), A..=B or a single seed [default: 0..100]
-    #[arg(long, alias = "seed", value_name = "RANGE", value_parser = parse_seeds)]
-    pub seeds: Option<Seeds>,
-    /// Search for this long, then shrink one failing run of each kind
-    ///
-    /// The time is divided equally among the modes. The number of seeds is unlimited unless `--seeds` is given.
-    #[arg(id = "search_time", long = "time", value_name = "TIME", value_parser = parse_time)]
-    pub time: Option<Duration>,
+    /// The seeds.
+    #[command(flatten)]
+    pub seeds: SeedArgs,
+    /// The options of a search.
+    #[command(flatten)]
+    pub search: SearchArgs,
     /// Directory for the shrunk scenarios [default with --time: failures]
     ///
     /// Failing runs are grouped by panic location, violated invariant, or kind of anomaly or other failure. One run from each
@@ -53,8 +51,9 @@ pub(crate) struct CampaignArgs {
     /// Algorithm for generating random faults
     ///
     /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
-    /// most fault types in every run, at fixed rates.
-    #[arg(long, value_name = "NAME", default_value = "swarm", value_parser = parse_generator())]
+    /// most fault types in every run, at fixed rates. `full` adds to `swarm` every operation that the strategy supports,
+    /// several keys, process kills followed by a power loss, and disk loss where the strategy tolerates it.
+    #[arg(long, value_name = "NAME", default_value = Generator::default().name(), value_parser = parse_generator())]
     pub generator: Generator,
     /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
@@ -99,7 +98,7 @@ pub(crate) struct MatrixArgs {
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
     /// Seeds to run with random faults: 0..N, or just the count N
-    #[arg(long, value_name = "RANGE", default_value_t = MATRIX_SEEDS, value_parser = parse_seed_count)]
+    #[arg(long, alias = "seed-count", value_name = "RANGE", default_value_t = MATRIX_SEEDS, value_parser = parse_seed_count)]
     pub seeds: u64,
     /// Write strategy-matrix.svg and catalogue.md to this directory
     ///

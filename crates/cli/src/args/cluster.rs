@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anachron::sweeps::{self, Options, StopAt, Storage};
 use clap::Args;
 
 use super::Budget;
+use super::search::{SEARCH_IDS, SearchArgs};
 use super::test::parse_seeds_or_count;
-use super::values::{Seeds, Shard, parse_integer, parse_shard, parse_time};
+use super::values::{Seeds, parse_integer, parse_time};
 
 pub(super) const HELP: &str = "\
 Examples:
-  anachron cluster etcd.toml --seeds 200
+  anachron cluster etcd.toml --seed-count 200
   anachron cluster etcd.toml --seed 17 --report run.html
   anachron cluster etcd.toml --seed 17 --shrink smallest.toml
   anachron cluster etcd.toml --seed 17 --until 8s --data disks
@@ -33,16 +33,16 @@ pub(crate) struct ClusterArgs {
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = parse_variable)]
     pub variables: Vec<(String, String)>,
     /// Random seed [default: the file's seed, or 0 if it has none]
-    #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with = "seeds")]
+    #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,
-    /// Seeds to run, stopping at the first failure: A..B, or N for 0..N
-    #[arg(long, value_name = "RANGE", value_parser = parse_seeds_or_count)]
+    /// Seeds to run: A..B, or N for 0..N
+    #[arg(long, value_name = "RANGE", value_parser = parse_seeds_or_count, help_heading = "Search")]
     pub seeds: Option<Seeds>,
     /// Expected hash of the binaries that the run loads
     ///
     /// The replay commands that Anachron prints include this option. If a server, an interpreter or a library has changed since
     /// the original run, the command exits with code 4.
-    #[arg(long, value_name = "HASH", conflicts_with = "seeds")]
+    #[arg(long, value_name = "HASH", conflicts_with_all = SEARCH_IDS)]
     pub binaries: Option<String>,
 
     /// Write an HTML report with the faults, operations and logs
@@ -58,47 +58,18 @@ pub(crate) struct ClusterArgs {
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub shrink: Option<PathBuf>,
     /// Stop at this time, measured from the first operation, and save the hosts' disks
-    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = ["seeds", "shrink"], help_heading = "Inspect a run")]
+    #[arg(long, value_name = "TIME", value_parser = parse_time, conflicts_with_all = SEARCH_IDS, conflicts_with = "shrink", help_heading = "Inspect a run")]
     pub until: Option<Duration>,
     /// Save the hosts' disks to this directory [default with --until: cluster-data]
-    #[arg(long, value_name = "DIR", conflicts_with = "seeds", help_heading = "Inspect a run")]
+    #[arg(long, value_name = "DIR", conflicts_with_all = SEARCH_IDS, help_heading = "Inspect a run")]
     pub data: Option<PathBuf>,
 
-    /// Continue after a failure, and count the failing seeds
-    #[arg(long, requires = "seeds", help_heading = "Sweep")]
-    pub keep_going: bool,
-    /// Run all seeds, and save the results to a .jsonl or .csv file
-    ///
-    /// If the file already exists, the sweep resumes where it stopped.
-    #[arg(short, long, value_name = "FILE", requires = "seeds", help_heading = "Sweep")]
-    pub out: Option<PathBuf>,
-    /// Run only one shard of the seeds, e.g. 3/10
-    ///
-    /// The command exits with code 0 when the shard is complete, even if some runs failed. Combine the shards' output files
-    /// with `anachron merge`.
-    #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, requires = "out", help_heading = "Sweep")]
-    pub shard: Option<Shard>,
+    /// The options of a search.
+    #[command(flatten)]
+    pub search: SearchArgs,
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
-}
-
-impl ClusterArgs {
-    /// Returns whether a sweep continues after a failure.
-    pub(crate) fn runs_all_seeds(&self) -> bool {
-        self.keep_going || self.out.is_some()
-    }
-
-    pub(crate) fn sweep_options(&self, Seeds { first, end }: Seeds) -> Options {
-        let mut options = Options::default();
-        options.seeds = Some(first..end);
-        options.shard = self.shard.and_then(|shard| sweeps::Shard::new(shard.number, shard.total));
-        options.stop_at = (!self.runs_all_seeds()).then_some(StopAt::Failure);
-        options.every_run = true;
-        options.storage = self.out.clone().map_or(Storage::None, Storage::Resume);
-        options.limits = self.budget.limits();
-        options
-    }
 }
 
 fn parse_variable(text: &str) -> Result<(String, String), String> {

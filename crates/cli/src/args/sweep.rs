@@ -5,37 +5,40 @@ use std::path::PathBuf;
 
 use anachron::scenarios::Change;
 use anachron::sweeps::metrics::CustomMetric;
-use anachron::sweeps::{self, Axis, Options, Parameter, PlotStyle, StopAt, Storage};
+use anachron::sweeps::{Axis, Options, Parameter, PlotStyle, StopAt};
 use clap::Args;
 
 use super::Budget;
+use super::search::{SearchArgs, SeedArgs};
 use super::values::{
-    Expected, Seeds, Shard, VariedParameter, parse_axis, parse_change, parse_expected, parse_extra_nodes,
-    parse_label, parse_seeds, parse_shard, parse_vary,
+    Expected, VariedParameter, parse_axis, parse_change, parse_count, parse_expected, parse_extra_nodes,
+    parse_label, parse_vary,
 };
 
 pub(super) const SWEEP_HELP: &str = "\
 Examples:
-  anachron sweep lost-acked-write-on-failover --seeds 0..1000
+  anachron sweep lost-acked-write-on-failover --seed-count 1000
   anachron sweep my-scenario.json --vary cluster.network.latency=1ms,5ms,20ms
-  anachron sweep my-scenario.json --seeds 0..1_000_000 --out all.jsonl
-  anachron sweep my-scenario.json --seeds 0..1_000_000 --resume all.jsonl
-  anachron sweep my-scenario.json --seeds 0..1_000_000 --shard 3/10 --out shard-3.jsonl
+  anachron sweep my-scenario.json --seed-count 1_000_000 --out all.jsonl
+  anachron sweep my-scenario.json --seed-count 1_000_000 --resume all.jsonl
+  anachron sweep my-scenario.json --seed-count 1_000_000 --shard 3/10 --out shard-3.jsonl
 
 Exit codes: 0 all linearizable, 1 violation, 2 invalid input, 3 undecided,
 5 no seeds or no successful operations, 6 invariant, liveness or convergence
 failure";
 
 /// Arguments of `sweep`.
-#[allow(clippy::struct_excessive_bools)] // each is a separate command-line flag
 #[derive(Args, Debug)]
 pub(crate) struct SweepArgs {
     /// Built-in scenario (see `anachron list`) or scenario file
     #[arg(value_name = "SCENARIO")]
     pub scenario: OsString,
-    /// Seeds to run: A..B (excluding B), A..=B or a single seed [default: 0..1000]
-    #[arg(long, alias = "seed", value_name = "RANGE", value_parser = parse_seeds)]
-    pub seeds: Option<Seeds>,
+    /// The seeds.
+    #[command(flatten)]
+    pub seeds: SeedArgs,
+    /// The options of a search.
+    #[command(flatten)]
+    pub search: SearchArgs,
     /// Variant to run [default: all]
     ///
     /// May be repeated.
@@ -73,13 +76,8 @@ pub(crate) struct SweepArgs {
     #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected, help_heading = "Checks")]
     pub expect: Option<Expected>,
     /// Stop at the first linearizability violation
-    #[arg(long, conflicts_with_all = ["fail_fast", "shard"], help_heading = "Checks")]
+    #[arg(long, conflicts_with_all = ["fail_fast", "keep_going", "shard"], help_heading = "Checks")]
     pub until_violation: bool,
-    /// Stop at the first run that fails for any reason
-    ///
-    /// A run also counts as failed if its verdict does not match `--expect`.
-    #[arg(long, conflicts_with = "shard", help_heading = "Checks")]
-    pub fail_fast: bool,
 
     /// Report metrics, e.g. stale-reads,latency.read.ok.p99 or `all`
     ///
@@ -117,26 +115,9 @@ pub(crate) struct SweepArgs {
     #[command(flatten)]
     pub style: PlotArgs,
 
-    /// Write results to a .jsonl or .csv file as they arrive
-    ///
-    /// Pass `--replace` to overwrite the results of an earlier sweep.
-    #[arg(short, long, value_name = "FILE", help_heading = "Files")]
-    pub out: Option<PathBuf>,
-    /// Resume the sweep saved in this file, or start a new sweep if the file does not exist
-    #[arg(long, value_name = "FILE", conflicts_with = "out", help_heading = "Files")]
-    pub resume: Option<PathBuf>,
-    /// Overwrite the results in the `--out` file
-    #[arg(long, requires = "out", help_heading = "Files")]
-    pub replace: bool,
     /// Record every run, not just failures and the summary
-    #[arg(long, help_heading = "Files")]
+    #[arg(long, help_heading = "Search")]
     pub every_run: bool,
-    /// Run only one shard of the seed range, e.g. 3/10
-    ///
-    /// The command exits with code 0 when the shard is complete, even if it found violations. Combine the shards' output files
-    /// with `anachron merge`.
-    #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, help_heading = "Files")]
-    pub shard: Option<Shard>,
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
@@ -147,27 +128,18 @@ impl SweepArgs {
         let parameter = |varied: &VariedParameter| {
             Parameter::new(&varied.path, varied.changes.iter().map(|change| change.value.clone()))
         };
-        let mut options = Options::default();
-        options.seeds = self.seeds.map(|seeds| seeds.first..seeds.end);
-        options.shard = self.shard.and_then(|shard| sweeps::Shard::new(shard.number, shard.total));
+        let mut options = self.search.sweep_options(self.seeds.selected());
         options.variants.clone_from(&self.variant);
         options.parameters = self.vary.iter().map(parameter).collect();
         options.extra_nodes.clone_from(&self.extra_nodes);
         options.injected_bugs.clone_from(&self.injected_bugs);
         options.expect = self.expect.map(Expected::name);
-        options.stop_at =
-            self.until_violation.then_some(StopAt::Violation).or(self.fail_fast.then_some(StopAt::Failure));
+        options.stop_at = self.until_violation.then_some(StopAt::Violation).or(options.stop_at);
         options.metrics.clone_from(&self.metrics);
         options.default_metrics.extend(self.plot.as_ref().map(|_| "violations".to_owned()));
         options.custom_metrics = self.define.iter().map(|metric| metric.text.clone()).collect();
         options.baseline.clone_from(&self.against);
         options.every_run = self.every_run;
-        options.storage = match (self.resume.clone(), self.out.clone()) {
-            (Some(path), _) => Storage::Resume(path),
-            (None, Some(path)) if self.replace => Storage::Replace(path),
-            (None, Some(path)) => Storage::Create(path),
-            (None, None) => Storage::None,
-        };
         options.limits = self.budget.limits();
         options
     }
@@ -217,9 +189,12 @@ pub(crate) struct CompareArgs {
     /// Modes to compare (see `anachron list --modes`) [default: all that support the scenario]
     #[arg(value_name = "MODE")]
     pub modes: Vec<OsString>,
-    /// Seeds to run: A..B (excluding B), A..=B or a single seed
-    #[arg(long, alias = "seed", value_name = "RANGE", default_value = "0..100", value_parser = parse_seeds)]
-    pub seeds: Seeds,
+    /// The seeds.
+    #[command(flatten)]
+    pub seeds: SeedArgs,
+    /// Number of seeds to run, starting from 0
+    #[arg(long, value_name = "N", default_value = "100", value_parser = parse_count, conflicts_with_all = ["seeds", "seed"], help_heading = "Search")]
+    pub seed_count: u64,
     /// Plot the comparison as .svg, .pdf or .png
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
@@ -237,7 +212,7 @@ Exit codes: 0 merged (even with violations), 2 invalid input";
 /// Arguments of `merge`.
 #[derive(Args, Debug)]
 pub(crate) struct MergeArgs {
-    /// Files written by `anachron sweep --out` or `anachron cluster --out`, in any order
+    /// Files written by the `--out` option of `sweep`, `campaign`, `test` or `cluster`, in any order
     #[arg(required = true, value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Write the combined results to this file

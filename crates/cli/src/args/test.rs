@@ -9,6 +9,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgAction, Args};
 
 use super::Budget;
+use super::search::{SEARCH_IDS, SearchArgs};
 use super::values::{
     Seeds, parse_count, parse_generator, parse_integer, parse_level, parse_seeds, parse_time,
 };
@@ -16,7 +17,7 @@ use super::values::{
 pub(super) const HELP: &str = "\
 Examples:
   anachron test -w lin-kv --bin ./node --nodes 5 --time-limit 10 --rate 100 --nemesis partition
-  anachron test -w broadcast --bin ./node --seeds 0..200
+  anachron test -w broadcast --bin ./node --seed-count 200
   anachron test -w lin-kv --bin ./node --seed 17 --report run.html
   anachron test -w echo --bin python3 -- node.py
 
@@ -80,13 +81,16 @@ pub(crate) struct TestArgs {
     #[arg(long = "scenario", alias = "story", value_name = "SCENARIO", conflicts_with_all = GENERATED_TEST_OPTIONS)]
     pub scenario: Option<OsString>,
     /// Random seed [default: the scenario's seed with `--scenario`, otherwise 0]
-    #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with = "seeds")]
+    #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,
-    /// Seeds to run, stopping at the first failure: A..B, or N for 0..N
+    /// Seeds to run: A..B, or N for 0..N
     ///
     /// Maelstrom's `--test-count` is also accepted.
-    #[arg(long, alias = "test-count", value_name = "RANGE", value_parser = parse_seeds_or_count)]
+    #[arg(long, alias = "test-count", value_name = "RANGE", value_parser = parse_seeds_or_count, help_heading = "Search")]
     pub seeds: Option<Seeds>,
+    /// The options of a search.
+    #[command(flatten)]
+    pub search: SearchArgs,
     /// Run in real time instead of virtual time
     ///
     /// Use this if the program or platform does not support virtual time. A run in real time cannot be replayed.

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use anachron::studies::{CampaignOptions, Status};
 
-use crate::args::{CampaignArgs, Seeds};
+use crate::args::CampaignArgs;
 use crate::exit::{CliError, Exit};
 use crate::output::{Output, note};
 use crate::output_target::{OutputTarget, check_directory, display_path};
@@ -22,20 +22,17 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         modes.retain(|(_, mode)| args.all || mode.promise.is_checkable());
     }
     let mut options = CampaignOptions::default();
-    match args.seeds {
-        Some(Seeds { first, end }) if first >= end => return Err(super::sweep::empty_range(first, end)),
-        Some(Seeds { first, end }) => options.seeds = first..end,
-        None if args.time.is_some() => options.seeds = 0..u64::MAX,
-        None => {}
-    }
-    let cases = args.cases.as_deref().or(args.time.map(|_| Path::new(DEFAULT_CASES)));
+    let search = args.search.options(args.seeds.selected())?;
+    let cases = args.cases.as_deref().or(search.time.map(|_| Path::new(DEFAULT_CASES)));
     cases.map_or(Ok(()), check_directory)?;
-    (options.time, options.generator, options.shrinks) = (args.time, args.generator, cases.is_some());
+    (options.generator, options.shrinks) = (args.generator, cases.is_some());
     options.bug.clone_from(&args.bug);
+    super::sweep::ensure_distinct(args.search.file(), [&args.report])?;
     let report = args.report.as_deref().map(|path| OutputTarget::open(path, &[])).transpose()?;
     let start = Instant::now();
-    let results =
-        study::run(args.budget.limits(), output, |evaluator| evaluator.campaign_with(&modes, &options))?;
+    let results = study::run(args.budget.limits(), output, |evaluator| {
+        evaluator.campaign_search(&modes, &options, &search)
+    })?;
     output.print(&results)?;
     study::print_duration(results.runs(), "run", start, output)?;
     for (directory, (name, scenario)) in cases.into_iter().cycle().zip(results.shrunk_scenarios()) {
@@ -47,5 +44,5 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         return Err(study::interrupted_error());
     }
     study::save(report, || results.markdown())?;
-    Ok(results.status().into())
+    Ok(if results.is_shard() { Exit::Success } else { results.status().into() })
 }

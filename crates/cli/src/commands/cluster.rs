@@ -8,15 +8,15 @@ use std::time::Instant;
 use anachron::cluster::{Cluster, ClusterRun, Error, RunOptions};
 use anachron::runs::Status;
 use anachron::scenarios::quote;
-use anachron::sweeps::Row;
+use anachron::sweeps::{Options, Row, Storage};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::{Style, verdict};
 
-use super::sweep::print_results;
-use crate::args::{ClusterArgs, Seeds};
+use super::sweep::{ensure_distinct, exit_code, print_causes, print_results, show_progress};
+use crate::args::ClusterArgs;
 use crate::diagnostic::scenario_errors;
 use crate::exit::{CliError, Exit};
-use crate::interrupt::{INTERRUPTED, exit_on_signal, request_stop};
+use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted, request_stop};
 use crate::output::{Output, note};
 use crate::output_target::{OutputTarget, Outputs, display_path};
 use crate::progress::Progress;
@@ -39,7 +39,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let (history, log, html, shrunk) =
         (open(&args.history)?, open(&args.log)?, open(&args.report)?, open(&args.shrink)?);
 
-    let sweep_result = args.seeds.map(|seeds| sweep(&cluster, seeds, args, output)).transpose()?;
+    let search = args.search.options_if_requested(args.seeds)?;
+    let sweep_result = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
     let (seed, sweep_fingerprint) = match &sweep_result {
         None => (args.seed.unwrap_or(cluster.default_seed()), None),
         Some((_, Some((seed, fingerprint)))) => (*seed, Some(fingerprint.clone())),
@@ -54,11 +55,10 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     (options.until, options.data) =
         (args.until, args.data.clone().or(args.until.map(|_| DEFAULT_DATA.into())));
     let (start, style) = (Instant::now(), output.style);
-    let run_seed = |task: &str, options: &RunOptions| {
-        let _progress = Progress::start(&format!("running seed {seed}{task}"), style);
-        cluster.run(seed, options, &INTERRUPTED)
-    };
-    let run = match run_seed("", &options) {
+    let progress = Progress::start(&format!("running seed {seed}"), style);
+    let result = cluster.run(seed, &options, &INTERRUPTED);
+    drop(progress);
+    let run = match result {
         Ok(run) => run,
         Err(error) => {
             if let (Error::BrokenTest { log: text, .. }, Some(target)) = (&error, log) {
@@ -72,15 +72,16 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
 
     // Run a failing seed again to check that it is deterministic, unless this run already matches the sweep's run.
     let is_confirmed = sweep_fingerprint == Some(run.fingerprint().to_string());
-    let data = options.data.take();
-    let second = (has_failed && !is_confirmed).then(|| run_seed(" again", &options)).transpose()?;
-    let is_deterministic = has_failed.then(|| {
-        second
-            .as_ref()
-            .is_none_or(|second| second.fingerprint() == run.fingerprint() && sweep_fingerprint.is_none())
-    });
+    let second = if has_failed && !is_confirmed {
+        let _progress = Progress::start(&format!("running seed {seed} again"), style);
+        run.differing_rerun(&INTERRUPTED)?
+    } else {
+        None
+    };
+    let is_deterministic =
+        has_failed.then_some(is_confirmed || second.is_none() && sweep_fingerprint.is_none());
     let binaries = (has_failed || html.is_some() || args.binaries.is_some()).then(|| run.binaries_hash());
-    let replay = |style| binaries.as_ref().map(|hash| replay_command(args, seed, hash, style));
+    let replay = |style| binaries.as_ref().map(|hash| replay_command(args, seed, Some(hash), style));
 
     output.text(&run.text(style))?;
     output.text(&verdict::footer(&[format!("finished in {}", format_elapsed(elapsed))], style))?;
@@ -95,9 +96,9 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     output.flush()?;
     run.remarks().iter().for_each(|remark| note(remark));
     if is_deterministic == Some(false) {
-        warn_about_nondeterminism(&run, second.as_ref());
+        warn_about_nondeterminism(seed, second.and_then(|second| run.first_difference(&second)));
     }
-    if let Some(data) = data {
+    if let Some(data) = options.data {
         note(&format!("The hosts' disks are in {}", display_path(&data)));
     }
 
@@ -115,26 +116,34 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         return Err(CliError::Message(Exit::Diverged, message)
             .with_hint("install the original versions, or omit `--binaries`"));
     }
-    Ok(match sweep_result {
+    match (sweep_result.map_or(run.status().into(), |(exit, _)| exit), run.test_error()) {
+        _ if interrupted() => Ok(Exit::Interrupted),
         // The seed failed in the sweep but passed when rerun, which must not be reported as a success.
-        _ if has_failed && run.status() == Status::Pass => Exit::Diverged,
-        Some((exit, _)) => exit,
-        None => run.status().into(),
-    })
+        _ if has_failed && run.status() == Status::Pass => Ok(Exit::Diverged),
+        (exit, Some(error)) if exit != Exit::Violation && run.status() != Status::Violation => {
+            Err(error.into())
+        }
+        (exit, _) => Ok(exit),
+    }
 }
 
 /// Runs many seeds. Returns the exit code and, if the sweep completed and found a failure, the seed and fingerprint of
 /// the first one.
 fn sweep(
     cluster: &Cluster,
-    seeds: Seeds,
+    mut options: Options,
     args: &ClusterArgs,
     output: &mut Output,
 ) -> Result<(Exit, Option<(u64, String)>), CliError> {
-    let sweep = exit_on_signal(|| cluster.sweep(&args.sweep_options(seeds)))?;
+    ensure_distinct(args.search.file(), [&args.history, &args.log, &args.report, &args.shrink])?;
+    options.limits = args.budget.limits();
+    // For this command, `--out` continues an unfinished file too.
+    if let Storage::Create(path) = options.storage {
+        options.storage = Storage::Resume(path);
+    }
+    let sweep = exit_on_signal(|| cluster.sweep(&options))?;
     sweep.warnings().iter().for_each(|warning| note(warning));
-    let (start, remaining) = (Instant::now(), sweep.remaining_seeds());
-    let progress = Progress::for_seeds("testing", remaining.end - remaining.start, output.style);
+    let (start, progress) = (Instant::now(), show_progress("testing", &sweep, output));
     let mut printed = Ok(());
     let results = sweep.run_with(&INTERRUPTED, |runs| {
         progress.advance();
@@ -152,31 +161,29 @@ fn sweep(
     drop(progress);
     printed?;
     let summary = format!("{} in {}", count(results.runs(), "run"), format_elapsed(start.elapsed()));
-    let failure = results.rows().find_map(Row::first_failure).filter(|_| results.is_complete());
-    if failure.is_none() || args.runs_all_seeds() {
+    let failure = results.rows().find_map(Row::first_failure).filter(|_| !results.is_interrupted());
+    if failure.is_none() {
         print_results(&results, output)?;
-        output.flush()?;
+    } else if options.stop_at.is_none() {
+        let style = output.style;
+        print_causes(&results, &|seed| Some(replay_command(args, seed, None, style)), output)?;
+    }
+    output.flush()?;
+    if let Some(seed) = results.nondeterministic_seed() {
+        warn_about_nondeterminism(seed, None);
     }
     note(
         &failure.map_or(summary.clone(), |(seed, _)| {
             format!("Seed {seed} is the first that failed ({summary})\n")
         }),
     );
-    let exit = match results.status() {
-        _ if !results.is_complete() => Exit::Interrupted,
-        _ if results.is_shard() => Exit::Success,
-        status => status.into(),
-    };
-    Ok((exit, failure.map(|(seed, fingerprint)| (seed, fingerprint.to_string()))))
+    Ok((exit_code(&results), failure.map(|(seed, fingerprint)| (seed, fingerprint.to_string()))))
 }
 
-fn warn_about_nondeterminism(first: &ClusterRun, second: Option<&ClusterRun>) {
-    let difference = second
-        .and_then(|second| first.first_difference(second))
-        .map(|lines| format!("; the first difference is:\n{lines}"));
+fn warn_about_nondeterminism(seed: u64, difference: Option<String>) {
+    let difference = difference.map(|lines| format!("; the first difference is:\n{lines}"));
     note(&format!(
-        "warning: two runs of seed {} differed{}hint: look for state that a program keeps outside `$DATA`",
-        first.seed(),
+        "warning: two runs of seed {seed} differed{}hint: look for state that a program keeps outside `$DATA`",
         difference.unwrap_or("\n".to_owned())
     ));
 }
@@ -192,7 +199,7 @@ fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Outp
     };
     let shrunk = run.shrink(path, &INTERRUPTED, &show)?;
     drop(progress);
-    target.write(|file| file.write_all(shrunk.file.as_bytes()))?;
+    target.write_uninterruptible(|file| file.write_all(shrunk.file.as_bytes()))?;
     let (before, runs) = (count(shrunk.faults_before as u64, "fault"), count(shrunk.runs, "run"));
     output.text(&format!("\nShrunk {before} to {} in {runs}.\n", shrunk.faults_after))?;
     let (executable, file) = (source::executable(output.style), quote(path.as_os_str(), output.style));
@@ -200,7 +207,7 @@ fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Outp
 }
 
 /// Returns the command that runs one seed again.
-fn replay_command(args: &ClusterArgs, seed: u64, binaries: &str, style: Style) -> String {
+fn replay_command(args: &ClusterArgs, seed: u64, binaries: Option<&str>, style: Style) -> String {
     let mut words =
         vec![source::executable(style), "cluster".to_owned(), quote(args.file.as_os_str(), style)];
     words.extend(
@@ -209,7 +216,7 @@ fn replay_command(args: &ClusterArgs, seed: u64, binaries: &str, style: Style) -
             .map(|(name, value)| format!("--env {}", quote(format!("{name}={value}").as_ref(), style))),
     );
     words.push(format!("--seed {seed}"));
-    words.extend(args.until.is_none().then(|| format!("--binaries {binaries}")));
+    words.extend(binaries.filter(|_| args.until.is_none()).map(|binaries| format!("--binaries {binaries}")));
     words.join(" ")
 }
 

@@ -17,7 +17,8 @@ const LEGEND: &str = "(read, write: median latency; success: operations that suc
 pub(crate) fn compare(args: &CompareArgs, output: &mut Output) -> Result<Exit, CliError> {
     let source = source::open(&args.scenario, output.style)?;
     let modes: Vec<String> = args.modes.iter().map(|mode| mode.to_string_lossy().into_owned()).collect();
-    let planned = Comparison::plan(&source, &modes, args.seeds.first..args.seeds.end, args.budget.limits());
+    let seeds = args.seeds.selected().map_or(0..args.seed_count, |seeds| seeds.first..seeds.end);
+    let planned = Comparison::plan(&source, &modes, seeds, args.budget.limits());
     if let Ok((Comparison { skipped, .. }, _)) | Err(Error::NoModes { skipped, .. }) = &planned {
         for (mode, reason) in skipped {
             note(&format!("warning: skipping `{mode}`: {reason}"));

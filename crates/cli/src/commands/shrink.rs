@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use anachron::check::AnomalyKind;
-use anachron::runs::{Runner, ShrinkError, Shrunk, Size};
+use anachron::runs::{REDUCED_SUFFIX, Runner, ShrinkError, Shrunk, Size};
 use anachron::scenarios::{name_after_file, quote_path};
 use anachron_report::jsonl;
 use anachron_report::number::{count, format_elapsed};
@@ -75,7 +75,8 @@ impl ShrinkJob<'_> {
             ShrinkError::Interrupted => CliError::Message(Exit::Interrupted, error.to_string()),
             ShrinkError::Experiment(_) => CliError::usage(error.to_string()),
         })?;
-        if let Some((path, _)) = &out {
+        // Such an ID names the campaign whose checks find the failure.
+        if let Some((path, _)) = out.as_ref().filter(|_| !shrunk.scenario.id.ends_with(REDUCED_SUFFIX)) {
             name_after_file(&mut shrunk.scenario, path);
         }
         let text = shrunk.scenario.to_json().map_err(CliError::internal)?;
@@ -93,7 +94,10 @@ impl ShrinkJob<'_> {
             jsonl::line("shrunk", record)
         })?;
         let (runs, elapsed) = (count(runs, "run"), format_elapsed(start.elapsed()));
-        note(&format!("Failure: {failure}\nBefore:  {before}\nAfter:   {after} ({runs} in {elapsed})"));
+        note(&format!(
+            "Failure: {failure}\nBefore:  {before}\nAfter:   {} ({runs} in {elapsed})",
+            shrunk.size_text()
+        ));
         if is_cut_short {
             note("warning: shrinking stopped early, so a smaller scenario may exist");
         }

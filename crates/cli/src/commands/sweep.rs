@@ -4,6 +4,7 @@ mod errors;
 mod render;
 
 use std::ops::ControlFlow;
+use std::path::{PathBuf, absolute};
 use std::time::Instant;
 
 use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
@@ -18,7 +19,7 @@ use crate::output::{Output, note};
 use crate::output_target::display_path;
 use crate::progress::Progress;
 use crate::source;
-pub(super) use render::{dash, print_results};
+pub(super) use render::{dash, print_causes, print_results};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
     let source = source::open(&args.scenario, output.style)?.with_changes(&args.set, &[])?;
@@ -31,7 +32,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     for warning in sweep.warnings() {
         note(warning);
     }
-    if let Some(path) = args.out.as_deref().filter(|_| sweep.results().is_complete()) {
+    if let Some(path) = args.search.out.as_deref().filter(|_| sweep.results().is_complete()) {
         let path = display_path(path);
         note(&format!(
             "`{path}` already contains this sweep, so nothing was run\nhint: pass `--replace` to run it again"
@@ -45,31 +46,52 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     output.flush()?;
     match plot.zip(args.plot.as_deref()) {
-        Some((plot, _)) if results.is_complete() => plot.write(&results, &args.style.to_style())?,
+        Some((plot, _)) if !results.is_interrupted() => plot.write(&results, &args.style.to_style())?,
         Some((_, path)) => note(&format!("interrupted: the plot `{}` was not written", display_path(path))),
         None => {}
     }
     note(&format_throughput(results.runs() - stored_runs, start.elapsed()));
-    Ok(if !results.is_complete() {
+    Ok(exit_code(&results))
+}
+
+/// Returns the exit code of a search.
+pub(super) fn exit_code(results: &Results) -> Exit {
+    if results.is_interrupted() {
         Exit::Interrupted
-    } else if results.is_shard() {
+    } else if results.is_shard() && results.is_complete() {
         // Succeed even after a violation, so that a batch scheduler does not retry the shard.
         Exit::Success
     } else {
         results.status().into()
-    })
+    }
 }
 
-/// Returns the error for a seed range that contains no seeds.
-pub(super) fn empty_range(first: u64, end: u64) -> CliError {
-    Error::EmptySeedRange(first..end).into()
+/// Fails if the file for a search's results is also named as another output.
+pub(super) fn ensure_distinct<const N: usize>(
+    file: Option<&PathBuf>,
+    others: [&Option<PathBuf>; N],
+) -> Result<(), CliError> {
+    let resolve = |path: &PathBuf| path.canonicalize().or_else(|_| absolute(path)).ok();
+    match file.filter(|file| others.into_iter().flatten().any(|other| resolve(other) == resolve(file))) {
+        Some(file) => {
+            Err(CliError::usage(format!("`{}` is named as two different outputs", display_path(file))))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Shows the progress of the remaining seeds of a search.
+pub(super) fn show_progress(task: &str, sweep: &Sweep, output: &Output) -> Progress {
+    match sweep.remaining_seeds() {
+        seeds if seeds.end == u64::MAX => Progress::start(task, output.style),
+        seeds => Progress::for_seeds(task, seeds.end - seeds.start, output.style),
+    }
 }
 
 /// Prints a heading and runs a sweep, showing its progress.
 pub(super) fn run(sweep: Sweep, output: &mut Output) -> Result<Results, CliError> {
     print_heading(sweep.results(), output)?;
-    let seeds = sweep.remaining_seeds();
-    let progress = Progress::for_seeds(sweep.results().scenario(), seeds.end - seeds.start, output.style);
+    let progress = show_progress(sweep.results().scenario(), &sweep, output);
     let mut printed = Ok(());
     let results = sweep.run_with(&INTERRUPTED, |runs| {
         progress.advance();
@@ -105,6 +127,7 @@ fn print_heading(results: &Results, output: &mut Output) -> Result<(), CliError>
     parts.push(match seeds.end - seeds.start {
         0 => "no seeds".to_owned(),
         1 => format!("seed {}", seeds.start),
+        u64::MAX => "seeds from 0".to_owned(),
         length => format!("{} seeds ({} to {})", thousands(length), seeds.start, seeds.end - 1),
     });
     parts.push(format!("anachron {version}"));

@@ -4,16 +4,20 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anachron::programs::{Error, Generator, Latency, Program, Test, TestRun, Topology};
+use anachron::programs::{
+    Error, Generator, Latency, Program, SearchError, Test, TestRun, Topology, Workload,
+};
 use anachron::runs::Status;
 use anachron::scenarios::quote;
+use anachron::sweeps::{Options, Results};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
 
 use super::check::wording;
 use super::shrink::ShrinkJob;
-use crate::args::{Concurrency, Seeds, TestArgs};
+use super::sweep;
+use crate::args::{Concurrency, TestArgs};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
 use crate::output::{Output, note};
@@ -21,12 +25,28 @@ use crate::output_target::{OutputTarget, Outputs, check_directory, display_path}
 use crate::progress::Progress;
 use crate::source;
 
-/// The options that a replay command omits: the seed options, which are replaced by a single `--seed`; the output
+/// The options that a replay command omits: the search options, which are replaced by a single `--seed`; the output
 /// files, so that a replay does not overwrite them; and the password, which must not end up in a report.
-const NOT_REPLAYED: [&str; 8] =
-    ["--seeds", "--test-count", "--seed", "--report", "--history", "--logs", "--shrink", "--password"];
+const NOT_REPLAYED: [&str; 14] = [
+    "--seeds",
+    "--test-count",
+    "--seed",
+    "--report",
+    "--history",
+    "--logs",
+    "--shrink",
+    "--password",
+    "--seed-count",
+    "--time",
+    "--shard",
+    "--out",
+    "-o",
+    "--resume",
+];
+/// Like [`NOT_REPLAYED`], for options without a value.
+const FLAGS_NOT_REPLAYED: [&str; 3] = ["--keep-going", "--fail-fast", "--replace"];
 
-/// Runs one seed, or many until one fails. Prints and saves the result, and writes the requested files.
+/// Runs one seed, or searches many. Prints and saves the result, and writes the requested files.
 pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
     let program = Program::new(&args.bin)?.args(&args.arguments);
@@ -42,34 +62,30 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     warn_about_ignored_options(args);
 
     let start = Instant::now();
-    let result = if let Some(Seeds { first, end }) = args.seeds {
-        let progress = Progress::for_seeds("testing", end.saturating_sub(first), style);
-        progress.set_live_message(test.progress());
-        test.run_until_failure(first..end, &INTERRUPTED, &|| progress.advance())
-    } else {
-        let progress = Progress::start("testing", style);
-        progress.set_live_message(test.progress());
-        let run = match args.seed {
-            Some(seed) => test.replay(seed, &INTERRUPTED),
-            None => test.run(test.default_seed(), &INTERRUPTED),
-        };
-        run.map(|run| (run, 1))
-    };
-    let (run, runs) = match result {
-        Err(Error::Interrupted) => return Ok(Exit::Interrupted),
-        result => result?,
-    };
     let show_progress = |task: &str| {
         let progress = Progress::start(task, style);
         progress.set_live_message(test.progress());
         progress
     };
+    let (totals, run) = if let Some(options) = args.search.options_if_requested(args.seeds)? {
+        match search(&test, &options, &inputs, args, output)? {
+            (totals, Some(run)) => (Some(totals), run),
+            (totals, None) => return Ok(sweep::exit_code(&totals)),
+        }
+    } else {
+        let _progress = show_progress("testing");
+        match run_one(&test, args.seed) {
+            Err(Error::Interrupted) => return Ok(Exit::Interrupted),
+            run => (None, run?),
+        }
+    };
+    let runs = totals.as_ref().map_or(1, Results::runs);
     if run.status() != Status::Pass {
         let _progress = show_progress(&format!("running seed {} again", run.seed()));
         run.repeat();
     }
-    let printed = print_result(&run, runs, start.elapsed(), args, output);
-    let replay = replay_command(run.seed(), Style::default());
+    let printed = print_result(&test, &run, runs, start.elapsed(), args, output);
+    let replay = replay_command(&test, run.seed(), Style::default());
     let report_command = replay.clone() + replay_comment(&run, args);
     // Save the run even if standard output was closed early, for example by `head`.
     let saved = (!args.no_store).then(|| save(&run, &args.store, report_command.clone(), style)).flatten();
@@ -87,12 +103,61 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     }
     if let Some(out) = args.shrink.as_deref().zip(shrink_target) {
         if !run.can_shrink() {
-            note("warning: no violation was found, so there is nothing to shrink");
+            note("warning: the run did not fail, so there is nothing to shrink");
         } else if shrink(&run, &program, args, out, output)? == Exit::Interrupted {
             return Ok(Exit::Interrupted);
         }
     }
-    Ok(run.status().into())
+    Ok(match totals {
+        Some(totals) if totals.status() != Status::Pass => sweep::exit_code(&totals),
+        _ => run.status().into(),
+    })
+}
+
+fn run_one(test: &Test, seed: Option<u64>) -> Result<TestRun<'_>, Error> {
+    let run = test.run(seed.unwrap_or(test.default_seed()), &INTERRUPTED)?;
+    // A replay command that does not name its generator may refer to the other one.
+    if seed.is_some() && test.classic_failure(&run)?.is_some() {
+        note(&format!(
+            "warning: seed {} fails with the faults of the classic generator\nhint: add `--generator classic` to see that run",
+            run.seed()
+        ));
+    }
+    Ok(run)
+}
+
+/// Runs many seeds, and prints their totals unless the run that is returned says everything.
+fn search<'a>(
+    test: &'a Test,
+    options: &Options,
+    inputs: &[&Path],
+    args: &TestArgs,
+    output: &mut Output,
+) -> Result<(Results, Option<TestRun<'a>>), CliError> {
+    sweep::ensure_distinct(args.search.file(), [&args.history, &args.report, &args.shrink])?;
+    let plan = exit_on_signal(|| test.plan(options, inputs))?;
+    plan.warnings().iter().for_each(|warning| note(warning));
+    let (progress, style) = (sweep::show_progress("testing", &plan, output), output.style);
+    progress.set_live_message(test.progress());
+    let (totals, run) =
+        test.search(plan, &INTERRUPTED, &|| progress.advance()).map_err(|error| match error {
+            SearchError::Test(error) => CliError::from(error),
+            SearchError::Sweep(error) => error.into(),
+        })?;
+    drop(progress);
+    let has_excused = totals.rows().any(|row| row.excused().next().is_some());
+    if options.stop_at.is_none()
+        || options.time.is_some()
+        || has_excused
+        || run.is_none() && totals.runs() > 0
+    {
+        sweep::print_causes(
+            &totals,
+            &|seed| (!args.live).then(|| replay_command(test, seed, style)),
+            output,
+        )?;
+    }
+    Ok((totals, run))
 }
 
 fn configure(program: Program, args: &TestArgs, style: Style) -> Result<Test, CliError> {
@@ -172,6 +237,7 @@ fn warn_about_ignored_options(args: &TestArgs) {
 }
 
 fn print_result(
+    test: &Test,
     run: &TestRun<'_>,
     runs: u64,
     elapsed: Duration,
@@ -201,7 +267,7 @@ fn print_result(
             style,
         ))?;
     } else if run.status() != Status::Pass {
-        let command = replay_command(run.seed(), style);
+        let command = replay_command(test, run.seed(), style);
         output.verbatim(&format!("Replay: {command}{}\n", replay_comment(run, args)))?;
     }
     Ok(output.flush()?)
@@ -244,9 +310,21 @@ fn shrink(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let (mut command, mut options) = ("run".to_owned(), program.command_line(output.style).concat());
-    // Replay with `anachron test` if the workload has a dedicated checker, which `anachron run` cannot use.
-    if args.workload.has_dedicated_checker() {
+    if !run.fails_as_plain_scenario() {
         command = format!("test -w {} --scenario", args.workload);
+        if matches!(args.workload, Workload::TxnListAppend | Workload::TxnRwRegister) {
+            let models: Vec<&str> = args.consistency_models.iter().map(|model| model.name()).collect();
+            options = format!(" --consistency-models {}{options}", models.join(","));
+        }
+        // A smaller scenario may have a lower fraction of successes, even with a correct program.
+        if let Some(availability) =
+            args.availability.filter(|_| run.status() == Status::Failure && run.low_availability().is_some())
+        {
+            options = format!(" --availability {availability}{options}");
+        }
+        if args.no_services {
+            options = format!(" --no-services{options}");
+        }
         let selected = Topology::ALL.iter().find(|(_, topology)| *topology == args.topology);
         if let Some((name, _)) = selected.filter(|_| args.topology != Topology::Grid) {
             options = format!(" --topology {name}{options}");
@@ -254,21 +332,32 @@ fn shrink(
     }
     let (id, variant) = (&run.scenario().id, &run.scenario().variants[0].name);
     let job = ShrinkJob { scenario_id: id, variant, seed: run.seed(), command: &command, options: &options };
-    job.run(|progress| run.shrink(progress), Some(out), output)
+    match job.run(|progress| run.shrink(progress), Some(out), output) {
+        // The exit code must still report the verdict.
+        Err(CliError::Message(Exit::Usage, message)) => {
+            note(&format!("warning: {message}"));
+            Ok(Exit::Success)
+        }
+        result => result,
+    }
 }
 
 /// Returns the current command line, changed to run only `seed` and to overwrite no files.
-fn replay_command(seed: u64, style: Style) -> String {
+fn replay_command(test: &Test, seed: u64, style: Style) -> String {
     let mut words = vec![source::executable(style)];
     let mut arguments = std::env::args_os().skip(1).peekable();
     while let Some(word) = arguments.next_if(|word| word != "--") {
         let text = word.to_string_lossy();
         if NOT_REPLAYED.contains(&&*text) {
             arguments.next();
-        } else if !text.split_once('=').is_some_and(|(option, _)| NOT_REPLAYED.contains(&option)) {
+        } else if !FLAGS_NOT_REPLAYED.contains(&&*text)
+            && !text.starts_with("-o")
+            && !text.split_once('=').is_some_and(|(option, _)| NOT_REPLAYED.contains(&option))
+        {
             words.push(quote(&word, style));
         }
     }
+    words.extend(test.implicit_generator().map(|generator| format!("--generator {}", generator.name())));
     words.push(format!("--seed {seed}"));
     words.extend(arguments.map(|word| quote(&word, style)));
     words.join(" ")

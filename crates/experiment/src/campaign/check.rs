@@ -1,25 +1,22 @@
 //! Checks one run against the guarantees of its mode.
 
-use std::cell::Cell;
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant;
+use std::sync::atomic::AtomicBool;
 
+use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_checker::levels::{Level, State, classify_with_verdict};
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, VerdictKind};
 use anachron_history::History;
-use anachron_sim::{FinalState, Panic, catch_panic};
-use anachron_vocabulary::{Key, Outcome, Value};
+use anachron_sim::{PANIC_INVARIANT, Panic, catch_panic};
+use anachron_vocabulary::Outcome;
 
 use super::scenario::PROBE_CLIENTS;
 use super::{Coverage, SeedResult};
+use crate::assess::{Assessment, Checked, Finding, Kind, LINEARIZABILITY, Requirements};
 use crate::check::Limits;
 use crate::run_failure::RunFailure;
 use crate::strategy::Mode;
-use crate::strategy::mode::Convergence;
 use crate::watch::invariant_title;
-use crate::{Experiment, RunResult};
+use crate::{Experiment, RunResult, determinism};
 
 /// The check results, failure cause and coverage of one seed.
 #[derive(Clone, Debug)]
@@ -31,14 +28,51 @@ pub struct SeedReport {
     pub cause: Option<Cause>,
     /// The coverage of the run: which of the tracked states it reached.
     pub coverage: Coverage,
+    /// The findings from which `result` and `cause` are derived.
+    #[doc(hidden)]
+    pub assessment: Assessment,
 }
 
 impl SeedReport {
-    /// Clears the liveness and convergence failures of a run that violates no invariant.
-    pub(super) fn mark_recovered(&mut self, mode: &Mode) {
-        self.result.stuck.clear();
-        self.result.at_rest = true;
-        self.cause = (!self.result.is_clean(mode)).then(|| symptom(mode, &self.result));
+    /// Runs one seed of `experiment`, and checks it against `requirements`.
+    #[doc(hidden)]
+    pub fn new(
+        experiment: &Experiment,
+        requirements: Requirements,
+        seed: u64,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> Self {
+        let environment = experiment.environment(seed);
+        let faults = environment.faults.len();
+        let run = || {
+            let (result, coverage) = experiment.run_with_coverage(&environment, limits, interrupted);
+            let (checked, assessment) = experiment.assess(result, Some(requirements), limits, interrupted);
+            Self {
+                result: seed_result(&checked, faults),
+                cause: Cause::of(&assessment),
+                coverage,
+                assessment,
+            }
+        };
+        catch_panic(run).unwrap_or_else(|panic| panic_report(seed, &panic, faults))
+    }
+
+    /// Runs the seed again if it did not pass or its `index` in the search is sampled, and adds a finding if the runs differ.
+    #[doc(hidden)]
+    pub fn check_determinism(&mut self, experiment: &Experiment, index: u64, interrupted: &AtomicBool) {
+        if (self.cause.is_some() || determinism::is_sampled(index))
+            && let Some(fingerprint) = self.result.fingerprint
+            && let Some(difference) =
+                determinism::check(experiment, self.result.seed, fingerprint, interrupted)
+        {
+            self.assessment.extend([Finding::new(
+                Kind::Nondeterminism,
+                "determinism",
+                difference.to_string(),
+            )]);
+            self.cause = Cause::of(&self.assessment);
+        }
     }
 }
 
@@ -69,11 +103,23 @@ pub enum Cause {
 impl Cause {
     /// Returns the panic or the first invariant violation of a run, which is closer to the bug than any later symptom.
     pub fn violated_invariant(result: &RunResult) -> Option<Self> {
-        if let Some(panic) = result.panic() {
-            return Some(Self::Panic(Panic::location_in(&panic.text).unwrap_or_default().to_owned()));
-        }
-        let first = result.invariant_violations().min_by_key(|violation| violation.at)?;
-        Some(Self::Invariant(first.invariant))
+        Self::of(&result.invariant_violations().map(Finding::from).collect())
+    }
+
+    fn of(assessment: &Assessment) -> Option<Self> {
+        let finding = assessment.cause()?;
+        Some(match finding.kind {
+            Kind::Nondeterminism => Self::Nondeterminism,
+            Kind::Panic => Self::Panic(finding.detail.clone()),
+            Kind::Consistency if finding.rule == LINEARIZABILITY => Self::Anomaly(finding.anomaly),
+            Kind::Consistency | Kind::LostWrite => Self::Guarantee,
+            Kind::Invariant | Kind::BrokenTest => Self::Invariant(finding.rule),
+            Kind::Liveness | Kind::Availability => Self::Liveness,
+            Kind::Divergence => Self::Divergence,
+            Kind::Undecided => Self::Undecided,
+            // Random faults may block every operation of one run. A campaign requires a success in some run.
+            Kind::Empty => return None,
+        })
     }
 }
 
@@ -108,76 +154,34 @@ pub(super) fn check_seed(
     limits: Limits,
     interrupted: &AtomicBool,
 ) -> SeedReport {
-    let environment = experiment.environment(seed);
-    let faults = environment.faults.len();
-    let (result, coverage) =
-        match catch_panic(|| experiment.run_with_coverage(&environment, limits, interrupted)) {
-            Ok(observed) => observed,
-            Err(panic) => return panic_report(seed, &panic, faults),
-        };
-    let (run, verdict) = (&result.run, result.verdict_kind());
-    let lost_write = result.failures().iter().find(|failure| matches!(failure, RunFailure::Vanished(_)));
-    let level = match mode.promise.checker_level() {
-        Some(level) => {
-            Some(check_level(level, &run.history, &experiment.options, result.verdict(), limits, interrupted))
+    let requirements = Requirements { meets_timing_assumptions, ..Requirements::of_mode(mode) };
+    SeedReport::new(experiment, requirements, seed, limits, interrupted)
+}
+
+fn seed_result(Checked { result, anomaly, level }: &Checked, faults: usize) -> SeedResult {
+    let (mut broken, mut stuck, mut at_rest) = (Vec::new(), Vec::new(), true);
+    for failure in result.failures() {
+        match failure {
+            RunFailure::Broken(_) | RunFailure::Vanished(_) => broken.push(failure.to_string()),
+            RunFailure::Diverged => at_rest = false,
+            RunFailure::Incomplete(operations) => stuck = [operations.clone(), stuck].concat(),
+            RunFailure::Stuck => stuck.push("the final liveness probe".to_owned()),
+            _ => stuck.push(failure.to_string()),
         }
-        None if mode.promise.keeps_siblings() => {
-            Some(if lost_write.is_none() { State::Holds } else { State::Violated })
-        }
-        None => meets_timing_assumptions.then_some(match verdict {
-            VerdictKind::Linearizable => State::Holds,
-            VerdictKind::NotLinearizable => State::Violated,
-            VerdictKind::Undecided => State::Undecided,
-        }),
-    };
-    // A panic ends the run early, so the run says nothing about liveness or convergence.
-    let has_panicked = result.panic().is_some();
-    let mut stuck = if has_panicked { Vec::new() } else { incomplete_after_healing(&run.history) };
-    let is_unfinished = environment.afterwards.is_some() && run.rest.is_none() && !has_panicked;
-    if run.step_limit_reached || is_unfinished {
-        stuck.push("the run reached its step limit".to_owned());
-    } else if run.rest.as_ref().is_some_and(|final_state| !final_state.progressed) {
-        stuck.push("the final liveness probe".to_owned());
     }
-    let has_converged = match &run.rest {
-        Some(final_state) => has_converged(final_state, mode.convergence()),
-        None => has_panicked || environment.afterwards.is_none(),
-    };
-    let records = &run.history.records;
-    let seed_result = SeedResult {
-        seed,
-        fingerprint: Some(run.fingerprint),
-        decision: verdict,
-        level,
-        kind: experiment.explain(&result).map(|explanation| explanation.kind),
-        broken: result
-            .invariant_violations()
-            .map(ToString::to_string)
-            .chain(lost_write.map(ToString::to_string))
-            .collect(),
-        at_rest: has_converged,
+    let records = &result.run.history.records;
+    SeedResult {
+        seed: result.seed,
+        fingerprint: Some(result.run.fingerprint),
+        decision: result.verdict_kind(),
+        level: *level,
+        kind: *anomaly,
+        broken,
+        at_rest,
         stuck,
         called: records.len(),
         answered: records.iter().filter(|record| matches!(record.outcome, Outcome::Ok(_))).count(),
         faults,
-    };
-    let cause = (!seed_result.is_clean(mode))
-        .then(|| Cause::violated_invariant(&result).unwrap_or_else(|| symptom(mode, &seed_result)));
-    SeedReport { result: seed_result, cause, coverage }
-}
-
-/// Returns the cause of a failing run that violates no invariant.
-fn symptom(mode: &Mode, result: &SeedResult) -> Cause {
-    if mode.is_linearizable() && result.decision == VerdictKind::NotLinearizable {
-        Cause::Anomaly(result.kind)
-    } else if result.level == Some(State::Violated) {
-        Cause::Guarantee
-    } else if !result.stuck.is_empty() {
-        Cause::Liveness
-    } else if !result.at_rest {
-        Cause::Divergence
-    } else {
-        Cause::Undecided
     }
 }
 
@@ -197,33 +201,10 @@ fn panic_report(seed: u64, panic: &Panic, faults: usize) -> SeedReport {
         answered: 0,
         faults,
     };
-    let location = Panic::location_in(&panic.to_string()).unwrap_or_default().to_owned();
-    SeedReport { result, cause: Some(Cause::Panic(location)), coverage: Coverage::default() }
-}
-
-/// Checks a history against one level weaker than linearizability. The checks of all other levels are stopped
-/// as soon as they start.
-fn check_level(
-    level: Level,
-    history: &History,
-    options: &CheckOptions,
-    verdict: &HistoryVerdict,
-    limits: Limits,
-    interrupted: &AtomicBool,
-) -> State {
-    // The causal levels are computed together, in a phase that the checker reports as `CausalMemory`.
-    let target_phase = if level == Level::Sequential { level } else { Level::CausalMemory };
-    let in_target_phase = Cell::new(false);
-    let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-    let mut stop = || {
-        let timed_out = deadline.is_some_and(|deadline| Instant::now() >= deadline);
-        !in_target_phase.get() || timed_out || interrupted.load(Ordering::Relaxed)
-    };
-    let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
-    let mut on_phase = |phase| in_target_phase.set(phase == target_phase);
-    classify_with_verdict(history, options, verdict.clone(), &mut budget, &mut on_phase)
-        .expect("a scenario's operations match its model")
-        .state(level)
+    let detail = panic.location.clone().unwrap_or_default();
+    let finding = Finding { detail, ..Finding::new(Kind::Panic, PANIC_INVARIANT, &result.broken[0]) };
+    let assessment = Assessment::from_iter([finding]);
+    SeedReport { result, cause: Cause::of(&assessment), coverage: Coverage::default(), assessment }
 }
 
 /// Describes each unsuccessful operation of the probe clients, which send their requests after healing.
@@ -235,22 +216,4 @@ pub fn incomplete_after_healing(history: &History) -> Vec<String> {
     incomplete
         .map(|record| format!("{} by {}", record.operation.name(), history.client_name(record.client)))
         .collect()
-}
-
-/// Returns whether the replicas converged as guaranteed after healing.
-fn has_converged(final_state: &FinalState, guarantee: Convergence) -> bool {
-    match guarantee {
-        Convergence::AllAgree => final_state.converged,
-        Convergence::MayDiffer => true,
-        Convergence::MajorityAgrees => {
-            let value_at = |key: Key, contents: &Vec<(Key, Value)>| {
-                contents.iter().find(|(stored_key, _)| *stored_key == key).map(|(_, value)| value.clone())
-            };
-            let majority = final_state.contents.len() / 2 + 1;
-            final_state.contents.iter().flatten().all(|&(key, _)| {
-                let values: Vec<_> = final_state.contents.iter().map(|node| value_at(key, node)).collect();
-                values.iter().any(|value| values.iter().filter(|other| *other == value).count() >= majority)
-            })
-        }
-    }
 }

@@ -1,15 +1,19 @@
 //! Recognizes runs whose faults may still have had an effect when liveness and convergence were checked, and builds
-//! a scenario that gives the cluster longer to recover.
+//! an environment that gives the cluster longer to recover.
 
 use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::Scenario;
-use anachron_sim::Workload;
+use anachron_sim::{Environment, OperatorAction, Workload};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Event, EventKind, MessageId, Observer};
-use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
+use super::generator::removed_nodes;
+use super::scenario::PROBE_CLIENTS;
 use crate::Experiment;
+use crate::assess::{Kind, Requirements, Retry};
+use crate::strategy::mode::{Cluster, Convergence};
 
 /// The time after the faults by which every delayed message and sync has normally completed.
 const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);
@@ -17,16 +21,71 @@ const GRACE_PERIOD: VirtualDuration = VirtualDuration::secs(1);
 /// The additional time that [`with_longer_recovery`] gives a cluster.
 const EXTRA_RECOVERY: VirtualDuration = VirtualDuration::secs(10);
 
+impl Requirements {
+    /// Returns a retry with longer to recover, if a correct strategy may need one after a failure of this kind.
+    ///
+    /// A delayed message or sync may complete seconds after its fault has ended, and the workers of a lock service may still
+    /// have a backlog. In a linearizable mode, the leader may also be waiting to resend a snapshot. In the other modes,
+    /// anti-entropy would eventually repair a divergence and hide the bug that caused it.
+    pub(crate) fn longer_recovery(
+        &self,
+        experiment: &Experiment,
+        seed: u64,
+        kind: Kind,
+    ) -> Option<Retry<Environment>> {
+        let faults_end = self.faults_end.filter(|_| matches!(kind, Kind::Liveness | Kind::Divergence))?;
+        let may_be_slow = kind == Kind::Divergence && self.mode.is_linearizable()
+            || self.mode.cluster == Cluster::Locks
+            || has_late_completion(experiment, seed, faults_end);
+        may_be_slow.then(|| Retry {
+            case: with_longer_recovery(experiment.environment(seed), faults_end),
+            change: "10 s more to recover",
+            may_excuse: &[Kind::Liveness, Kind::Divergence, Kind::Empty],
+            replaces_run: false,
+        })
+    }
+
+    /// Returns whether a correct strategy that recovers in `original` can also recover in `smaller`, which lacks some of its
+    /// elements.
+    pub(crate) fn allows_recovery(&self, original: &Scenario, smaller: &Scenario) -> bool {
+        let removed = removed_nodes(smaller);
+        // The operator repeats these commands because any one of them may be rejected.
+        let restores = |action: &&OperatorAction| {
+            self.faults_end.is_none_or(|end| action.at >= end)
+                && match &action.command {
+                    OperatorCommand::AddVoter { node } => removed.contains(node),
+                    OperatorCommand::SetVoters { voters } => voters.len() == original.cluster.nodes.len(),
+                    _ => false,
+                }
+        };
+        let restorations = |scenario: &Scenario| scenario.operator.iter().filter(restores).count();
+        let keeps_quorum = smaller.cluster.nodes.len() == original.cluster.nodes.len()
+            || removed.is_empty()
+                && self.mode.cluster == Cluster::Alike
+                && smaller.faults.iter().all(|fault| fault.until.is_some() || fault.fault.is_instantaneous());
+        // A majority is certain to agree on a key only after a write to it has completed.
+        let is_written_after_healing = |scenario: &Scenario, key: &String| {
+            scenario.clients.iter().any(|client| {
+                PROBE_CLIENTS.iter().any(|prefix| client.name.starts_with(prefix))
+                    && matches!(&client.workload, Workload::Script(script) if script.iter().any(|scripted| {
+                        !scripted.operation.is_read() && scenario.keys[scripted.key.index()] == *key
+                    }))
+            })
+        };
+        let keeps_write =
+            |key| is_written_after_healing(smaller, key) || !is_written_after_healing(original, key);
+        keeps_quorum
+            && (removed.is_empty() || restorations(smaller) == restorations(original))
+            && (self.mode.convergence() != Convergence::MajorityAgrees
+                || smaller.keys.iter().all(keeps_write))
+    }
+}
+
 /// Reruns a seed, and returns whether a message or disk write that was issued by `faults_end` was delivered or
 /// synced more than [`GRACE_PERIOD`] after that time.
-pub(super) fn has_late_completion(
-    experiment: &Experiment,
-    seed: u64,
-    faults_end: VirtualTime,
-    interrupted: &AtomicBool,
-) -> bool {
+fn has_late_completion(experiment: &Experiment, seed: u64, faults_end: VirtualTime) -> bool {
     let mut observer = LateCompletions { faults_end, ..LateCompletions::default() };
-    experiment.strategy.run_until(&experiment.environment(seed), &mut observer, interrupted);
+    experiment.strategy.run_until(&experiment.environment(seed), &mut observer, &AtomicBool::new(false));
     observer.found
 }
 
@@ -68,27 +127,27 @@ impl Observer for LateCompletions {
     }
 }
 
-/// Returns a scenario that has the same faults until `faults_end`, but postpones all later probes, faults and
+/// Returns an environment that has the same faults until `faults_end`, but postpones all later probes, faults and
 /// operator actions by [`EXTRA_RECOVERY`].
-pub(super) fn with_longer_recovery(scenario: &Scenario, faults_end: VirtualTime) -> Scenario {
-    let mut scenario = Scenario { duration: scenario.duration + EXTRA_RECOVERY, ..scenario.clone() };
+fn with_longer_recovery(mut environment: Environment, faults_end: VirtualTime) -> Environment {
+    environment.duration = VirtualDuration(environment.duration.0 + EXTRA_RECOVERY.0);
     let postpone = |time: &mut VirtualTime| {
         if *time > faults_end {
             *time += EXTRA_RECOVERY;
         }
     };
-    for fault in scenario.faults.iter_mut().filter(|fault| fault.at > faults_end) {
+    for fault in environment.faults.iter_mut().filter(|fault| fault.at > faults_end) {
         postpone(&mut fault.at);
         fault.until.iter_mut().for_each(postpone);
     }
-    for action in &mut scenario.operator {
+    for action in &mut environment.operator {
         postpone(&mut action.at);
     }
-    for client in &mut scenario.clients {
+    for client in &mut environment.clients {
         let Workload::Script(operations) = &mut client.workload else { continue };
         for operation in operations {
             postpone(&mut operation.at);
         }
     }
-    scenario
+    environment
 }

@@ -5,14 +5,13 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_scenario::{Scenario, Variant};
 
-use super::check::{SeedReport, check_seed};
-use super::generator::{Cache, Conditions, SWARM_PREFIX, SwarmScenarios, removed_nodes, without_bugs};
-use super::recovery::{has_late_completion, with_longer_recovery};
-use super::{CampaignScenario, Cause, Generator, cluster_configs, find_mode, scenario, scenario_index};
+use super::check::SeedReport;
+use super::generator::{Cache, Conditions, SWARM_PREFIX, SwarmScenarios, without_bugs};
+use super::{CampaignScenario, Generator, cluster_configs, find_mode, scenario, scenario_index};
+use crate::assess::Requirements;
 use crate::check::Limits;
-use crate::shrink::{RuleViolation, Settings, ShrinkError, Shrinker, Shrunk, Size};
-use crate::strategy::mode::Cluster;
-use crate::strategy::{Mode, StrategyEntry};
+use crate::shrink::{REDUCED_SUFFIX, Settings, ShrinkError, Shrinker, Shrunk, Size};
+use crate::strategy::{Mode, StrategyEntry, modes_in};
 use crate::{Experiment, ExperimentError};
 
 type Prepare<'a> = Box<dyn Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError> + Send + Sync + 'a>;
@@ -147,29 +146,26 @@ impl<'a> Runner<'a> {
 
     /// Runs a case and checks the mode's guarantees. A panic in a replica counts as an invariant violation.
     ///
-    /// A delayed message or sync may complete seconds after its fault has ended, and the workers of a lock service may
-    /// still have a backlog. With the swarm generator, a liveness failure of such a run counts only if it recurs in a second
-    /// run that has longer to recover. The same holds for a convergence failure of such a run, or of any run of a
-    /// linearizable mode, whose leader may be waiting to resend a snapshot. In the other modes, anti-entropy would eventually
-    /// repair the divergence and hide the bug that caused it.
+    /// Except with the classic generator, a liveness or convergence failure of a run that may merely be slow to recover counts
+    /// only if it recurs in a second run that has longer.
     pub fn run(&self, case: &Case<'_>, limits: Limits, interrupted: &AtomicBool) -> SeedReport {
-        let check = |case: &Case<'_>| {
-            let is_on_time = case.conditions.meets_timing_assumptions;
-            check_seed(&self.mode, &case.experiment, case.seed, is_on_time, limits, interrupted)
-        };
-        let mut report = check(case);
-        if matches!(report.cause, Some(Cause::Liveness | Cause::Divergence))
-            && let Some(faults_end) = case.conditions.faults_end
-            && ((report.cause == Some(Cause::Divergence) && self.mode.is_linearizable())
-                || self.mode.cluster == Cluster::Locks
-                || has_late_completion(&case.experiment, case.seed, faults_end, interrupted))
-            && let scenario = with_longer_recovery(&case.scenario, faults_end)
-            && let Some(longer) = self.prepare_case(scenario, case.seed, case.conditions)
-            && check(&longer).cause.is_none()
-        {
-            report.mark_recovered(&self.mode);
+        SeedReport::new(&case.experiment, self.requirements(case), case.seed, limits, interrupted)
+    }
+
+    /// Returns what the campaign requires of a case.
+    #[doc(hidden)]
+    pub fn requirements(&self, case: &Case<'_>) -> Requirements {
+        Requirements {
+            meets_timing_assumptions: case.conditions.meets_timing_assumptions,
+            faults_end: case.conditions.faults_end,
+            ..Requirements::of_mode(&self.mode)
         }
-        report
+    }
+
+    /// Returns whether a case is a classic scenario only because the strategy rejected the generated one.
+    #[doc(hidden)]
+    pub fn is_fallback(&self, case: &Case<'_>) -> bool {
+        self.generator != Generator::Classic && matches!(case.prepared, Prepared::Shared(_))
     }
 
     /// Shrinks a failing case to a small scenario that fails with the same cause.
@@ -184,38 +180,31 @@ impl<'a> Runner<'a> {
         observe: &(dyn Fn(u64, Size) + Sync),
     ) -> Result<Shrunk, ShrinkError> {
         let shrinker = Shrinker { prepare: &self.prepare, is_slow: false, settings, interrupted, observe };
-        let limits = Limits { threads: std::num::NonZeroUsize::MIN, ..settings.limits };
-        let original = self.run(case, limits, interrupted).cause.ok_or(ShrinkError::Sound)?;
-        let rule = match original {
-            Cause::Undecided | Cause::Nondeterminism => return Err(ShrinkError::Undecided),
-            Cause::Panic(_) | Cause::Invariant(_) | Cause::Anomaly(_) => {
-                return shrinker.shrink(&case.scenario, case.variant(), case.seed);
-            }
-            // Only a campaign checks the remaining causes, so the shrinker must apply the campaign's
-            // criteria.
-            Cause::Guarantee => "Consistency guarantee",
-            Cause::Divergence => "Convergence",
-            Cause::Liveness => "Liveness",
-        };
-        // A candidate's faults may end at any time, so it is not rerun with a longer recovery.
-        let conditions = Conditions { faults_end: None, ..case.conditions };
-        let checker = |scenario: &Scenario, seed| {
-            // A node that is removed and not added again would fail these checks in any strategy, so reject a
-            // candidate that still removes a node but has lost some operator actions.
-            if !removed_nodes(scenario).is_empty() && scenario.operator.len() < case.scenario.operator.len() {
-                return Vec::new();
-            }
-            let cause_of = |case: &Case<'_>| self.run(case, limits, interrupted).cause;
-            let fails = self.prepare_case(scenario.clone(), seed, conditions).is_some_and(|candidate| {
-                let is_bug_needed =
-                    || self.without_bug(&candidate).is_some_and(|fixed| cause_of(&fixed).is_none());
-                cause_of(&candidate).as_ref() == Some(&original)
-                    && (candidate.variant().strategy.weakenings.is_empty() || is_bug_needed())
-            });
-            Vec::from_iter(fails.then(|| RuleViolation { rule, operations: Vec::new() }))
-        };
-        let variants = vec![Variant { seed: case.seed, ..case.variant().clone() }];
-        shrinker.shrink_by(&checker, &Scenario { variants, ..case.scenario.clone() })
+        shrinker.shrink_case(&case.scenario, case.variant(), case.seed, Some(self.requirements(case)))
+    }
+}
+
+impl Requirements {
+    /// Returns the requirements of the campaign case that a scenario's ID names, if there is one for the variant's strategy.
+    pub fn of_scenario(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Option<Self> {
+        let id = scenario.id.trim_end_matches(REDUCED_SUFFIX);
+        let mut modes = modes_in(table).filter(|(entry, _)| entry.name == variant.strategy.name);
+        let generated = Generator::ALL.into_iter().find_map(|(name, generator)| {
+            let (mode, seed) = id.strip_prefix(name)?.strip_prefix('-')?.rsplit_once('-')?;
+            Some((generator, mode, seed.parse().ok()?))
+        });
+        if let Some((generator, name, seed)) = generated {
+            let (entry, mode) = modes.find(|(_, mode)| mode.name == name)?;
+            let runner = Runner::new(entry, mode, None, generator).ok()?;
+            return Some(runner.requirements(&runner.case(seed)));
+        }
+        let (_, mode) = modes.find(|(entry, mode)| {
+            id.contains(mode.name)
+                && cluster_configs(entry)
+                    .iter()
+                    .any(|&cluster| scenario::cluster_scenario_id(mode, cluster) == id)
+        })?;
+        Some(Self::of_mode(mode))
     }
 }
 
@@ -237,6 +226,7 @@ mod tests {
     use anachron_vocabulary::VirtualTime;
 
     use super::*;
+    use crate::campaign::Cause;
 
     /// In these runs, a delayed message or sync, a backlog of requests or an exponential backoff outlasts the faults by seconds.
     #[test]

@@ -13,10 +13,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anachron_scenario::{Scenario, Variant};
 
 use super::search::Search;
-use super::{
-    Failure, Settings, ShrinkError, ShrinkTarget, Shrinker, Shrunk, Size, describe, explicit, passes,
-};
-use crate::{ENGINE, Experiment};
+use super::{Assess, Scope, Settings, ShrinkError, ShrinkTarget, Shrinker, Shrunk, Size, explicit, passes};
+use crate::Experiment;
+use crate::assess::{Assessment, Finding, Kind};
 
 /// A violation that a custom checker reports.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -59,21 +58,30 @@ pub fn shrink_faults(
     interrupted: &AtomicBool,
     observe: &(dyn Fn(u64, Size) + Sync),
 ) -> (Scenario, u64) {
-    let mut search = Search {
-        best: scenario.clone(),
-        failure: Failure { anomaly: None, breaks: Some(rule), trouble: None },
-        panic_location: None,
-        custom_checker: Some(checker),
-        caused_by_bug: false,
-        runs: 0,
-        max_runs: settings.most_runs,
-        max_steps: u64::MAX,
-        settings,
-        prepare: None,
-        is_slow: true,
-        interrupted,
-        on_progress: observe,
+    let original = to_assessment(vec![RuleViolation { rule, operations: Vec::new() }]);
+    let assess = |scenario: &Scenario, seed| Some(to_assessment(checker(scenario, seed)));
+    shrink_schedule(scenario, &original, &assess, settings, interrupted, observe)
+}
+
+fn to_assessment(violations: Vec<RuleViolation>) -> Assessment {
+    let to_finding = |RuleViolation { rule, operations }| Finding {
+        operations,
+        ..Finding::new(Kind::Consistency, rule, rule)
     };
+    violations.into_iter().map(to_finding).collect()
+}
+
+/// Like [`shrink_faults`], but preserves the failure in `original`.
+#[doc(hidden)]
+pub fn shrink_schedule(
+    scenario: &Scenario,
+    original: &Assessment,
+    assess: Assess<'_>,
+    settings: Settings,
+    interrupted: &AtomicBool,
+    observe: &(dyn Fn(u64, Size) + Sync),
+) -> (Scenario, u64) {
+    let mut search = Search::new(scenario.clone(), original, assess, settings, interrupted, observe);
     passes::run_fault_passes(&mut search);
     (search.best, search.runs)
 }
@@ -86,37 +94,15 @@ impl Shrinker<'_> {
     /// Fails if the variant cannot be run, if `checker` reports no violation, or if the first run is
     /// interrupted.
     pub fn shrink_by(self, checker: CustomChecker<'_>, scenario: &Scenario) -> Result<Shrunk, ShrinkError> {
-        let Self { prepare, is_slow, settings, interrupted, observe } = self;
         let variant = &scenario.variants[0];
-        let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let run = experiment.run_unobserved(variant.seed, interrupted);
-        let best = explicit::from_run(scenario, variant, &experiment, variant.seed, &run);
-        let violations = checker(&best, variant.seed);
-        if interrupted.load(Ordering::Relaxed) {
+        let experiment = (self.prepare)(scenario, variant).map_err(ShrinkError::Experiment)?;
+        let run = experiment.run_unobserved(variant.seed, self.interrupted);
+        let explicit = explicit::from_run(scenario, variant, &experiment, variant.seed, &run);
+        let original = to_assessment(checker(&explicit, variant.seed));
+        if self.interrupted.load(Ordering::Relaxed) {
             return Err(ShrinkError::Interrupted);
         }
-        let RuleViolation { rule, operations } = violations.first().ok_or(ShrinkError::Sound)?;
-        let failure = Failure { anomaly: None, breaks: Some(rule), trouble: None };
-        let before = Size::of(&best);
-        let mut search = Search {
-            best,
-            failure,
-            panic_location: None,
-            custom_checker: Some(checker),
-            caused_by_bug: false,
-            runs: 2,
-            max_runs: settings.most_runs,
-            max_steps: u64::MAX,
-            settings,
-            prepare: Some(prepare),
-            is_slow,
-            interrupted,
-            on_progress: observe,
-        };
-        passes::run_removal_passes(&mut search, operations);
-        let (after, runs, stopped_early) = (Size::of(&search.best), search.runs, search.should_stop());
-        let mut smallest = describe::finish_custom_scenario(scenario, variant.seed, search.best, failure);
-        smallest.engine = Some(ENGINE);
-        Ok(Shrunk { scenario: smallest, failure, before, after, runs, is_cut_short: stopped_early })
+        let assess = |scenario: &Scenario, seed| Some(to_assessment(checker(scenario, seed)));
+        self.shrink_assessed(scenario, &run, &original, &assess, Scope::Elements)
     }
 }

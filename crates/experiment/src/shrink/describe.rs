@@ -9,9 +9,10 @@ use anachron_sim::Workload;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Value, VirtualDuration};
 
-use super::failure::panic_location;
 use super::search::Search;
-use super::{Failure, Prepare, is_safe, without_bug};
+use super::strategy::without_bug;
+use super::{Failure, Prepare, Shrinker};
+use crate::assess::Kind;
 use crate::check::Limits;
 use crate::{Experiment, RunResult};
 
@@ -26,38 +27,41 @@ pub(crate) fn expecting_success(variant: &Variant) -> Variant {
 }
 
 /// Turns the result of a search into a readable scenario. `seed` is the seed with which `original` failed.
-pub(super) fn finish_scenario(original: &Scenario, seed: u64, search: Search<'_>) -> Scenario {
-    let Search { best, failure, panic_location: location, caused_by_bug, prepare, settings, .. } = search;
-    let prepare = prepare.expect("a scenario is described by running it");
-    let run =
-        |scenario: &Scenario, variant: &Variant| run_variant(prepare, scenario, variant, settings.limits);
-    let fails = |scenario: &Scenario| {
-        run(scenario, &scenario.variants[0]).is_some_and(|(experiment, result)| {
-            panic_location(&result) == location && failure.occurs_in(&experiment, &result)
-        })
-    };
-    let mut shrunk = best;
+pub(super) fn finish_scenario(
+    shrinker: Shrinker<'_>,
+    original: &Scenario,
+    seed: u64,
+    mut search: Search<'_>,
+) -> Scenario {
     // Apply each cosmetic change only if the run still fails with it.
     for change in [rename_clients, renumber_values, round_duration, restore_healing] {
-        let mut changed = shrunk.clone();
+        let mut changed = search.best.clone();
         change(&mut changed);
-        if fails(&changed) {
-            shrunk = changed;
+        if changed != search.best && search.reproduce(&changed, changed.variants[0].seed).is_some() {
+            search.best = changed;
         }
     }
     // A history with no successful operations is vacuous, so extend the run until one succeeds.
-    let is_vacuous = |scenario: &Scenario| {
-        run(scenario, &scenario.variants[0]).is_some_and(|(_, result)| result.run.history.is_vacuous())
-    };
-    for extension in [300, 1_000, 3_000].map(VirtualDuration::millis) {
-        let mut longer = shrunk.clone();
-        longer.duration.0 += extension.0;
-        if is_vacuous(&shrunk) && !is_vacuous(&longer) && fails(&longer) {
-            shrunk = longer;
-        }
+    if search.evidence.as_ref().is_some_and(|evidence| evidence.find(Kind::Empty).is_some()) {
+        let extend = |millis| Scenario {
+            duration: search.best.duration + VirtualDuration::millis(millis),
+            ..search.best.clone()
+        };
+        let longer = [300, 1_000, 3_000].into_iter().map(extend).find(|longer| {
+            search
+                .reproduce(longer, longer.variants[0].seed)
+                .is_some_and(|found| found.find(Kind::Empty).is_none())
+        });
+        search.best = longer.unwrap_or(search.best);
     }
-    let source = provenance(original, seed);
-    let mut shrunk = describe_scenario(prepare, shrunk, failure, caused_by_bug, settings.limits);
+    let (source, failure) = (provenance(original, seed), Failure::from_symptoms(search.original));
+    let mut shrunk = describe_scenario(
+        shrinker.prepare,
+        search.best,
+        failure,
+        search.caused_by_bug,
+        shrinker.settings.limits,
+    );
     shrunk.id = format!("{}-smallest", original.id);
     shrunk.source = format!("{}{source}", shrunk.source);
     shrunk
@@ -65,12 +69,8 @@ pub(super) fn finish_scenario(original: &Scenario, seed: u64, search: Search<'_>
 
 /// Sets the ID, title and descriptions of a shrunk scenario whose violation a custom checker reported. Unlike
 /// [`finish_scenario`], it does not rerun the scenario or generate expectations.
-pub(super) fn finish_custom_scenario(
-    original: &Scenario,
-    seed: u64,
-    mut shrunk: Scenario,
-    failure: Failure,
-) -> Scenario {
+pub(super) fn finish_custom_scenario(original: &Scenario, seed: u64, search: Search<'_>) -> Scenario {
+    let (mut shrunk, failure) = (search.best, Failure::from_symptoms(search.original));
     shrunk.id = format!("{}-smallest", original.id);
     shrunk.title = failure.title();
     (shrunk.story, shrunk.notice) = (summarize(&shrunk), failure.description());
@@ -84,6 +84,8 @@ fn provenance(original: &Scenario, seed: u64) -> String {
 
 /// Generates new descriptions and expectations for a failing single-variant scenario. If an injected bug
 /// causes the failure, adds a variant without the bug, provided that it passes.
+///
+/// The expectations never cover the failure itself, except for the verdict, so the run fails for as long as the bug exists.
 pub(crate) fn describe_scenario(
     prepare: Prepare<'_>,
     mut failing: Scenario,
@@ -109,23 +111,45 @@ pub(crate) fn describe_scenario(
     let failing_run = run(&failing, &variant);
     failing.story = summarize(&failing);
     failing.notice = notice(&failing, failure, failing_run.as_ref());
-    let expect = failing_run
-        .as_ref()
-        .map_or(variant.expect.clone(), |(experiment, result)| expectation(experiment, result));
-    let fixed = expecting_success(&without_bug(&variant));
-    failing.variants = vec![Variant { name, title, notice: None, expect, ..variant }];
+    let mut expect = match &failing_run {
+        Some((experiment, result)) if failure.is_safety_violation() => {
+            Expectation { breaks: Vec::new(), ..expectation(experiment, result) }
+        }
+        _ => variant.expect.clone(),
+    };
+    let mut fixed = expecting_success(&fixed_variant(&variant));
     if caused_by_bug
         && let Some((experiment, result)) = run(&failing, &fixed)
-        && is_safe(&experiment, &result)
+        && result.verdict_kind() == VerdictKind::Linearizable
+        && result.invariant_violations().next().is_none()
         && !result.run.history.is_vacuous()
     {
-        let expect = expectation(&experiment, &result);
-        let (name, title) = ("sound".to_owned(), "Without the injected bug".to_owned());
-        let notice = Some("The history is linearizable and no invariant is violated.".to_owned());
-        let expect = Expectation { converges: None, ..expect };
-        failing.variants.push(Variant { name, title, notice, expect, ..fixed });
+        if failure.is_safety_violation() {
+            fixed.expect = Expectation { converges: None, ..expectation(&experiment, &result) };
+        }
+        // Shrinking may have left too little time for a response, which must not fail the run once the bug is fixed.
+        expect.falls_silent = expect.falls_silent.or(fixed.expect.falls_silent);
+        expect.progresses = expect.progresses.or(fixed.expect.progresses);
+        failing.variants.push(fixed);
     }
+    failing.variants.insert(0, Variant { name, title, notice: None, expect, ..variant });
     failing
+}
+
+/// Returns the variant that shows that a scenario passes without the injected bug of `failing`.
+pub(super) fn fixed_variant(failing: &Variant) -> Variant {
+    let (name, title) = ("sound".to_owned(), "Without the injected bug".to_owned());
+    Variant { name, title, notice: Some("The failure does not occur.".to_owned()), ..without_bug(failing) }
+}
+
+/// Makes the first variant of a shrunk scenario expect its failure, so that `anachron catalogue` confirms that it still occurs.
+#[doc(hidden)]
+pub fn expect_observed(prepare: Prepare<'_>, scenario: &mut Scenario, limits: Limits) {
+    if let Some((experiment, result)) =
+        run_variant(prepare, scenario, &expecting_success(&scenario.variants[0]), limits)
+    {
+        scenario.variants[0].expect = expectation(&experiment, &result);
+    }
 }
 
 fn run_variant(
@@ -184,6 +208,9 @@ fn rename_clients(scenario: &mut Scenario) {
 fn renumber_values(scenario: &mut Scenario) {
     if matches!(scenario.model, anachron_scenario::Model::KeyValue | anachron_scenario::Model::Counter) {
         return; // Values are concatenated or summed.
+    }
+    if !scenario.variants[0].expect.keeps.is_empty() {
+        return; // The expectation names the values.
     }
     if !scenario.own_initial.is_empty() {
         return; // A small number could collide with an object's initial value.
@@ -270,6 +297,7 @@ fn describe_operation(operation: &Operation) -> String {
         Operation::Acquire => "acquires the lock".to_owned(),
         Operation::Release => "releases the lock".to_owned(),
         Operation::Interactive(transaction) => format!("runs a transaction ({transaction})"),
+        Operation::Transaction(_) => "runs a transaction".to_owned(),
         other => format!("{}s{}", other.name(), other.format_arguments(ToString::to_string)),
     }
 }

@@ -4,7 +4,8 @@ use anachron_scenario::{ClientPlan, Endpoint, NodeChoice, OperatorAction, Scenar
 use anachron_sim::Workload;
 use anachron_sorted::SortedMap;
 use anachron_vocabulary::{
-    Clause, ClientId, Interactive, Key, NodeId, Operation, OperatorCommand, VirtualDuration, VirtualTime,
+    Clause, ClientId, Interactive, Key, NodeId, Operation, OperatorCommand, Value, VirtualDuration,
+    VirtualTime,
 };
 use serde_json::Value as Json;
 
@@ -29,6 +30,16 @@ pub(super) fn with_operations(scenario: &Scenario, keep: &dyn Fn(usize, usize) -
             index += 1;
             keep(client_index, index - 1)
         });
+    }
+    // A value cannot be expected to survive once its write has been removed.
+    let writes = |clients: &[ClientPlan], value: &Value| {
+        clients.iter().flat_map(script).any(|scripted| scripted.operation.arguments().contains(value))
+    };
+    for variant in &mut smaller.variants {
+        variant
+            .expect
+            .keeps
+            .retain(|value| writes(&smaller.clients, value) || !writes(&scenario.clients, value));
     }
     (operation_count(&smaller) > 0).then(|| without_idle_clients(&smaller))
 }
@@ -96,8 +107,14 @@ fn renumber_keys(scenario: &mut Scenario) {
         let Workload::Script(operations) = &mut client.workload else { return };
         for operation in operations {
             operation.key = renumber(operation.key);
-            let Operation::Interactive(Interactive::Plan(clauses)) = &operation.operation else { continue };
-            for register in clauses.iter().filter_map(|clause| registers.get(register(clause))) {
+            let used: Vec<&str> = match &operation.operation {
+                Operation::Interactive(Interactive::Plan(clauses)) => clauses.iter().map(register).collect(),
+                Operation::Transaction(steps) => {
+                    steps.iter().map(|step| -> &str { step.register() }).collect()
+                }
+                _ => continue,
+            };
+            for register in used.into_iter().filter_map(|name| registers.get(name)) {
                 renumber(*register);
             }
         }

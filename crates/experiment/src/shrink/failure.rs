@@ -1,12 +1,12 @@
-//! Classifies failures, so that the shrinker can determine whether two runs fail in the same way.
+//! Names and describes the failure that a shrunk scenario preserves.
 
 use std::fmt;
 
 use anachron_checker::explain::AnomalyKind;
-use anachron_sim::{PANIC_INVARIANT, Panic};
+use anachron_sim::PANIC_INVARIANT;
 
 use super::describe::capitalize;
-use crate::run_failure::RunFailure;
+use crate::assess::{Assessment, Finding, Kind};
 use crate::watch::{INVARIANTS, invariant_title};
 use crate::{Experiment, RunResult};
 
@@ -27,18 +27,23 @@ impl Failure {
 
     /// Returns how a run fails, or `None` if no failure was found. An undecided verdict is not a failure.
     pub fn of(experiment: &Experiment, result: &RunResult) -> Option<Self> {
-        if result.panic().is_some() {
-            return Some(Self::PANIC);
-        }
         let anomaly = experiment.explain(result).map(|explanation| explanation.kind);
-        let invariant = result
-            .invariant_violations()
-            .min_by_key(|violation| violation.at)
-            .map(|violation| violation.invariant);
-        let failure = result.failures().iter().find(|failure| !matches!(failure, RunFailure::Broken(_)));
-        let other = failure.map(RunFailure::name).filter(|_| anomaly.is_none() && invariant.is_none());
-        let has_failed = anomaly.is_some() || invariant.is_some() || other.is_some();
-        has_failed.then_some(Self { anomaly, breaks: invariant, trouble: other })
+        let expected = result.expected_breaches.iter().map(Finding::from);
+        let failures = expected.chain(result.failures().iter().map(Finding::from));
+        let assessment: Assessment = failures.chain(result.verdict_finding(anomaly)).collect();
+        assessment.has_failed().then(|| Self::from_symptoms(&assessment))
+    }
+
+    pub(super) fn from_symptoms(assessment: &Assessment) -> Self {
+        let mut failure = Self { anomaly: None, breaks: None, trouble: None };
+        for finding in assessment.symptoms() {
+            match finding.kind {
+                Kind::Consistency if finding.anomaly.is_some() => failure.anomaly = finding.anomaly,
+                kind if kind.is_safety() => failure.breaks = failure.breaks.or(Some(finding.rule)),
+                _ => failure.trouble = Some(finding.rule),
+            }
+        }
+        failure
     }
 
     /// Returns whether a run has this failure, possibly among others.
@@ -88,20 +93,12 @@ impl Failure {
     }
 }
 
-/// Returns the source location of the panic that ended a run, or `None` if there was no panic.
-///
-/// Two panics count as the same failure if their locations are equal. Messages are not compared, because they contain values that
-/// change while a run shrinks.
-pub(super) fn panic_location(result: &RunResult) -> Option<&str> {
-    result.panic().map(|panic| Panic::location_in(&panic.text).unwrap_or_default())
-}
-
 /// Returns a noun phrase for the run failure with the given [`RunFailure::name`].
 fn describe_run_failure(name: &str) -> &str {
     match name {
         "diverged" => "replica divergence",
         "vanished" => "lost write",
-        "silent" | "stuck" | "locked-out" | "unanswered" => "liveness failure",
+        "silent" | "stuck" | "locked-out" | "unanswered" | "incomplete" | "Liveness" => "liveness failure",
         other => other,
     }
 }

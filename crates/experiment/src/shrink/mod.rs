@@ -5,10 +5,9 @@
 //! ```
 //!
 //! The run's random operations and faults are first [made explicit](make_explicit), so that each can be
-//! removed separately. A candidate is accepted if it has the same [`Failure`] and, for a panic, the same
-//! location. If an injected bug causes the failure, the candidate must also be linearizable and violate no
-//! invariant without the bug. Most passes try each candidate with several seeds, because removing an event
-//! changes the timing of the others.
+//! removed separately. A candidate is accepted if its assessment reproduces that of the original run. If an injected bug
+//! causes the failure, the candidate must also pass without the bug. Plain deletion comes first. Later passes try each
+//! candidate with several seeds, because removing an event changes the timing of the others.
 //!
 //! The result does not depend on the number of threads.
 
@@ -19,25 +18,46 @@ mod explicit;
 mod failure;
 mod passes;
 mod search;
+mod strategy;
 
 use std::fmt;
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anachron_checker::VerdictKind;
 use anachron_scenario::{Scenario, Variant};
+use anachron_sim::Run;
 
-pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults};
+pub use custom::{CustomChecker, RuleViolation, shrink_by, shrink_faults, shrink_schedule};
+pub use describe::expect_observed;
 pub(crate) use describe::{describe_scenario, expecting_success};
 pub use explicit::make_explicit;
 pub use failure::Failure;
 
+use crate::assess::{Assessment, LINEARIZABILITY, Severity};
 use crate::check::Limits;
 #[cfg(feature = "simulation")]
 pub use crate::renamed::shrink::*;
 use crate::strategy::{STRATEGIES, StrategyEntry};
 use crate::{ENGINE, Experiment, ExperimentError};
-use search::{Search, is_safe, without_bug};
+use search::Search;
+
+/// The suffix of the ID of a shrunk campaign case that is still checked as that case.
+#[doc(hidden)]
+pub const REDUCED_SUFFIX: &str = "-reduced";
+
+/// A function that runs and assesses a candidate with a seed. It returns `None` for one that cannot or must not be used.
+#[doc(hidden)]
+pub type Assess<'a> = &'a (dyn Fn(&Scenario, u64) -> Option<Assessment> + Sync);
+
+/// What the shrinker may change.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Scope {
+    /// Anything, including times and settings.
+    Everything,
+    /// Only which faults, operator actions, operations and nodes there are. The nodes keep their time to recover.
+    Elements,
+}
 
 /// The resource limits for shrinking.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -71,9 +91,6 @@ impl Default for ShrinkTarget {
         Self { strategies: &STRATEGIES, is_slow: false }
     }
 }
-
-/// The number of runs to spend on one failing seed before trying another that fails in the same way.
-const RUNS_PER_ATTEMPT: u64 = 8_000;
 
 /// The size of a scenario, ordered primarily by the total number of operations and faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -169,11 +186,6 @@ pub enum ShrinkError {
     Interrupted,
 }
 
-/// Returns a copy of `scenario` with only this variant and seed.
-fn single_variant(scenario: &Scenario, variant: &Variant, seed: u64) -> Scenario {
-    Scenario { variants: vec![Variant { seed, ..variant.clone() }], ..scenario.clone() }
-}
-
 /// Shrinks the run of a variant with one seed. `observe` receives the number of runs and the size after each
 /// improvement.
 ///
@@ -228,69 +240,100 @@ pub struct Shrinker<'a> {
     pub observe: &'a (dyn Fn(u64, Size) + Sync),
 }
 
-impl Shrinker<'_> {
+impl<'a> Shrinker<'a> {
     /// Shrinks the run of a variant with one seed.
     ///
     /// # Errors
     /// Fails if the variant cannot be run, or if the first run passes, is undecided or is interrupted.
     pub fn shrink(self, scenario: &Scenario, variant: &Variant, seed: u64) -> Result<Shrunk, ShrinkError> {
-        let Self { prepare, is_slow, settings, interrupted, observe } = self;
-        let is_interrupted = || interrupted.load(Ordering::Relaxed);
-        let variant = &describe::expecting_success(variant);
-        let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
-        let result = experiment.run(seed, settings.limits, interrupted);
-        if is_interrupted() {
-            return Err(ShrinkError::Interrupted);
-        }
-        let failure = Failure::of(&experiment, &result).ok_or(match result.verdict_kind() {
-            VerdictKind::Undecided => ShrinkError::Undecided,
-            _ => ShrinkError::Sound,
-        })?;
-        let caused_by_bug = !variant.strategy.weakenings.is_empty() && {
-            let fixed = prepare(scenario, &without_bug(variant)).map_err(ShrinkError::Experiment)?;
-            is_safe(&fixed, &fixed.run(seed, settings.limits, interrupted))
-        };
-        let search = |best: Scenario, runs: u64| Search {
-            best,
-            failure,
-            panic_location: failure::panic_location(&result),
-            custom_checker: None,
-            caused_by_bug,
-            runs,
-            max_runs: settings.most_runs.min(runs + RUNS_PER_ATTEMPT),
-            max_steps: result.run.statistics.steps * 4 + 100_000,
-            settings,
-            prepare: Some(prepare),
-            is_slow,
-            interrupted,
-            on_progress: observe,
-        };
-        let mut smallest = search(explicit::from_run(scenario, variant, &experiment, seed, &result.run), 2);
-        let before = Size::of(&smallest.best);
-        passes::run_all(&mut smallest);
-        // A failure that depends on rare timing may shrink further when starting from another seed.
-        let (mut runs, mut latest_seed, mut source_seed) = (smallest.runs, seed, seed);
-        while !is_slow
-            && !Size::of(&smallest.best).is_small()
-            && runs < settings.most_runs
-            && !is_interrupted()
-        {
-            let mut attempt = search(single_variant(scenario, variant, latest_seed), runs);
-            let Some(other) = attempt.next_failing_seed(latest_seed) else { break };
-            latest_seed = other;
-            let run = experiment.run_unobserved(other, interrupted);
-            attempt.best = explicit::from_run(scenario, variant, &experiment, other, &run);
-            passes::run_all(&mut attempt);
-            runs = attempt.runs;
-            if Size::of(&attempt.best) < Size::of(&smallest.best) {
-                (smallest, source_seed) = (attempt, other);
+        self.shrink_case(scenario, variant, seed, None)
+    }
+
+    /// Shrinks `run`, a run of the scenario's first variant, while `assess` finds the failure in `original`.
+    ///
+    /// # Errors
+    /// Fails if the run has not failed, or if its failure cannot be reproduced.
+    #[doc(hidden)]
+    pub fn shrink_assessed(
+        self,
+        scenario: &Scenario,
+        run: &Run,
+        original: &'a Assessment,
+        assess: Assess<'a>,
+        scope: Scope,
+    ) -> Result<Shrunk, ShrinkError> {
+        require_failure(original)?;
+        let variant = &scenario.variants[0];
+        let experiment = (self.prepare)(scenario, variant).map_err(ShrinkError::Experiment)?;
+        let explicit = explicit::from_run(scenario, variant, &experiment, variant.seed, run);
+        let before = Size::of(&explicit);
+        let mut search = self.search(explicit, original, assess);
+        passes::run(&mut search, scope);
+        let is_ordinary = original.findings()[0].rule == LINEARIZABILITY && scope == Scope::Everything;
+        self.finish(search, before, |search| {
+            if is_ordinary {
+                describe::finish_scenario(self, scenario, variant.seed, search)
+            } else {
+                describe::finish_custom_scenario(scenario, variant.seed, search)
             }
+        })
+    }
+
+    fn search(self, start: Scenario, original: &'a Assessment, assess: Assess<'a>) -> Search<'a> {
+        let mut search = Search::new(start, original, assess, self.settings, self.interrupted, self.observe);
+        (search.is_slow, search.runs) = (self.is_slow, 1);
+        search
+    }
+
+    /// Returns the best scenario of a search, even if that was interrupted.
+    fn finish(
+        self,
+        search: Search<'_>,
+        before: Size,
+        describe: impl FnOnce(Search<'_>) -> Scenario,
+    ) -> Result<Shrunk, ShrinkError> {
+        let is_interrupted = self.interrupted.load(Ordering::Relaxed);
+        if search.evidence.is_none() {
+            return Err(if is_interrupted {
+                ShrinkError::Interrupted
+            } else {
+                ShrinkError::not_reproduced()
+            });
         }
-        let stopped_early = is_interrupted() || runs >= settings.most_runs;
-        let after = Size::of(&smallest.best);
-        let mut scenario = describe::finish_scenario(scenario, source_seed, smallest);
+        let (failure, after, runs) =
+            (Failure::from_symptoms(search.original), Size::of(&search.best), search.runs);
         // With another engine version, the same seed may give a run that does not fail.
-        scenario.engine = Some(ENGINE);
-        Ok(Shrunk { scenario, failure, before, after, runs, is_cut_short: stopped_early })
+        let scenario = Scenario { engine: Some(ENGINE), ..describe(search) };
+        let is_cut_short = is_interrupted || runs >= self.settings.most_runs;
+        Ok(Shrunk { scenario, failure, before, after, runs, is_cut_short })
+    }
+}
+
+impl ShrinkError {
+    /// Returns the error for a failure that a saved scenario would not show.
+    #[doc(hidden)]
+    pub fn not_reproduced() -> Self {
+        let message = "cannot shrink the run: its failure does not recur in a saved scenario";
+        Self::Experiment(ExperimentError::World(message.to_owned()))
+    }
+}
+
+impl Shrunk {
+    /// Describes the size after shrinking, including any operator actions.
+    #[doc(hidden)]
+    pub fn size_text(&self) -> String {
+        match self.scenario.operator.len() {
+            0 => self.after.to_string(),
+            1 => format!("{}, 1 operator action", self.after),
+            actions => format!("{}, {actions} operator actions", self.after),
+        }
+    }
+}
+
+fn require_failure(assessment: &Assessment) -> Result<(), ShrinkError> {
+    match assessment.severity() {
+        Severity::Pass | Severity::Empty => Err(ShrinkError::Sound),
+        Severity::Undecided => Err(ShrinkError::Undecided),
+        Severity::Failure | Severity::Violation => Ok(()),
     }
 }

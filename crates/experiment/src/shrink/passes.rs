@@ -6,7 +6,7 @@ use anachron_scenario::{ClientPlan, Cluster, Recovery, Scenario};
 use anachron_sim::{ClockSettings, Fault, UnsyncedTail, Workload};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualTime};
 
-use super::Size;
+use super::Scope;
 use super::edit::{self, Quorums};
 use super::search::Search;
 
@@ -29,17 +29,45 @@ const MIN_INTERVAL: u64 = 500 * MILLISECOND;
 /// The time at which a kept interval starts in the shrunk scenario. The nodes have been initialized by then.
 const INTERVAL_START: VirtualTime = VirtualTime(100 * MILLISECOND);
 
+/// The number of operations, faults and operator actions up to which a scenario is easy to read.
+const READABLE_SIZE: usize = 12;
+/// The total virtual time, in nanoseconds, that slow runs may spend on improving a readable scenario.
+const POLISH_TIME: u64 = 400_000 * MILLISECOND;
+/// The maximum number of chunks into which plain deletion splits a list if runs are slow. Deleting single events from a long run
+/// would use up all the runs.
+const MAX_SLOW_CHUNKS: usize = 16;
+
+/// Confirms that the search's first scenario fails, and then shrinks it.
+pub(super) fn run(search: &mut Search<'_>, scope: Scope) {
+    search.evidence = search.reproduce(&search.best, search.best.variants[0].seed);
+    search.runs += 1;
+    // Scripting a run's random events may have changed its timing.
+    if search.evidence.is_none()
+        && search.try_candidates(1, MANY_SEEDS, &|best, _| Some(best.clone())).is_none()
+        && search.is_slow
+    {
+        return;
+    }
+    match scope {
+        Scope::Everything => run_all(search),
+        Scope::Elements => run_removal_passes(search),
+    }
+}
+
 /// Runs all passes until none makes progress.
-pub(super) fn run_all(search: &mut Search<'_>) {
-    if search.failure.is_safety_violation() {
+fn run_all(search: &mut Search<'_>) {
+    if search.is_safety_violation() && search.best.afterwards.heal {
         // Most failures occur long before healing, so try without it.
         search.try_candidates(1, 0, &|best, _| {
             let recovery = Recovery { heal: false, ..best.afterwards };
             Some(Scenario { afterwards: recovery, ..best.clone() })
         });
     }
-    keep_counterexample(search);
-    if search.is_slow {
+    keep_counterexample(search, 0);
+    end_after_failure(search);
+    delete_plainly(search);
+    keep_counterexample(search, MANY_SEEDS);
+    if search.is_slow && element_count(&search.best) > READABLE_SIZE {
         end_after_failure(search);
         while shrink_to_interval(search) {
             end_after_failure(search);
@@ -50,6 +78,7 @@ pub(super) fn run_all(search: &mut Search<'_>) {
     while !search.should_stop() {
         let before = search.best.clone();
         end_after_failure(search);
+        delete_plainly(search);
         remove_elements(search, other_seeds);
         if search.best != before || try_random_subsets(search, 5_000) {
             continue;
@@ -67,17 +96,38 @@ pub(super) fn run_all(search: &mut Search<'_>) {
     }
 }
 
-/// Runs only the passes that remove scenario elements, until none makes progress. `counterexample` lists the
-/// operations that show the failure, each as a client index and an index into that client's script.
-pub(super) fn run_removal_passes(search: &mut Search<'_>, counterexample: &[(usize, usize)]) {
-    keep_only(search, counterexample);
+/// Runs only the passes that remove scenario elements, until none makes progress.
+fn run_removal_passes(search: &mut Search<'_>) {
+    keep_counterexample(search, 0);
     while !search.should_stop() {
-        let before = Size::of(&search.best);
+        delete_plainly(search);
+        let before = search.best.clone();
+        keep_counterexample(search, MANY_SEEDS);
         remove_elements(search, FEW_SEEDS);
-        if Size::of(&search.best) == before {
+        if search.best == before {
             break;
         }
     }
+}
+
+/// Removes what the failing seed does not need. This is much cheaper than the passes that try other seeds and timings, so if runs
+/// are slow and the result is readable, those get only a few more runs.
+fn delete_plainly(search: &mut Search<'_>) {
+    loop {
+        let before = search.best.clone();
+        remove_elements(search, 0);
+        if search.best == before || search.is_slow {
+            break;
+        }
+    }
+    if search.is_slow && element_count(&search.best) <= READABLE_SIZE {
+        let runs = (POLISH_TIME / search.best.duration.0.max(1)).clamp(10, 150);
+        search.max_runs = search.max_runs.min(search.runs + runs);
+    }
+}
+
+fn element_count(scenario: &Scenario) -> usize {
+    edit::operation_count(scenario) + scenario.faults.len() + scenario.operator.len()
 }
 
 /// Runs only the passes that shorten the scenario and remove faults.
@@ -92,7 +142,7 @@ pub(super) fn run_fault_passes(search: &mut Search<'_>) {
     };
     end_earlier(search);
     let without_faults = |scenario: &Scenario, removed| Some(edit::without_faults(scenario, removed));
-    remove_chunks(search, 0, |scenario| scenario.faults.len(), without_faults);
+    remove_chunks(search, 0, usize::MAX, |scenario| scenario.faults.len(), without_faults);
     end_earlier(search);
 }
 
@@ -103,17 +153,20 @@ fn is_nearly_minimal(scenario: &Scenario) -> bool {
 
 /// Tries removing faults, operator actions, clients, operations and nodes, and then lowering numeric options.
 fn remove_elements(search: &mut Search<'_>, other_seeds: u64) {
+    let max_chunks = if search.is_slow && other_seeds == 0 { MAX_SLOW_CHUNKS } else { usize::MAX };
     let without_faults = |scenario: &Scenario, removed| Some(edit::without_faults(scenario, removed));
-    remove_chunks(search, other_seeds, |scenario| scenario.faults.len(), without_faults);
+    remove_chunks(search, other_seeds, max_chunks, |scenario| scenario.faults.len(), without_faults);
     let without_actions = |scenario: &Scenario, removed| Some(edit::without_actions(scenario, removed));
-    remove_chunks(search, other_seeds, |scenario| scenario.operator.len(), without_actions);
+    remove_chunks(search, other_seeds, max_chunks, |scenario| scenario.operator.len(), without_actions);
     let without_clients = |scenario: &Scenario, removed: Range<usize>| {
         edit::with_operations(scenario, &|client, _| !removed.contains(&client))
     };
-    remove_chunks(search, other_seeds, |scenario| scenario.clients.len(), without_clients);
-    remove_chunks(search, other_seeds, edit::operation_count, without_operations);
-    remove_nodes(search);
-    reduce_options(search);
+    remove_chunks(search, other_seeds, max_chunks, |scenario| scenario.clients.len(), without_clients);
+    remove_chunks(search, other_seeds, max_chunks, edit::operation_count, without_operations);
+    remove_nodes(search, other_seeds.min(FEW_SEEDS));
+    if other_seeds > 0 {
+        reduce_options(search);
+    }
 }
 
 /// Tries short intervals of a long run, latest first, each with several seeds. Returns whether one was accepted.
@@ -122,7 +175,7 @@ fn remove_elements(search: &mut Search<'_>, other_seeds: u64) {
 /// failure is as likely per second in a short run as in a long one, and a short scenario speeds up all later
 /// passes.
 fn shrink_to_interval(search: &mut Search<'_>) -> bool {
-    if is_nearly_minimal(&search.best) || !search.failure.is_safety_violation() {
+    if is_nearly_minimal(&search.best) || !search.is_safety_violation() {
         return false;
     }
     let duration = search.best.duration.0;
@@ -144,7 +197,7 @@ fn shrink_to_interval(search: &mut Search<'_>) -> bool {
 /// a few scattered events, and may be more likely when they are close together. Small scenarios run quickly,
 /// so thousands can be tried. Returns whether a subset was accepted.
 fn try_random_subsets(search: &mut Search<'_>, candidates: usize) -> bool {
-    if is_nearly_minimal(&search.best) {
+    if is_nearly_minimal(&search.best) || search.is_slow && element_count(&search.best) <= READABLE_SIZE {
         return false;
     }
     let candidates = if search.is_slow { candidates / 50 } else { candidates };
@@ -171,6 +224,7 @@ fn try_random_subsets(search: &mut Search<'_>, candidates: usize) -> bool {
         let last = edit::times(&smaller).last().copied().unwrap_or_default();
         let end = VirtualTime(last.0 + 500 * MILLISECOND);
         Some(edit::trim_end(&smaller, end).unwrap_or(smaller))
+            .filter(|smaller| element_count(smaller) < element_count(best))
     };
     search.try_candidates(candidates, 0, &subset).is_some()
 }
@@ -203,15 +257,16 @@ fn reduce_options(search: &mut Search<'_>) {
 }
 
 /// Tries to remove chunks of a list, as in delta debugging: first the entire list, then halves, then
-/// quarters, and so on.
+/// quarters, and so on, up to `max_chunks` chunks.
 fn remove_chunks(
     search: &mut Search<'_>,
     other_seeds: u64,
+    max_chunks: usize,
     count: impl Fn(&Scenario) -> usize,
     without: impl Fn(&Scenario, Range<usize>) -> Option<Scenario> + Sync,
 ) {
     let mut chunk_size = count(&search.best);
-    while chunk_size > 0 {
+    while chunk_size > 0 && count(&search.best).div_ceil(chunk_size) <= max_chunks {
         let mut start = 0;
         loop {
             let total = count(&search.best);
@@ -245,63 +300,34 @@ fn without_operations(scenario: &Scenario, removed: Range<usize>) -> Option<Scen
 }
 
 /// Tries keeping only the operations of the counterexample. All faults stay, since any of them may be needed.
-fn keep_counterexample(search: &mut Search<'_>) {
-    if let Some((counterexample, _)) = locate_failure(search) {
-        keep_only(search, &counterexample);
-    }
-}
-
-/// Tries keeping only these operations, each given as a client index and an index into its script.
-fn keep_only(search: &mut Search<'_>, counterexample: &[(usize, usize)]) {
-    if !counterexample.is_empty() {
-        search.try_candidates(1, MANY_SEEDS, &|best, _| {
-            edit::with_operations(best, &|client, index| counterexample.contains(&(client, index)))
-        });
-    }
-}
-
-/// Returns the operations of the counterexample, as client and script indices, and the time by which the
-/// failure is evident.
-fn locate_failure(search: &Search<'_>) -> Option<(Vec<(usize, usize)>, VirtualTime)> {
-    let variant = &search.best.variants[0];
-    let experiment = search.prepare?(&search.best, variant).ok()?;
-    let result = search.run_candidate(&experiment, variant.seed)?;
-    let records = &result.run.history.records;
-    let invariant_violation =
-        result.invariant_violations().find(|violation| Some(violation.invariant) == search.failure.breaks);
-    let mut failed_at = invariant_violation.map_or(VirtualTime::ZERO, |violation| violation.at);
-    let mut counterexample = Vec::new();
-    if let Some((_, witness)) = result.verdict().first_violation(&result.run.history) {
-        for operation in &witness.operations {
-            let record = &records[operation.id.index()];
-            let earlier =
-                records[..operation.id.index()].iter().filter(|other| other.client == record.client);
-            counterexample.push((record.client.index(), earlier.count()));
-            let end = record.end.unwrap_or(record.call).0;
-            failed_at = failed_at.max(VirtualTime(u64::try_from(end).unwrap_or(0)));
-        }
-    }
-    Some((counterexample, failed_at))
+fn keep_counterexample(search: &mut Search<'_>, other_seeds: u64) {
+    let counterexample: Vec<(usize, usize)> =
+        search.symptoms().flat_map(|finding| finding.operations.clone()).collect();
+    search.try_candidates(1, other_seeds, &|best, _| {
+        edit::with_operations(best, &|client, index| counterexample.contains(&(client, index)))
+            .filter(|smaller| element_count(smaller) < element_count(best))
+    });
 }
 
 /// Tries ending the scenario soon after the failure.
 fn end_after_failure(search: &mut Search<'_>) {
-    if !search.failure.is_safety_violation() {
+    if !search.is_safety_violation() {
         return;
     }
-    let Some((_, failed_at)) = locate_failure(search) else { return };
+    let Some(failed_at) = search.symptoms().map(|finding| finding.at).max() else { return };
     let end_times =
         [1, 10, 100].map(|margin| VirtualTime((failed_at.0 / MILLISECOND + margin) * MILLISECOND));
     search.try_candidates(end_times.len(), 0, &|best, index| edit::trim_end(best, end_times[index]));
 }
 
-fn remove_nodes(search: &mut Search<'_>) {
+fn remove_nodes(search: &mut Search<'_>, other_seeds: u64) {
     loop {
         let count = search.best.cluster.nodes.len();
         // Try removing two nodes as well as one, because a majority of four is as large as a majority of
         // five.
         let mut removals: Vec<(Vec<NodeId>, Quorums)> = Vec::new();
-        for quorums in [Quorums::Adjust, Quorums::Keep] {
+        let has_options = !search.best.variants[0].strategy.options.is_empty();
+        for quorums in has_options.then_some(Quorums::Adjust).into_iter().chain([Quorums::Keep]) {
             let pairs = (0..count).flat_map(|low| (low + 1..count).map(move |high| vec![high, low]));
             let singles = (0..count).map(|node| vec![node]);
             let nodes = pairs.chain(singles).map(|nodes| nodes.into_iter().map(NodeId::from_index).collect());
@@ -311,7 +337,7 @@ fn remove_nodes(search: &mut Search<'_>) {
             let (nodes, quorums) = &removals[index];
             nodes.iter().try_fold(best.clone(), |smaller, &node| edit::without_node(&smaller, node, *quorums))
         };
-        if search.try_candidates(removals.len(), FEW_SEEDS, &without).is_none() {
+        if search.try_candidates(removals.len(), other_seeds, &without).is_none() {
             break;
         }
     }

@@ -3,60 +3,90 @@
 //! Candidates run in parallel, each with the current failing seed and optionally with others. The first
 //! failing candidate by index is accepted, so the result does not depend on the number of threads.
 
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 
-use anachron_scenario::{Scenario, Variant};
-use anachron_sim::{Ending, catch_panic};
+use anachron_scenario::Scenario;
 
-use super::failure::panic_location;
-use super::{CustomChecker, Failure, Prepare, Settings, Size};
-use crate::check::Limits;
-use crate::run_failure::RunFailure;
-use crate::{Experiment, RunResult};
+use super::{Assess, Settings, Size};
+use crate::assess::{Assessment, Finding};
 
 /// The state of a search for a smaller failing scenario.
 pub(super) struct Search<'a> {
     /// The smallest failing scenario so far. It has one variant, with the failing seed.
     pub best: Scenario,
-    /// The failure to preserve.
-    pub failure: Failure,
-    /// The location of the panic, if the failure is one.
-    pub panic_location: Option<&'a str>,
-    /// Replaces the linearizability checker and the invariant monitor, if set.
-    pub custom_checker: Option<CustomChecker<'a>>,
+    /// The assessment of `best`, or `None` until a run has reproduced the failure.
+    pub evidence: Option<Assessment>,
+    /// The assessment of the run whose failure is preserved.
+    pub original: &'a Assessment,
+    pub assess: Assess<'a>,
     /// Whether an injected bug causes the failure, so that the same run passes without it.
     pub caused_by_bug: bool,
-    /// The number of runs so far: one per candidate and seed tried, even if the candidate was invalid.
-    /// Speculative runs by other threads and reruns without the injected bug are not counted.
+    /// The number of runs so far: one per candidate and seed tried. Speculative runs by other threads and reruns without the
+    /// injected bug are not counted.
     pub runs: u64,
     /// The number of runs after which no further batch of candidates starts. Unless runs are slow, the last
     /// batch may exceed it.
     pub max_runs: u64,
-    /// The step limit of a run. A run that reaches it does not count as failing.
-    pub max_steps: u64,
-    pub settings: Settings,
-    /// Prepares a candidate. `None` if only `custom_checker` can run it.
-    pub prepare: Option<Prepare<'a>>,
     /// See [`ShrinkTarget::is_slow`](super::ShrinkTarget::is_slow).
     pub is_slow: bool,
-    pub interrupted: &'a AtomicBool,
-    pub on_progress: &'a (dyn Fn(u64, Size) + Sync),
+    /// If runs are slow, the candidates and seeds that were tried since `best` last changed.
+    rejected: Vec<(Scenario, u64)>,
+    settings: Settings,
+    interrupted: &'a AtomicBool,
+    on_progress: &'a (dyn Fn(u64, Size) + Sync),
 }
 
 /// The number of seeds to try when looking for another run with the same failure.
 const MAX_SEEDS_SEARCHED: usize = 500;
 
-/// A candidate that is ready to run.
-struct Candidate {
-    scenario: Scenario,
-    experiment: Option<Experiment>,
-    /// The same experiment without the injected bug, if that bug causes the failure.
-    fixed: Option<Experiment>,
-}
+/// The maximum number of rejected candidates that are remembered.
+const MAX_REJECTED: usize = 100;
 
-impl Search<'_> {
+impl<'a> Search<'a> {
+    /// Creates a search with slow runs, which starts from `best`.
+    pub(super) fn new(
+        best: Scenario,
+        original: &'a Assessment,
+        assess: Assess<'a>,
+        settings: Settings,
+        interrupted: &'a AtomicBool,
+        on_progress: &'a (dyn Fn(u64, Size) + Sync),
+    ) -> Self {
+        Self {
+            best,
+            evidence: None,
+            original,
+            assess,
+            caused_by_bug: false,
+            runs: 0,
+            max_runs: settings.most_runs,
+            is_slow: true,
+            rejected: Vec::new(),
+            settings,
+            interrupted,
+            on_progress,
+        }
+    }
+
+    /// Returns whether the failure can be detected without healing.
+    pub(super) fn is_safety_violation(&self) -> bool {
+        self.original.symptoms().all(|finding| finding.kind.is_safety())
+    }
+
+    /// Returns the findings of the best scenario that correspond to the original failure.
+    pub(super) fn symptoms(&self) -> impl Iterator<Item = &Finding> {
+        let find =
+            |symptom| self.evidence.as_ref()?.findings().iter().find(|finding| finding.matches(symptom));
+        self.original.symptoms().filter_map(find)
+    }
+
+    /// Runs a candidate, and returns its assessment if it fails in the same way as the original.
+    pub(super) fn reproduce(&self, candidate: &Scenario, seed: u64) -> Option<Assessment> {
+        (self.assess)(candidate, seed).filter(|assessment| assessment.reproduces(self.original))
+    }
+
     /// Returns whether the search was interrupted or has used up its runs.
     pub(super) fn should_stop(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed) || self.runs >= self.max_runs
@@ -87,14 +117,21 @@ impl Search<'_> {
             return None;
         }
         let other_seeds = if self.is_slow { other_seeds.div_ceil(16) } else { other_seeds };
-        let others: Vec<u64> = (1..=other_seeds).collect();
-        let seed_of = |candidate: &Candidate, index: usize| match index {
-            0 => candidate.scenario.variants[0].seed,
-            other => others[other - 1],
+        let seeds_per_candidate = 1 + usize::try_from(other_seeds).unwrap_or(0);
+        let prepared: Vec<OnceLock<Option<Scenario>>> = (0..candidates).map(|_| OnceLock::new()).collect();
+        let case = |job: usize| {
+            let index = job / seeds_per_candidate;
+            let candidate = prepared[index].get_or_init(|| make(&self.best, index)).as_ref()?;
+            let seed = match job % seeds_per_candidate {
+                0 => candidate.variants[0].seed,
+                other => other as u64,
+            };
+            let is_new =
+                !self.rejected.iter().any(|(other, other_seed)| *other_seed == seed && other == candidate);
+            is_new.then_some((candidate, seed))
         };
-        let seeds_per_candidate = 1 + others.len();
-        let prepared: Vec<OnceLock<Option<Candidate>>> = (0..candidates).map(|_| OnceLock::new()).collect();
         let (next, found) = (AtomicUsize::new(0), AtomicUsize::new(usize::MAX));
+        let failing = Mutex::new(Vec::new());
         let mut jobs = candidates * seeds_per_candidate;
         if self.is_slow {
             jobs = jobs.min(usize::try_from(self.max_runs - self.runs).unwrap_or(usize::MAX));
@@ -105,13 +142,11 @@ impl Search<'_> {
                 if job >= jobs || job > found.load(Ordering::Relaxed) {
                     break;
                 }
-                let index = job / seeds_per_candidate;
-                let candidate = prepared[index].get_or_init(|| self.candidate(make(&self.best, index)?));
-                let fails = |candidate: &Candidate| {
-                    self.fails(candidate, seed_of(candidate, job % seeds_per_candidate))
-                };
-                if candidate.as_ref().is_some_and(fails) {
+                if let Some(assessment) =
+                    case(job).and_then(|(candidate, seed)| self.reproduce(candidate, seed))
+                {
                     found.fetch_min(job, Ordering::Relaxed);
+                    failing.lock().unwrap_or_else(PoisonError::into_inner).push((job, assessment));
                 }
             }
         };
@@ -125,81 +160,22 @@ impl Search<'_> {
                 }
             });
         }
-        let found = found.into_inner();
-        self.runs += found.saturating_add(1).min(jobs) as u64;
-        if found == usize::MAX {
+        let started = found.into_inner().saturating_add(1).min(jobs).min(next.into_inner());
+        let tried: Vec<(&Scenario, u64)> = (0..started).filter_map(case).collect();
+        self.runs += tried.len() as u64;
+        let failing = failing.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let Some((job, assessment)) = failing.into_iter().min_by_key(|(job, _)| *job) else {
+            let room = if self.is_slow { MAX_REJECTED - self.rejected.len() } else { 0 };
+            self.rejected
+                .extend(tried.into_iter().take(room).map(|(candidate, seed)| (candidate.clone(), seed)));
             return None;
-        }
-        let index = found / seeds_per_candidate;
-        let candidate = prepared.into_iter().nth(index).and_then(OnceLock::into_inner).flatten()?;
-        let seed = seed_of(&candidate, found % seeds_per_candidate);
-        self.best = candidate.scenario;
+        };
+        let &(candidate, seed) = tried.last()?;
+        self.best.clone_from(candidate);
         self.best.variants[0].seed = seed;
+        self.evidence = Some(assessment);
+        self.rejected.clear();
         (self.on_progress)(self.runs, Size::of(&self.best));
-        Some(index)
+        Some(job / seeds_per_candidate)
     }
-
-    fn candidate(&self, scenario: Scenario) -> Option<Candidate> {
-        let Some(prepare) = self.prepare else {
-            return Some(Candidate { scenario, experiment: None, fixed: None });
-        };
-        let prepare_variant = |variant: &Variant| {
-            let mut experiment = prepare(&scenario, variant).ok()?;
-            experiment.world.step_limit = self.max_steps;
-            Some(experiment)
-        };
-        let experiment = Some(prepare_variant(&scenario.variants[0])?);
-        let fixed = if self.caused_by_bug {
-            Some(prepare_variant(&without_bug(&scenario.variants[0]))?)
-        } else {
-            None
-        };
-        Some(Candidate { scenario, experiment, fixed })
-    }
-
-    fn fails(&self, candidate: &Candidate, seed: u64) -> bool {
-        if let Some(checker) = self.custom_checker {
-            return checker(&candidate.scenario, seed)
-                .iter()
-                .any(|violation| Some(violation.rule) == self.failure.breaks);
-        }
-        let Some(experiment) = &candidate.experiment else { return false };
-        let run = |experiment: &Experiment| self.run_candidate(experiment, seed);
-        let fails = run(experiment).is_some_and(|result| {
-            // Except for a panic, a failure in a run without successful operations is too degenerate to be useful.
-            (self.panic_location.is_some() || !result.run.history.is_vacuous())
-                && panic_location(&result) == self.panic_location
-                && self.failure.occurs_in(experiment, &result)
-        });
-        fails
-            && candidate
-                .fixed
-                .as_ref()
-                .is_none_or(|fixed| run(fixed).is_some_and(|result| is_safe(fixed, &result)))
-    }
-
-    /// Runs a candidate. Returns `None` if the run reaches its step limit or is interrupted, or if a panic
-    /// escapes the simulator. A replica's panic that the simulator catches is reported in the result.
-    pub(super) fn run_candidate(&self, experiment: &Experiment, seed: u64) -> Option<RunResult> {
-        let limits = Limits { threads: std::num::NonZeroUsize::MIN, ..self.settings.limits };
-        let run = || experiment.run(seed, limits, self.interrupted);
-        let result = catch_panic(run).ok()?;
-        (result.run.ending == Ending::TimeUp).then_some(result)
-    }
-}
-
-/// Returns the variant without its injected bugs.
-pub(super) fn without_bug(variant: &Variant) -> Variant {
-    let mut fixed = variant.clone();
-    fixed.strategy.weakenings.clear();
-    fixed
-}
-
-/// Returns whether a run is linearizable and violates no invariant. Other run failures are ignored, because
-/// shrinking can cause them by ending a scenario too early.
-pub(super) fn is_safe(experiment: &Experiment, result: &RunResult) -> bool {
-    let violates_invariant = result.failures().iter().any(|failure| matches!(failure, RunFailure::Broken(_)));
-    !violates_invariant
-        && experiment.explain(result).is_none()
-        && result.verdict_kind() == anachron_checker::VerdictKind::Linearizable
 }

@@ -18,7 +18,8 @@ use super::Finding;
 use crate::disruption::{is_disruptive, stopped_node};
 use crate::{SharedState, Workload};
 
-const LIVENESS: &str = "Liveness";
+/// The rule of the findings of [`check_liveness`].
+pub const LIVENESS: &str = "Liveness";
 
 /// How far apart two failed requests must be to show a lasting problem, in nanoseconds. A node may drop or
 /// reject requests during an election.

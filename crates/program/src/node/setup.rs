@@ -171,6 +171,7 @@ impl Program {
             Ok(process) => self.process = Some(process),
             Err(error) => {
                 self.shared.lock().start_error = Some(describe_start_error(&error));
+                self.shared.lock().lacks_virtual_time = matches!(error, StartError::NoCell(_));
                 return self.fail(START_INVARIANT, format!("failed to start: {error}"), cx);
             }
         }

@@ -6,9 +6,9 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anachron_program::{IDLE_INVARIANT, NO_VIRTUAL_TIME_HINT};
+use anachron_program::IDLE_INVARIANT;
 use anachron_report::number::format_elapsed;
-use anachron_report::text::paragraph;
+use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
 
 use super::grades::{Failure, Grade, Grades};
@@ -117,10 +117,6 @@ impl<'s> Grader<'s> {
             run.second.get_or_init(|| None);
         }
         let mut summary = run.text(self.wording)?;
-        if matches!(run.verdict, Verdict::Pass) {
-            // A check mark would contradict the grade.
-            summary = summary.replace(&format!("{} {}\n", style.verdict(true), run.pass_headline()), "");
-        }
         // A node that crashes or violates the protocol is the likely cause of any other failure, so the summary then
         // keeps the entire text.
         let has_protocol_error = !run.violations.is_empty();
@@ -133,9 +129,18 @@ impl<'s> Grader<'s> {
             _ if run.status() == Status::Failure => case.hint.as_ref(),
             _ => None,
         };
-        let replay = self.replay_command(case, &run.test.program, &format!("--seed {}", run.seed()), style);
-        let mut failure =
-            Failure { summary, evidence, hint: hint.cloned(), seed: Some(run.seed()), ..Failure::default() };
+        let generator =
+            run.test.implicit_generator().map(|generator| format!("--generator {} ", generator.name()));
+        let selection = format!("{}--seed {}", generator.unwrap_or_default(), run.seed());
+        let replay = self.replay_command(case, &run.test.program, &selection, style);
+        let mut failure = Failure {
+            message: run.failure_message(),
+            summary,
+            evidence,
+            hint: hint.cloned(),
+            seed: Some(run.seed()),
+            ..Failure::default()
+        };
         if let Some((store, url)) = &self.store {
             match run.save(store, replay.clone()) {
                 Ok(directory) => failure.report = Some(report_link(&directory, store, url.as_deref())),
@@ -232,7 +237,7 @@ impl<'s> Grading<'_, 's> {
                 let replay = grader.replay_command(case, &test.program, &seeds, grader.wording.style);
                 return Ok(Some(Failure { replay: Some(replay), ..self.failure(&reason) }));
             }
-            Err(Error::Start { reason, .. }) if reason.ends_with(NO_VIRTUAL_TIME_HINT) => {
+            Err(Error::Unsupported { reason, .. }) => {
                 return Err(SuiteError::Unsupported(reason));
             }
             Err(error @ Error::Start { .. }) => start_failure(&error),
@@ -253,7 +258,12 @@ impl<'s> Grading<'_, 's> {
         let (reason, hint) =
             reason.split_once("\nhint: ").map_or((reason, None), |(reason, hint)| (reason, Some(hint)));
         let summary = paragraph(&format!("{} ", style.verdict(false)), reason, style);
-        Failure { summary, hint: hint.map(str::to_owned), ..Failure::default() }
+        Failure {
+            message: sanitize(reason, style),
+            summary,
+            hint: hint.map(str::to_owned),
+            ..Failure::default()
+        }
     }
 }
 

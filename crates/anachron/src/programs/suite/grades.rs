@@ -9,6 +9,8 @@ use super::{Case, Suite};
 /// The reason that a case failed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Failure {
+    /// The verdict, on one line.
+    pub(super) message: String,
     /// The verdict, as wrapped lines.
     pub(super) summary: String,
     /// The timeline and the counterexample, as wrapped lines.
@@ -38,14 +40,6 @@ impl Failure {
                 .filter_map(|(label, link)| Some(format!("{label}: {}\n", sanitize(link.as_ref()?, style)))),
         );
         text
-    }
-
-    /// Returns the first paragraph of the verdict on one line, without its marker.
-    fn message(&self) -> String {
-        let mut lines = self.summary.lines();
-        let first = lines.next().and_then(|line| line.split_once(' ')).map_or("", |(_, rest)| rest);
-        let rest = lines.take_while(|line| line.starts_with(' ')).map(str::trim);
-        [first].into_iter().chain(rest).collect::<Vec<_>>().join(" ")
     }
 }
 
@@ -101,7 +95,7 @@ impl Grade<'_> {
         let record = json!({
             "name": self.name(), "title": self.case.title, "passed": self.passed(),
             "score": self.score(), "points": self.case.points,
-            "message": failure.map(Failure::message),
+            "message": failure.map(|failure| &failure.message),
             "hint": failure.map(|failure| &failure.hint), "seed": failure.map(|failure| failure.seed),
             "replay": failure.map(|failure| &failure.replay), "report": failure.map(|failure| &failure.report),
         });
@@ -173,7 +167,7 @@ impl<'s> Grades<'s> {
             name: grade.name().to_owned(),
             file: self.suite.path.display().to_string(),
             outcome: grade.failure.as_ref().map_or(junit::Outcome::Passed, |failure| {
-                junit::Outcome::Failed(failure.message(), failure.text(true, Style::default()))
+                junit::Outcome::Failed(failure.message.clone(), failure.text(true, Style::default()))
             }),
         };
         let suite =

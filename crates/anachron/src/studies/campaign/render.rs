@@ -27,6 +27,10 @@ impl CampaignResults {
     /// Formats the results as a Markdown report.
     pub fn markdown(&self) -> String {
         let mut text = report(&self.modes.iter().map(|mode| mode.tally.clone()).collect::<Vec<_>>());
+        let remarks: Vec<String> = self.modes.iter().flat_map(ModeResult::remarks).collect();
+        if !remarks.is_empty() {
+            let _ = writeln!(text, "\n## Remarks\n\n- {}", remarks.join("\n- "));
+        }
         let generator = self.options.generator.name();
         let _ = write!(
             text,
@@ -107,6 +111,27 @@ impl Render for CampaignResults {
 }
 
 impl ModeResult {
+    /// Describes the runs that the table's columns do not account for.
+    fn remarks(&self) -> Vec<String> {
+        let name = self.tally.mode.name;
+        let excused = self
+            .excused
+            .iter()
+            .map(|(label, runs)| format!("Excused in {} of {name}: {label}", count(*runs, "run")));
+        let others = [
+            (
+                self.fallbacks,
+                "used the classic generator, because the strategy rejected the generated scenario",
+            ),
+            (
+                self.resumed,
+                "came from the file; the coverage, anomalies and digest cover only the other runs",
+            ),
+        ];
+        let others = others.into_iter().filter(|(runs, _)| *runs > 0);
+        excused.chain(others.map(|(runs, text)| format!("{name}: {} {text}", count(runs, "run")))).collect()
+    }
+
     /// Describes how many runs met the mode's guarantee, and which anomalies occurred.
     fn details(&self, style: Style) -> String {
         let tally = &self.tally;
@@ -124,6 +149,7 @@ impl ModeResult {
         if !anomalies.is_empty() {
             parts.push(paragraph("", &format!("Anomalies in {name}: {anomalies}"), style));
         }
+        parts.extend(self.remarks().iter().map(|remark| paragraph("", remark, style)));
         parts.concat()
     }
 
@@ -136,8 +162,11 @@ impl ModeResult {
             let mut text = paragraph("  ", &summary, style);
             text += &paragraph(&format!("    Seed {}: ", first.seed), &group.symptoms(mode), style);
             if let Some(shrunk) = shrunk {
-                text +=
-                    &paragraph("    Shrunk: ", &format!("{}, in {}", shrunk.after, group.file_name()), style);
+                text += &paragraph(
+                    "    Shrunk: ",
+                    &format!("{}, in {}", shrunk.size_text(), group.file_name()),
+                    style,
+                );
             }
             format!("{text}Replay: {replay}\n")
         });
@@ -171,7 +200,8 @@ impl FailureGroup {
 
     fn to_json(&self) -> Json {
         let shrunk = self.shrunk.as_ref().map(|shrunk| {
-            json!({"file": self.file_name(), "operations": shrunk.after.operations, "faults": shrunk.after.faults})
+            json!({"file": self.file_name(), "operations": shrunk.after.operations, "faults": shrunk.after.faults,
+                   "operator_actions": shrunk.scenario.operator.len()})
         });
         json!({
             "cause": self.cause.to_string(), "runs": self.runs, "first_seed": self.first.seed,
@@ -191,6 +221,7 @@ impl Render for ModeResult {
             "digest": tally.digest().to_string(), "engine": ENGINE, "generator": self.generator.name(),
             "coverage": self.coverage.states().collect::<Json>(),
             "causes": self.failures.iter().map(FailureGroup::to_json).collect::<Json>(),
+            "excused": self.excused.iter().cloned().collect::<Json>(), "fallbacks": self.fallbacks, "resumed": self.resumed,
         });
         vec![jsonl::line("campaign", fields)]
     }
@@ -206,7 +237,8 @@ impl Render for RunRecord<'_> {
             "broken": run.broken, "at_rest": run.at_rest, "stuck": run.stuck,
             "called": run.called, "answered": run.answered, "faults": run.faults,
             "fingerprint": run.fingerprint.map(|fingerprint| fingerprint.to_string()), "engine": ENGINE,
-            "clean": run.is_clean(mode), "scenario": scenario, "cause": report.cause.as_ref().map(ToString::to_string),
+            "clean": report.cause.is_none(), "scenario": scenario, "cause": report.cause.as_ref().map(ToString::to_string),
+            "excused": report.assessment.excused(),
         });
         vec![jsonl::line("finding", fields)]
     }

@@ -23,6 +23,30 @@ pub(crate) fn print_results(results: &Results, output: &mut Output) -> io::Resul
     Ok(())
 }
 
+/// Prints the totals of a search whose first failure is reported separately: one line for each cause, with the command that
+/// `replay` returns for its first seed, and one for each kind of excused finding.
+pub(crate) fn print_causes(
+    results: &Results,
+    replay: &dyn Fn(u64) -> Option<String>,
+    output: &mut Output,
+) -> io::Result<()> {
+    let style = output.style;
+    output.text(&verdict(results, style))?;
+    for row in results.rows() {
+        output.json_line(|| row.to_json())?;
+        for (cause, runs, seed) in row.causes() {
+            output.text(&paragraph("  ", &describe_group(cause, runs, seed), style))?;
+            replay(seed).map_or(Ok(()), |command| output.verbatim(&format!("    {command}\n")))?;
+        }
+        caveats(results, row).iter().try_for_each(|caveat| output.text(&paragraph("", caveat, style)))?;
+    }
+    output.text("\n")
+}
+
+fn describe_group(cause: &str, runs: u64, seed: u64) -> String {
+    format!("{cause} ({}, starting with seed {seed})", count(runs, "run"))
+}
+
 pub(crate) fn dash(style: Style) -> &'static str {
     if style.ascii { "-" } else { "–" }
 }
@@ -33,11 +57,17 @@ fn verdict<'a>(results: &'a Results, style: Style) -> String {
     let (total, has_expectation) = (results.runs(), results.expectation().is_some());
     let runs = count(total, "run");
     let (pass, fail) = if style.ascii { ("ok", "X") } else { ("✓", "✗") };
+    // Tests and campaigns, whose runs have causes, may require other models than linearizability.
+    let violation = if results.rows().all(|row| row.causes().is_empty()) {
+        "NOT LINEARIZABLE"
+    } else {
+        "Consistency violation"
+    };
     // Report the first problem in this list that occurred. With `--expect`, a violation counts only if it is
     // unexpected.
     let problems = [
         (fail, "Unexpected verdict", sum(Row::unexpected)),
-        (fail, "NOT LINEARIZABLE", if has_expectation { 0 } else { sum(|row| row.summary().violations) }),
+        (fail, violation, if has_expectation { 0 } else { sum(|row| row.summary().violations) }),
         (fail, "Invariant, liveness or convergence failure", sum(|row| row.summary().unsound)),
         ("?", "Undecided", sum(|row| row.summary().undecided)),
         ("?", "No successful operations", sum(|row| row.summary().nothing_observed)),
@@ -95,7 +125,8 @@ fn decided_runs(summary: &Summary) -> u64 {
 fn remarks(results: &Results, row: Row<'_>) -> Vec<String> {
     let (summary, name) = (row.summary(), row.label());
     let mut remarks = Vec::new();
-    if !summary.kinds.is_empty() {
+    let mut groups = row.causes();
+    if groups.is_empty() && !summary.kinds.is_empty() {
         let anomalies = summary.kinds.iter();
         let anomalies = anomalies
             .map(|(kind, (runs, seed))| format!("{kind} {} (first at seed {seed})", thousands(*runs)));
@@ -107,24 +138,40 @@ fn remarks(results: &Results, row: Row<'_>) -> Vec<String> {
     if summary.cut_off > 0 {
         remarks.push(format!("{name}: {} reached the step limit", count(summary.cut_off, "run")));
     }
+    if groups.is_empty() {
+        groups.extend(summary.troubles.values().map(|(runs, seed, failure)| (&**failure, *runs, *seed)));
+    }
+    remarks.extend(
+        groups
+            .into_iter()
+            .map(|(cause, runs, seed)| format!("{name}: {}", describe_group(cause, runs, seed))),
+    );
+    if let Some(seed) = row.first_unexpected_seed() {
+        let runs = count(row.unexpected() + row.unconfirmed(), "run");
+        remarks.push(format!("{name}: {runs} did not have the expected verdict, starting with seed {seed}"));
+    }
+    remarks.extend(caveats(results, row));
+    remarks
+}
+
+/// Returns notes on what one row has not tested, or has excused.
+fn caveats(results: &Results, row: Row<'_>) -> Vec<String> {
+    let (summary, name) = (row.summary(), row.label());
+    let mut remarks: Vec<String> = row
+        .excused()
+        .map(|(label, runs)| format!("Excused in {} of {name}: {label}", count(runs, "run")))
+        .collect();
     if summary.nothing_observed > 0 {
         remarks.push(format!(
             "{name}: {} had no successful operations to check",
             count(summary.nothing_observed, "run")
         ));
     }
-    for (runs, seed, failure) in summary.troubles.values() {
-        remarks.push(format!("{name}: {failure} ({}, starting with seed {seed})", count(*runs, "run")));
-    }
-    if let Some(seed) = row.first_unexpected_seed() {
-        let runs = count(row.unexpected() + row.unconfirmed(), "run");
-        remarks.push(format!("{name}: {runs} did not have the expected verdict, starting with seed {seed}"));
-    }
-    if !results.is_complete() {
+    if !results.is_complete() && results.seeds().end < u64::MAX {
+        let reason = if results.is_interrupted() { "interrupted" } else { "out of time" };
         let (done, total) =
             (thousands(summary.seeds), count(results.seeds().end - results.seeds().start, "seed"));
-        remarks
-            .push(format!("{name}: interrupted after {done} of {total}; the results cover only those seeds"));
+        remarks.push(format!("{name}: {reason} after {done} of {total}; the results cover only those seeds"));
     }
     remarks
 }

@@ -1,0 +1,131 @@
+//! Runs a test with many seeds.
+
+use std::fs;
+use std::num::NonZeroUsize;
+use std::ops::{ControlFlow, Range};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+
+use anachron_report::Style;
+
+use super::{Error, Generator, Test, TestRun};
+use crate::artefact::sha256;
+use crate::runs::Status;
+use crate::sweeps::{self, Entry, Options, Results, Row, StopAt, Sweep};
+
+/// The reason why [`Test::search`] has no results.
+#[derive(Debug, thiserror::Error)]
+pub enum SearchError {
+    /// A seed cannot be run.
+    #[error(transparent)]
+    Test(#[from] Error),
+    /// The results cannot be saved.
+    #[error(transparent)]
+    Sweep(#[from] sweeps::Error),
+}
+
+impl Test {
+    /// Runs seeds in parallel until one does not pass, calling `progress` after each run.
+    /// Returns the run with the lowest seed that did not pass, or with the highest seed if all pass, together with
+    /// the number of runs.
+    ///
+    /// # Errors
+    /// Fails if `seeds` is empty, or as [`run`](Self::run) does.
+    pub fn run_until_failure<'a>(
+        &'a self,
+        seeds: Range<u64>,
+        interrupt: &'a AtomicBool,
+        progress: &(dyn Fn() + Sync),
+    ) -> Result<(TestRun<'a>, u64), Error> {
+        let options = Options { seeds: Some(seeds), stop_at: Some(StopAt::Failure), ..Options::default() };
+        let sweep = self.plan(&options, &[]).map_err(SearchError::Sweep);
+        match sweep.and_then(|sweep| self.search(sweep, interrupt, progress)) {
+            Ok((results, Some(run))) => Ok((run, results.runs())),
+            Ok((_, None)) => Err(Error::Interrupted),
+            Err(SearchError::Test(error)) => Err(error),
+            // Without a file, only the range of seeds can be invalid.
+            Err(SearchError::Sweep(_)) => Err(Error::NoSeeds),
+        }
+    }
+
+    /// Plans a sweep for [`search`](Self::search), whose file must not overwrite the program or any of `inputs`.
+    ///
+    /// # Errors
+    /// Fails if there are no seeds, or if the file is unusable or belongs to another program or test.
+    #[doc(hidden)]
+    pub fn plan(&self, options: &Options, inputs: &[&Path]) -> Result<Sweep, sweeps::Error> {
+        let mut options = Options { limits: self.limits, ..options.clone() };
+        if self.is_live {
+            // Live runs would disturb each other's timing.
+            options.limits.threads = NonZeroUsize::MIN;
+        }
+        let digest = options.storage.path().map(|_| self.digest()).unwrap_or_default();
+        let inputs: Vec<&Path> = self.program.files().chain(inputs.iter().copied()).collect();
+        Sweep::with_rows(
+            (&format!("test-{}", self.workload), &digest),
+            &[self.workload.name()],
+            &inputs,
+            &options,
+        )
+    }
+
+    /// Runs a sweep, and returns its results with the first run that did not pass, or else the last run. There is no run after
+    /// an interrupt, or if all seeds had already passed.
+    ///
+    /// # Errors
+    /// Fails if a seed cannot be run, or if the results cannot be saved.
+    #[doc(hidden)]
+    pub fn search<'a>(
+        &'a self,
+        sweep: Sweep,
+        interrupt: &'a AtomicBool,
+        progress: &(dyn Fn() + Sync),
+    ) -> Result<(Results, Option<TestRun<'a>>), SearchError> {
+        // Runs are large, so only the one to report is kept.
+        let (kept, error) = (Mutex::new(None::<TestRun<'a>>), OnceLock::new());
+        let lock = || kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let rank = |run: &TestRun<'_>| match run.status() {
+            Status::Pass => (1, u64::MAX - run.seed()),
+            _ => (0, run.seed()),
+        };
+        let stops_at_failure = sweep.stops_at_failure();
+        let work = |_, seed| {
+            if stops_at_failure && lock().as_ref().is_some_and(|run| rank(run) < (0, seed)) {
+                return None;
+            }
+            let run = self.run(seed, interrupt).map_err(|reason| error.set(reason)).ok()?;
+            let entry = Entry::new(seed, run.fingerprint(), &run.assessment);
+            progress();
+            let mut kept = lock();
+            *kept = kept.take().into_iter().chain([run]).min_by_key(rank);
+            Some((entry, ()))
+        };
+        let results = sweep.drive(true, interrupt, &work, |_, _| ControlFlow::Continue(()))?;
+        if interrupt.load(Ordering::Relaxed) && !results.is_complete() {
+            return Ok((results, None));
+        }
+        error.into_inner().filter(|_| !results.is_complete()).map_or(Ok(()), Err)?;
+        let mut run = lock().take();
+        // The first failure may have been loaded from the file.
+        if let Some((.., seed)) = results.rows().flat_map(Row::causes).next()
+            && run.as_ref().is_none_or(|run| run.seed() != seed)
+        {
+            run = Some(self.run(seed, interrupt)?);
+        }
+        Ok((results, run))
+    }
+
+    /// Returns a hash of the program's files and of the settings that affect a run.
+    fn digest(&self) -> String {
+        let files: Vec<String> =
+            self.program.files().map(|path| sha256(&fs::read(path).unwrap_or_default())).collect();
+        let settings = (
+            (self.program.command_line(Style::default()), files, self.is_live),
+            (&self.scenario, &self.scenario_generator, self.fault_generator == Some(Generator::Classic)),
+            (self.topology, self.clients, self.clients_per_node, self.rate, &self.operations),
+            (&self.models, self.availability, self.allows_services, self.checks_reported_state),
+        );
+        sha256(format!("{settings:?}").as_bytes())
+    }
+}

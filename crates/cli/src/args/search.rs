@@ -1,0 +1,145 @@
+//! The arguments that `sweep`, `campaign`, `test` and `cluster` share.
+
+use std::fs;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anachron::sweeps::{self, Options, StopAt, Storage};
+use clap::Args;
+
+use super::values::{Seeds, Shard, parse_count, parse_seeds, parse_shard, parse_time};
+use crate::exit::CliError;
+use crate::output::note;
+
+/// The seeds of a command for which `--seeds N` selects one seed.
+#[derive(Args, Debug)]
+pub(crate) struct SeedArgs {
+    /// Seeds to run: A..B (excluding B) or A..=B
+    ///
+    /// A bare number selects only that seed.
+    #[arg(long, value_name = "RANGE", value_parser = parse_range_or_seed, help_heading = "Search")]
+    seeds: Option<(Seeds, bool)>,
+    /// Run only this seed
+    #[arg(long, value_name = "N", value_parser = parse_seeds, conflicts_with = "seeds", help_heading = "Search")]
+    seed: Option<Seeds>,
+}
+
+/// Parses the seeds, and returns whether they were given as a bare number.
+fn parse_range_or_seed(text: &str) -> Result<(Seeds, bool), String> {
+    Ok((parse_seeds(text)?, !text.contains("..")))
+}
+
+impl SeedArgs {
+    /// Returns the selected seeds, and warns if a number may have been meant as a count.
+    pub(crate) fn selected(&self) -> Option<Seeds> {
+        if let Some((Seeds { first: seed @ 1.., .. }, true)) = self.seeds {
+            note(&format!(
+                "warning: `--seeds {seed}` runs only seed {seed}\nhint: use `--seed-count {seed}` for that many seeds, or `--seed {seed}` for this one"
+            ));
+        }
+        self.seeds.map(|(seeds, _)| seeds).or(self.seed)
+    }
+}
+
+/// The options of a search over many seeds.
+#[derive(Args, Debug)]
+pub(crate) struct SearchArgs {
+    /// Number of seeds to run, starting from 0
+    ///
+    /// The default is 1000 for `sweep`, and 100 for any other search.
+    #[arg(long, value_name = "N", value_parser = parse_count, conflicts_with_all = ["seeds", "seed"], help_heading = "Search")]
+    seed_count: Option<u64>,
+    /// Start no further seed after this much real time
+    ///
+    /// The number of seeds is unlimited unless `--seed-count` or `--seeds` is given.
+    #[arg(id = "search_time", long = "time", value_name = "TIME", value_parser = parse_time, help_heading = "Search")]
+    pub time: Option<Duration>,
+    /// Continue after a failure, and group the failures by cause
+    ///
+    /// This is the default for `sweep` and `campaign`, and whenever the results are saved.
+    #[arg(long, help_heading = "Search")]
+    keep_going: bool,
+    /// Stop at the first run that does not pass
+    ///
+    /// This is the default for `test` and `cluster`, unless the results are saved.
+    #[arg(long, conflicts_with_all = ["keep_going", "shard"], help_heading = "Search")]
+    fail_fast: bool,
+    /// Write results to a .jsonl or .csv file as they arrive
+    ///
+    /// Pass `--replace` to overwrite the results of an earlier search.
+    #[arg(short, long, value_name = "FILE", help_heading = "Search")]
+    pub out: Option<PathBuf>,
+    /// Resume the search saved in this file, or start it if the file does not exist
+    #[arg(long, value_name = "FILE", conflicts_with = "out", help_heading = "Search")]
+    resume: Option<PathBuf>,
+    /// Overwrite the results in the `--out` file
+    #[arg(long, requires = "out", help_heading = "Search")]
+    replace: bool,
+    /// Run only one shard of the seed range, e.g. 3/10
+    ///
+    /// The command exits with code 0 when the shard is complete, even if some runs failed. Combine the shards' output files
+    /// with `anachron merge`.
+    #[arg(long, value_name = "N/TOTAL", value_parser = parse_shard, help_heading = "Search")]
+    shard: Option<Shard>,
+}
+
+/// The IDs of the arguments that make `test` or `cluster` run many seeds.
+pub(super) const SEARCH_IDS: [&str; 8] =
+    ["seeds", "seed_count", "search_time", "keep_going", "fail_fast", "out", "resume", "shard"];
+
+/// The seeds of a search other than `sweep` that has no range, count or time.
+const DEFAULT_SEEDS: Range<u64> = 0..100;
+
+impl SearchArgs {
+    /// Returns the file for the results.
+    pub(crate) fn file(&self) -> Option<&PathBuf> {
+        self.out.as_ref().or(self.resume.as_ref())
+    }
+
+    /// Returns the options for `sweep`.
+    pub(crate) fn sweep_options(&self, seeds: Option<Seeds>) -> Options {
+        let mut options = Options::default();
+        options.seeds = seeds.map(|seeds| seeds.first..seeds.end).or(self.seed_count.map(|count| 0..count));
+        options.time = self.time;
+        options.shard = self.shard.and_then(|shard| sweeps::Shard::new(shard.number, shard.total));
+        options.stop_at = self.fail_fast.then_some(StopAt::Failure);
+        options.storage = match (self.resume.clone(), self.out.clone()) {
+            (Some(path), _) => Storage::Resume(path),
+            (None, Some(path)) if self.replace => Storage::Replace(path),
+            (None, Some(path)) => Storage::Create(path),
+            (None, None) => Storage::None,
+        };
+        options
+    }
+
+    /// Returns the options for `campaign`.
+    pub(crate) fn options(&self, seeds: Option<Seeds>) -> Result<Options, CliError> {
+        if self.shard.is_some() && self.file().is_none() {
+            return Err(CliError::usage("`--shard` requires `--out` or `--resume`").with_hint(
+                "a shard's exit code ignores its failures, so save its results for `anachron merge`",
+            ));
+        }
+        let mut options = self.sweep_options(seeds);
+        let is_resumed =
+            self.resume.as_ref().is_some_and(|path| fs::metadata(path).is_ok_and(|file| file.len() > 0));
+        match &options.seeds {
+            Some(seeds) if seeds.is_empty() => {
+                return Err(sweeps::Error::EmptySeedRange(seeds.clone()).into());
+            }
+            None if self.time.is_none() && !is_resumed => options.seeds = Some(DEFAULT_SEEDS),
+            _ => {}
+        }
+        Ok(options)
+    }
+
+    /// Returns the options for `test` or `cluster`, or `None` if it is to run a single seed.
+    pub(crate) fn options_if_requested(&self, seeds: Option<Seeds>) -> Result<Option<Options>, CliError> {
+        let mut options = self.options(seeds)?;
+        let runs_all_seeds = self.keep_going || self.file().is_some();
+        options.stop_at = options.stop_at.or((!runs_all_seeds).then_some(StopAt::Failure));
+        options.every_run = true;
+        let has_extent = seeds.is_some() || self.seed_count.is_some() || self.time.is_some();
+        Ok((has_extent || runs_all_seeds || self.fail_fast).then_some(options))
+    }
+}

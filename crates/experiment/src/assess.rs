@@ -1,0 +1,290 @@
+//! Defines what it means for a run to fail, whether it ran a strategy, a node program or a cluster.
+//!
+//! ```text
+//! run ─▶ every check ─▶ Assessment ─┬▶ severity ─▶ status, exit code
+//!                                   ├▶ cause ─▶ groups of failures
+//!                                   └▶ symptoms ─▶ what shrinking preserves
+//! ```
+//!
+//! This module is shared between Anachron's crates, and is not a stable interface.
+
+mod driver;
+mod simulation;
+
+use anachron_checker::explain::AnomalyKind;
+use anachron_history::History;
+use anachron_sim::{PANIC_INVARIANT, Panic};
+use anachron_vocabulary::{OperationId, VirtualTime};
+
+use crate::run_failure::RunFailure;
+use crate::watch::{InvariantViolation, invariant_title};
+
+pub use driver::{Retry, SeedSearch, Subject, judge};
+pub use simulation::{Checked, Requirements};
+
+/// The rule of a finding about the linearizability verdict.
+pub const LINEARIZABILITY: &str = "Linearizability";
+
+/// The class of a finding. A run's findings are reported in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Kind {
+    /// Two runs of the seed differ.
+    Nondeterminism,
+    /// A replica panicked.
+    Panic,
+    /// The history violates the required consistency model or the workload's specification.
+    Consistency,
+    /// A node violated an invariant or the protocol, or exited.
+    Invariant,
+    /// A replica no longer stores a write that nothing superseded.
+    LostWrite,
+    /// The test did not run to its end, for example because its client exited with an error.
+    BrokenTest,
+    /// Operations that had to succeed did not.
+    Liveness,
+    /// The fraction of successful operations is too low.
+    Availability,
+    /// The replicas do not converge after healing.
+    Divergence,
+    /// A check reached no verdict.
+    Undecided,
+    /// There was nothing to check.
+    Empty,
+}
+
+/// The overall result of one or more runs. Later variants take precedence.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Severity {
+    /// There is no finding.
+    Pass,
+    /// There was nothing to check.
+    Empty,
+    /// A check reached no verdict.
+    Undecided,
+    /// A check failed, but the history is consistent.
+    Failure,
+    /// The history is not consistent.
+    Violation,
+}
+
+impl Kind {
+    /// Returns the result of a run whose only finding is of this kind.
+    pub fn severity(self) -> Severity {
+        match self {
+            Self::Consistency => Severity::Violation,
+            Self::Undecided => Severity::Undecided,
+            Self::Empty => Severity::Empty,
+            _ => Severity::Failure,
+        }
+    }
+
+    /// Returns whether such a finding is a bug under any timing and any faults.
+    pub fn is_safety(self) -> bool {
+        matches!(self, Self::Panic | Self::Consistency | Self::Invariant)
+    }
+}
+
+/// One reason why a run does not pass.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Finding {
+    /// The class.
+    pub kind: Kind,
+    /// The name of the invariant, model or check.
+    pub rule: &'static str,
+    /// What distinguishes findings of one rule, such as a panic's location. It does not change when a run shrinks.
+    pub detail: String,
+    /// The anomaly that clients observed, if it is known.
+    pub anomaly: Option<AnomalyKind>,
+    /// A description for people. No decision depends on it.
+    pub text: String,
+    /// The time by which the finding is evident, or zero if that is unknown.
+    pub at: VirtualTime,
+    /// The operations that demonstrate it, each as a client index and an index into that client's operations.
+    pub operations: Vec<(usize, usize)>,
+}
+
+impl Finding {
+    /// Creates a finding without evidence.
+    pub fn new(kind: Kind, rule: &'static str, text: impl Into<String>) -> Self {
+        let (detail, text) = (String::new(), text.into());
+        Self { kind, rule, detail, anomaly: None, text, at: VirtualTime::ZERO, operations: Vec::new() }
+    }
+
+    /// Creates the finding for a history without successful operations.
+    pub fn empty() -> Self {
+        Self::new(Kind::Empty, "empty", "no operation succeeded")
+    }
+
+    /// Creates the finding for a check of `rule` that ran out of time or memory.
+    pub fn undecided(rule: &'static str) -> Self {
+        Self::new(Kind::Undecided, rule, "undecided: the checker reached its time or memory limit")
+    }
+
+    /// Adds the operations of `history` that demonstrate the finding.
+    #[must_use]
+    pub fn shown_by(mut self, history: &History, operations: impl IntoIterator<Item = OperationId>) -> Self {
+        let mut indices: Vec<usize> = operations.into_iter().map(OperationId::index).collect();
+        indices.sort_unstable();
+        let mut counts: Vec<usize> = Vec::new();
+        let length = indices.last().map_or(0, |last| last + 1);
+        for (index, record) in history.records.iter().enumerate().take(length) {
+            let client = record.client.index();
+            counts.resize(counts.len().max(client + 1), 0);
+            if indices.binary_search(&index).is_ok() {
+                self.operations.push((client, counts[client]));
+                let end = record.end.unwrap_or(record.call).0;
+                self.at = self.at.max(VirtualTime(u64::try_from(end).unwrap_or(0)));
+            }
+            counts[client] += 1;
+        }
+        self
+    }
+
+    /// Returns whether two findings, usually of different runs, describe the same failure.
+    pub fn matches(&self, other: &Self) -> bool {
+        (self.kind, self.rule, &self.detail, self.anomaly)
+            == (other.kind, other.rule, &other.detail, other.anomaly)
+    }
+
+    /// Returns a noun phrase that all matching findings share, such as `stale read`.
+    pub fn label(&self) -> String {
+        let name = match (self.kind, self.anomaly) {
+            (_, Some(anomaly)) => &anomaly.title().to_lowercase(),
+            (Kind::Consistency | Kind::Invariant, _) => &format!("{} violated", invariant_title(self.rule)),
+            (Kind::Nondeterminism, _) => "nondeterminism",
+            (Kind::Panic, _) => "panic",
+            (Kind::LostWrite, _) => "lost write",
+            (Kind::BrokenTest, _) => "test error",
+            (Kind::Liveness, _) => "liveness failure",
+            (Kind::Availability, _) => "low availability",
+            (Kind::Divergence, _) => "replica divergence",
+            (Kind::Undecided, _) => "undecided result",
+            (Kind::Empty, _) => "nothing to check",
+        };
+        if self.detail.is_empty() { name.to_owned() } else { format!("{name}: {}", self.detail) }
+    }
+}
+
+impl From<&InvariantViolation> for Finding {
+    fn from(violation: &InvariantViolation) -> Self {
+        let InvariantViolation { invariant, at, ref text, .. } = *violation;
+        if invariant != PANIC_INVARIANT {
+            return Self { at, ..Self::new(Kind::Invariant, invariant, violation.to_string()) };
+        }
+        // A trace event has no field for the location.
+        let detail = Panic::location_in(text).unwrap_or_default().to_owned();
+        Self { at, detail, ..Self::new(Kind::Panic, invariant, text) }
+    }
+}
+
+impl From<&RunFailure> for Finding {
+    fn from(failure: &RunFailure) -> Self {
+        let kind = match failure {
+            RunFailure::Broken(violation) => return violation.into(),
+            RunFailure::Other(finding) => return Self::clone(finding),
+            RunFailure::Diverged => Kind::Divergence,
+            RunFailure::Vanished(_) => Kind::LostWrite,
+            RunFailure::Silent { .. }
+            | RunFailure::Stuck
+            | RunFailure::LockedOut(_)
+            | RunFailure::Unanswered(_)
+            | RunFailure::Incomplete(_)
+            | RunFailure::StepLimit => Kind::Liveness,
+        };
+        Self::new(kind, failure.name(), failure.to_string())
+    }
+}
+
+/// A finding that a [`Retry`] showed to be a false alarm.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Excused {
+    /// The finding.
+    pub finding: Finding,
+    /// See [`Retry::change`].
+    pub change: &'static str,
+}
+
+impl Excused {
+    /// Returns a phrase such as `replica divergence, absent from a rerun with 10 s more to recover`.
+    pub fn label(&self) -> String {
+        format!("{}, absent from a rerun with {}", self.finding.label(), self.change)
+    }
+}
+
+/// The result of every check of one run.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Assessment {
+    /// Sorted by kind, and invariant violations by time.
+    findings: Vec<Finding>,
+    excused: Vec<Excused>,
+}
+
+impl Extend<Finding> for Assessment {
+    fn extend<I: IntoIterator<Item = Finding>>(&mut self, findings: I) {
+        let key = |finding: &Finding| (finding.kind, (finding.kind == Kind::Invariant).then_some(finding.at));
+        for finding in findings {
+            let index = self.findings.partition_point(|other| key(other) <= key(&finding));
+            self.findings.insert(index, finding);
+        }
+    }
+}
+
+impl FromIterator<Finding> for Assessment {
+    fn from_iter<I: IntoIterator<Item = Finding>>(findings: I) -> Self {
+        let mut assessment = Self::default();
+        assessment.extend(findings);
+        assessment
+    }
+}
+
+impl Assessment {
+    /// Returns the findings that count, in the order of [`Kind`].
+    pub fn findings(&self) -> &[Finding] {
+        &self.findings
+    }
+
+    /// Returns the distinct labels of the findings that a retry excused.
+    pub fn excused(&self) -> Vec<String> {
+        let mut labels: Vec<String> = self.excused.iter().map(Excused::label).collect();
+        labels.dedup();
+        labels
+    }
+
+    /// Returns the first finding of a kind.
+    pub fn find(&self, kind: Kind) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.kind == kind)
+    }
+
+    /// Returns the overall result.
+    pub fn severity(&self) -> Severity {
+        self.findings.iter().map(|finding| finding.kind.severity()).max().unwrap_or(Severity::Pass)
+    }
+
+    /// Returns whether a check failed. An undecided or empty run has neither failed nor passed.
+    pub fn has_failed(&self) -> bool {
+        self.severity() >= Severity::Failure
+    }
+
+    /// Returns the finding by which runs are grouped. A violated invariant is closer to the bug than the anomaly that follows.
+    pub fn cause(&self) -> Option<&Finding> {
+        self.symptoms().last()
+    }
+
+    /// Returns the findings that characterize the run: the first one and, after an anomaly, the first violated invariant.
+    pub fn symptoms(&self) -> impl Iterator<Item = &Finding> {
+        let first = self.findings.first();
+        let anomaly = first.filter(|first| first.kind == Kind::Consistency);
+        first.into_iter().chain(anomaly.and_then(|_| self.find(Kind::Invariant)))
+    }
+
+    /// Returns whether this run fails in the same way as `original`.
+    ///
+    /// Except after a panic, a run that has become undecided or empty does not, because it could not confirm a fix.
+    pub fn reproduces(&self, original: &Self) -> bool {
+        let first_kind = |assessment: &Self| assessment.findings.first().map(|finding| finding.kind);
+        let is_new = |kind| self.find(kind).is_some() && original.find(kind).is_none();
+        first_kind(self) == first_kind(original)
+            && original.symptoms().all(|symptom| self.findings.iter().any(|finding| finding.matches(symptom)))
+            && (first_kind(self) == Some(Kind::Panic) || !(is_new(Kind::Empty) || is_new(Kind::Undecided)))
+    }
+}

@@ -1,0 +1,270 @@
+//! Assesses a run of a built-in or custom strategy, for `run`, `sweep`, `campaign` and `shrink` alike.
+
+use std::cell::Cell;
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use anachron_checker::explain::AnomalyKind;
+use anachron_checker::levels::{Level, State, classify_with_verdict};
+use anachron_checker::{Budget, CheckOptions, HistoryVerdict, VerdictKind};
+use anachron_history::History;
+use anachron_sim::{Environment, FinalState};
+use anachron_vocabulary::{Key, Value, VirtualTime};
+
+use super::{Assessment, Finding, Kind, LINEARIZABILITY, Retry, Subject, judge};
+use crate::campaign::incomplete_after_healing;
+use crate::check::Limits;
+use crate::run_failure::{RunFailure, summary_lines};
+use crate::strategy::Mode;
+use crate::strategy::mode::Convergence;
+use crate::{Experiment, RunResult};
+
+/// The rule of a finding about a guarantee that is weaker than linearizability.
+const GUARANTEE: &str = "Consistency guarantee";
+
+/// What a campaign requires of one of its scenarios. Any other scenario is held to linearizability and its own expectations.
+#[derive(Clone, Copy, Debug)]
+pub struct Requirements {
+    /// The mode, whose consistency and convergence guarantees must hold.
+    pub mode: Mode,
+    /// Whether a mode that is linearizable only under timing assumptions must be linearizable.
+    pub meets_timing_assumptions: bool,
+    /// The time at which the random faults end. Without it, a run is never given longer to recover.
+    pub faults_end: Option<VirtualTime>,
+    /// Whether the scenario's probe clients must complete all their operations.
+    pub has_probes: bool,
+    /// Whether every client that has had a response must get another after healing.
+    pub serves_every_client: bool,
+}
+
+impl Requirements {
+    /// Returns the requirements for the classic scenarios of a mode.
+    pub fn of_mode(mode: &Mode) -> Self {
+        Self {
+            mode: *mode,
+            meets_timing_assumptions: false,
+            faults_end: None,
+            has_probes: true,
+            serves_every_client: false,
+        }
+    }
+}
+
+/// A run with the results of all its checks.
+pub struct Checked {
+    /// The run. Its failures exclude those that were excused.
+    pub result: RunResult,
+    /// The kind of anomaly, if the history is not linearizable.
+    pub anomaly: Option<AnomalyKind>,
+    /// Whether the history satisfies the mode's weaker guarantee, if it has one that can be checked.
+    pub level: Option<State>,
+}
+
+impl Experiment {
+    /// Assesses a run of this experiment.
+    #[doc(hidden)]
+    pub fn assess(
+        &self,
+        result: RunResult,
+        requirements: Option<Requirements>,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> (Checked, Assessment) {
+        let anomaly = self.explain(&result).map(|explanation| explanation.kind);
+        self.assess_explained(result, anomaly, requirements, limits, interrupted)
+    }
+
+    /// Like [`assess`](Self::assess), for a run whose violation, if any, has already been classified.
+    #[doc(hidden)]
+    pub fn assess_explained(
+        &self,
+        result: RunResult,
+        anomaly: Option<AnomalyKind>,
+        requirements: Option<Requirements>,
+        limits: Limits,
+        interrupted: &AtomicBool,
+    ) -> (Checked, Assessment) {
+        let subject = Simulation { experiment: self, requirements, limits, interrupted };
+        let Ok((mut checked, assessment)) = judge(&subject, subject.check(result, anomaly));
+        if requirements.is_some() {
+            let result = &mut checked.result;
+            result.troubles.retain(|failure| assessment.findings().contains(&failure.into()));
+            result.beside = summary_lines(&result.answering, &result.expected_breaches, &result.troubles);
+        }
+        (checked, assessment)
+    }
+}
+
+impl RunResult {
+    /// Returns the finding for a history that is not known to be linearizable.
+    pub(crate) fn verdict_finding(&self, anomaly: Option<AnomalyKind>) -> Option<Finding> {
+        match self.verdict_kind() {
+            VerdictKind::Linearizable => None,
+            VerdictKind::Undecided => Some(Finding::undecided(LINEARIZABILITY)),
+            VerdictKind::NotLinearizable => {
+                Some(Finding::not_linearizable(&self.run.history, self.verdict(), anomaly))
+            }
+        }
+    }
+}
+
+impl Finding {
+    /// Creates the finding for a history that `verdict` shows not to be linearizable.
+    pub fn not_linearizable(
+        history: &History,
+        verdict: &HistoryVerdict,
+        anomaly: Option<AnomalyKind>,
+    ) -> Self {
+        let name = anomaly.map_or(String::new(), |kind| format!(" ({})", kind.title().to_lowercase()));
+        let text = format!("the history is not linearizable{name}");
+        let violation = verdict.first_violation(history);
+        let operations = violation.iter().flat_map(|(_, counterexample)| &counterexample.operations);
+        Self { anomaly, ..Self::new(Kind::Consistency, LINEARIZABILITY, text) }
+            .shown_by(history, operations.map(|operation| operation.id))
+    }
+}
+
+struct Simulation<'a> {
+    experiment: &'a Experiment,
+    requirements: Option<Requirements>,
+    limits: Limits,
+    interrupted: &'a AtomicBool,
+}
+
+impl Simulation<'_> {
+    /// Applies the checks that only a campaign's scenarios have.
+    fn check(&self, mut result: RunResult, anomaly: Option<AnomalyKind>) -> Checked {
+        let Some(requirements) = &self.requirements else { return Checked { result, anomaly, level: None } };
+        let (mode, options) = (&requirements.mode, &self.experiment.options);
+        let level = match mode.promise.checker_level() {
+            Some(level) => Some(check_level(
+                level,
+                &result.run.history,
+                options,
+                result.verdict(),
+                self.limits,
+                self.interrupted,
+            )),
+            None if mode.promise.keeps_siblings() => {
+                let has_lost_write =
+                    result.failures().iter().any(|failure| matches!(failure, RunFailure::Vanished(_)));
+                Some(if has_lost_write { State::Violated } else { State::Holds })
+            }
+            None => requirements.meets_timing_assumptions.then_some(match result.verdict_kind() {
+                VerdictKind::Linearizable => State::Holds,
+                VerdictKind::NotLinearizable => State::Violated,
+                VerdictKind::Undecided => State::Undecided,
+            }),
+        };
+        // A panic ends the run early, so the run says nothing about liveness or convergence.
+        if result.panic().is_none() {
+            self.check_recovery(&mut result, requirements);
+        }
+        result.troubles.extend(result.expected_breaches.drain(..).map(RunFailure::Broken));
+        Checked { result, anomaly, level }
+    }
+
+    /// Replaces the scenario's liveness and convergence checks with the campaign's. No strategy stays available under every
+    /// fault, so these apply only after healing.
+    fn check_recovery(&self, RunResult { run, troubles, .. }: &mut RunResult, requirements: &Requirements) {
+        troubles.retain(|failure| match failure {
+            RunFailure::Silent { .. } | RunFailure::Stuck | RunFailure::Diverged => false,
+            RunFailure::LockedOut(_) => requirements.serves_every_client,
+            _ => true,
+        });
+        if run.step_limit_reached || self.experiment.world.afterwards.is_some() && run.rest.is_none() {
+            troubles.push(RunFailure::StepLimit);
+        } else if run.rest.as_ref().is_some_and(|state| !state.progressed) {
+            troubles.insert(0, RunFailure::Stuck);
+        }
+        let incomplete = incomplete_after_healing(&run.history);
+        if requirements.has_probes && !incomplete.is_empty() {
+            troubles.push(RunFailure::Incomplete(incomplete));
+        }
+        if run.rest.as_ref().is_some_and(|state| !has_converged(state, requirements.mode.convergence())) {
+            troubles.push(RunFailure::Diverged);
+        }
+    }
+}
+
+impl Subject for Simulation<'_> {
+    type Case = Environment;
+    type Run = Checked;
+    type Error = Infallible;
+
+    fn execute(&self, environment: Environment) -> Result<Checked, Infallible> {
+        let (result, _) = self.experiment.run_with_coverage(&environment, self.limits, self.interrupted);
+        Ok(self.check(result, None))
+    }
+
+    fn assess(&self, Checked { result, anomaly, level }: &Checked) -> Assessment {
+        let weaker =
+            self.requirements.map(|requirements| requirements.mode).filter(|mode| !mode.is_linearizable());
+        let consistency = match (weaker, level) {
+            (None, _) => result.verdict_finding(*anomaly),
+            (Some(_), None | Some(State::Holds)) => None,
+            // A lost sibling is among the run's failures.
+            (Some(mode), _) if mode.promise.keeps_siblings() => None,
+            (Some(mode), Some(State::Violated)) => {
+                let text = format!("the guarantee of {} ({}) is violated", mode.name, mode.promise.label());
+                Some(Finding::new(Kind::Consistency, GUARANTEE, text))
+            }
+            (Some(_), Some(_)) => Some(Finding::undecided(GUARANTEE)),
+        };
+        let empty = result.run.history.is_vacuous().then(Finding::empty);
+        result.failures().iter().map(Finding::from).chain(consistency).chain(empty).collect()
+    }
+
+    fn retry(&self, run: &Checked, assessment: &Assessment) -> Option<Retry<Environment>> {
+        self.requirements?.longer_recovery(self.experiment, run.result.seed, assessment.cause()?.kind)
+    }
+
+    fn retests(&self, _: &Checked, finding: &Finding, _: &Checked) -> bool {
+        // The reported history stays empty, whatever happens in the longer run.
+        finding.kind != Kind::Empty
+    }
+}
+
+/// Checks a history against one level weaker than linearizability. The checks of all other levels are stopped
+/// as soon as they start.
+fn check_level(
+    level: Level,
+    history: &History,
+    options: &CheckOptions,
+    verdict: &HistoryVerdict,
+    limits: Limits,
+    interrupted: &AtomicBool,
+) -> State {
+    // The causal levels are computed together, in a phase that the checker reports as `CausalMemory`.
+    let target_phase = if level == Level::Sequential { level } else { Level::CausalMemory };
+    let in_target_phase = Cell::new(false);
+    let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
+    let mut stop = || {
+        let timed_out = deadline.is_some_and(|deadline| Instant::now() >= deadline);
+        !in_target_phase.get() || timed_out || interrupted.load(Ordering::Relaxed)
+    };
+    let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
+    let mut on_phase = |phase| in_target_phase.set(phase == target_phase);
+    classify_with_verdict(history, options, verdict.clone(), &mut budget, &mut on_phase)
+        .expect("a scenario's operations match its model")
+        .state(level)
+}
+
+/// Returns whether the replicas converged as guaranteed after healing.
+fn has_converged(final_state: &FinalState, guarantee: Convergence) -> bool {
+    match guarantee {
+        Convergence::AllAgree => final_state.converged,
+        Convergence::MayDiffer => true,
+        Convergence::MajorityAgrees => {
+            let value_at = |key: Key, contents: &Vec<(Key, Value)>| {
+                contents.iter().find(|(stored_key, _)| *stored_key == key).map(|(_, value)| value.clone())
+            };
+            let majority = final_state.contents.len() / 2 + 1;
+            final_state.contents.iter().flatten().all(|&(key, _)| {
+                let values: Vec<_> = final_state.contents.iter().map(|node| value_at(key, node)).collect();
+                values.iter().any(|value| values.iter().filter(|other| *other == value).count() >= majority)
+            })
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! Shrinks a run of a built-in or custom strategy, without turning it into one that a correct strategy would fail too.
+
+use std::num::NonZeroUsize;
+use std::sync::atomic::Ordering;
+
+use anachron_checker::VerdictKind;
+use anachron_scenario::{Scenario, Variant};
+use anachron_sim::{Ending, Fault, catch_panic};
+
+use super::search::Search;
+use super::{
+    REDUCED_SUFFIX, Scope, ShrinkError, Shrinker, Shrunk, Size, describe, explicit, passes, require_failure,
+};
+use crate::assess::{Assessment, Kind, Requirements, Severity};
+use crate::check::Limits;
+use crate::strategy::Mode;
+use crate::{Experiment, ExperimentError};
+
+/// The number of runs to spend on one failing seed before trying another that fails in the same way.
+const RUNS_PER_ATTEMPT: u64 = 8_000;
+
+/// Decides which candidates may replace a failing run.
+struct Oracle<'a> {
+    shrinker: Shrinker<'a>,
+    /// The failing run, with scripted operations and faults.
+    start: Scenario,
+    original: Assessment,
+    requirements: Option<Requirements>,
+    /// Whether the run passes without its injected bug. If so, every candidate must too.
+    caused_by_bug: bool,
+    /// Whether a campaign generated the scenario, so that its faults are within the strategy's fault model.
+    is_generated: bool,
+    max_steps: u64,
+}
+
+impl Oracle<'_> {
+    /// Returns `None` if the candidate is invalid, reaches its step limit or is interrupted, or if a panic escapes the simulator.
+    fn run(&self, scenario: &Scenario, variant: &Variant, seed: u64) -> Option<Assessment> {
+        let Shrinker { prepare, settings, interrupted, .. } = self.shrinker;
+        let limits = Limits { threads: NonZeroUsize::MIN, ..settings.limits };
+        let mut experiment = prepare(scenario, variant).ok()?;
+        experiment.world.step_limit = self.max_steps;
+        let run = || {
+            let result = experiment.run(seed, limits, interrupted);
+            (result.run.ending == Ending::TimeUp)
+                .then(|| experiment.assess(result, self.requirements, limits, interrupted).1)
+        };
+        catch_panic(run).ok()?.filter(|_| !interrupted.load(Ordering::Relaxed))
+    }
+
+    /// Returns whether only safety matters, so that a candidate may leave the nodes no time to recover.
+    fn ignores_recovery(&self) -> bool {
+        self.requirements.is_none() && self.original.symptoms().all(|finding| finding.kind.is_safety())
+    }
+
+    fn passes_without_bug(&self, scenario: &Scenario, seed: u64) -> bool {
+        self.run(scenario, &without_bug(&scenario.variants[0]), seed).is_some_and(|fixed| {
+            if self.ignores_recovery() {
+                !fixed
+                    .findings()
+                    .iter()
+                    .any(|finding| finding.kind.is_safety() || finding.kind == Kind::Undecided)
+            } else {
+                fixed.severity() == Severity::Pass
+            }
+        })
+    }
+
+    /// Returns whether a correct strategy would pass a candidate, as far as its elements show.
+    fn is_fair(&self, candidate: &Scenario) -> bool {
+        // The loss of a disk is tolerable only with enough other nodes, and enough time to recover from the previous loss.
+        let wipes = |fault: &Fault| matches!(fault, Fault::Crash { wipe: true, .. });
+        let mut losses =
+            candidate.faults.iter().filter(|scheduled| scheduled.fault.parts().iter().any(wipes));
+        let is_tolerable = losses.all(|loss| {
+            candidate.cluster.nodes.len() == self.start.cluster.nodes.len()
+                && self.start.faults.iter().any(|other| other.at == loss.at && other.fault == loss.fault)
+        });
+        if self.is_generated && !is_tolerable {
+            return false;
+        }
+        let requirements = self.requirements.unwrap_or_else(|| Requirements::of_mode(&Mode::BASE));
+        // Scripted faults make the writes that must survive concurrent, so that none supersedes another.
+        let keeps_writes_concurrent = || {
+            let is_random = |at| requirements.faults_end.is_some_and(|end| at <= end);
+            let scripted =
+                |scenario: &Scenario| scenario.faults.iter().filter(|fault| !is_random(fault.at)).count();
+            candidate.variants[0].expect.keeps.is_empty() || scripted(candidate) == scripted(&self.start)
+        };
+        self.ignores_recovery()
+            || requirements.allows_recovery(&self.start, candidate) && keeps_writes_concurrent()
+    }
+
+    fn assess(&self, candidate: &Scenario, seed: u64) -> Option<Assessment> {
+        if !self.caused_by_bug && !self.is_fair(candidate) {
+            return None;
+        }
+        let mut assessment = self.run(candidate, &candidate.variants[0], seed)?;
+        if self.requirements.is_some() && self.caused_by_bug {
+            // The run without the bug shows that the candidate can confirm a fix.
+            assessment =
+                assessment.findings().iter().filter(|finding| finding.kind != Kind::Empty).cloned().collect();
+        }
+        (assessment.reproduces(&self.original)
+            && (!self.caused_by_bug || self.passes_without_bug(candidate, seed)))
+        .then_some(assessment)
+    }
+}
+
+impl Shrinker<'_> {
+    /// Like [`shrink`](Self::shrink), for a scenario that may be a case of a campaign.
+    ///
+    /// # Errors
+    /// See [`shrink`](Self::shrink).
+    #[doc(hidden)]
+    pub fn shrink_case(
+        self,
+        scenario: &Scenario,
+        variant: &Variant,
+        seed: u64,
+        requirements: Option<Requirements>,
+    ) -> Result<Shrunk, ShrinkError> {
+        let Self { prepare, settings, interrupted, .. } = self;
+        let variant = &describe::expecting_success(variant);
+        let experiment = prepare(scenario, variant).map_err(ShrinkError::Experiment)?;
+        let result = experiment.run(seed, settings.limits, interrupted);
+        let assess =
+            |requirements| experiment.assess(result.clone(), requirements, settings.limits, interrupted).1;
+        let is_generated = requirements.is_some();
+        // A failure that an ordinary scenario can show needs no requirements, which leaves more room for shrinking.
+        let requirements = requirements.filter(|&requirements| {
+            let assessment = assess(Some(requirements));
+            if assessment.has_failed() {
+                !requirements.mode.is_linearizable() || !assessment.findings()[0].kind.is_safety()
+            } else {
+                result.verdict_kind() == VerdictKind::Linearizable
+            }
+        });
+        let original = assess(requirements);
+        if interrupted.load(Ordering::Relaxed) {
+            return Err(ShrinkError::Interrupted);
+        }
+        require_failure(&original)?;
+        if result.run.step_limit_reached && !original.findings()[0].kind.is_safety() {
+            let message = "cannot shrink a run that reaches its step limit".to_owned();
+            return Err(ShrinkError::Experiment(ExperimentError::World(message)));
+        }
+        let start = explicit::from_run(scenario, variant, &experiment, seed, &result.run);
+        let max_steps = result.run.statistics.steps * 4 + 100_000;
+        let mut oracle = Oracle {
+            shrinker: self,
+            start,
+            original,
+            requirements,
+            caused_by_bug: false,
+            is_generated,
+            max_steps,
+        };
+        oracle.caused_by_bug =
+            !variant.strategy.weakenings.is_empty() && oracle.passes_without_bug(&oracle.start, seed);
+
+        let assess = |candidate: &Scenario, seed| oracle.assess(candidate, seed);
+        let mut search = self.search(oracle.start.clone(), &oracle.original, &assess);
+        search.caused_by_bug = oracle.caused_by_bug;
+        let source_seed = if oracle.ignores_recovery() || oracle.caused_by_bug && requirements.is_none() {
+            let single = Scenario { variants: vec![Variant { seed, ..variant.clone() }], ..scenario.clone() };
+            self.shrink_several_seeds(&mut search, &single, &experiment)
+        } else {
+            passes::run(&mut search, Scope::Elements);
+            seed
+        };
+        self.finish(search, Size::of(&oracle.start), |search| {
+            if requirements.is_none() {
+                return describe::finish_scenario(self, scenario, source_seed, search);
+            }
+            let mut shrunk = describe::finish_custom_scenario(scenario, seed, search);
+            shrunk.id = format!("{}{REDUCED_SUFFIX}", scenario.id.trim_end_matches(REDUCED_SUFFIX));
+            let fixed = oracle.caused_by_bug.then(|| describe::fixed_variant(&shrunk.variants[0]));
+            shrunk.variants.extend(fixed);
+            shrunk
+        })
+    }
+
+    /// Shrinks the search's run and, until the result is small, later seeds of `scenario` that fail in the same way. A failure
+    /// that depends on rare timing may shrink further from another seed. Returns the seed that gave the best result.
+    fn shrink_several_seeds(
+        self,
+        search: &mut Search<'_>,
+        scenario: &Scenario,
+        experiment: &Experiment,
+    ) -> u64 {
+        let variant = &scenario.variants[0];
+        let allow_attempt = |search: &mut Search<'_>| {
+            search.max_runs = self.settings.most_runs.min(search.runs + RUNS_PER_ATTEMPT)
+        };
+        allow_attempt(search);
+        passes::run(search, Scope::Everything);
+        let (mut smallest, mut evidence) = (search.best.clone(), search.evidence.take());
+        let (mut latest_seed, mut source_seed) = (variant.seed, variant.seed);
+        while !self.is_slow && !Size::of(&smallest).is_small() {
+            allow_attempt(search);
+            search.best.clone_from(scenario);
+            let Some(seed) = search.next_failing_seed(latest_seed) else { break };
+            latest_seed = seed;
+            let run = experiment.run_unobserved(seed, self.interrupted);
+            search.best = explicit::from_run(scenario, variant, experiment, seed, &run);
+            passes::run(search, Scope::Everything);
+            if search.evidence.is_some() && Size::of(&search.best) < Size::of(&smallest) {
+                (smallest, evidence, source_seed) = (search.best.clone(), search.evidence.take(), seed);
+            }
+        }
+        (search.best, search.evidence) = (smallest, evidence);
+        source_seed
+    }
+}
+
+/// Returns the variant without its injected bugs.
+pub(super) fn without_bug(variant: &Variant) -> Variant {
+    let mut fixed = variant.clone();
+    fixed.strategy.weakenings.clear();
+    fixed
+}
