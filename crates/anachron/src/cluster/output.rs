@@ -26,6 +26,10 @@ const EXCERPT_LINES: usize = 10;
 /// The width to which the lines of an excerpt are truncated.
 const EXCERPT_COLUMNS: usize = 200;
 
+/// The words that mark a log line as an error, the most serious first.
+const ERROR_WORDS: [&[&str]; 2] =
+    [&["fatal", "panic", "sigsegv", "sigabrt", "assertion"], &["error", "exception"]];
+
 /// The explanation for a run in which no write was acknowledged.
 const NO_WRITES: &str = "no write succeeded, so the reads prove nothing";
 
@@ -44,11 +48,28 @@ pub(super) fn log_excerpt(outcome: &Outcome, host: NodeId, name: &str) -> String
     if lines.is_empty() {
         return format!("{name} logged nothing.\n");
     }
-    lines[lines.len().saturating_sub(EXCERPT_LINES)..]
+    let (earlier, last) = lines.split_at(lines.len().saturating_sub(EXCERPT_LINES));
+    let quote = |line: &str| format!("  {}\n", truncate(&printable(line), EXCERPT_COLUMNS, Style::default()));
+    // A stack trace or the messages of a shutdown often push the cause out of the last lines.
+    let find = |words: &&[&str]| {
+        earlier.iter().find(|line| words.iter().any(|word| line.to_lowercase().contains(word)))
+    };
+    let cause = ERROR_WORDS
         .iter()
-        .fold(format!("The last lines that {name} logged:\n"), |text, line| {
-            format!("{text}  {}\n", truncate(&printable(line), EXCERPT_COLUMNS, Style::default()))
+        .find_map(find)
+        .map(|line| format!("An earlier error that {name} logged:\n{}", quote(line)));
+    last.iter()
+        .fold(format!("{}The last lines that {name} logged:\n", cause.unwrap_or_default()), |text, line| {
+            text + &quote(line)
         })
+}
+
+/// Returns a note on the features that programs tried to use and that are not simulated, if there are any.
+pub(super) fn unsupported_note(outcome: &Outcome) -> Option<String> {
+    let features = outcome.unsupported.iter().copied().collect::<Vec<_>>().join(", ");
+    (!features.is_empty()).then(|| {
+        format!("note: these features are not simulated, so attempts to use them failed: {features}")
+    })
 }
 
 /// Returns the logs of all hosts and the faults as lines on one timeline.
@@ -200,12 +221,7 @@ impl ClusterRun {
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks: Vec<String> =
             self.report.notes().iter().map(|note| format!("note: {note}")).collect();
-        if !self.outcome.unsupported.is_empty() {
-            let features = self.outcome.unsupported.iter().copied().collect::<Vec<_>>().join(", ");
-            remarks.push(format!(
-                "note: these features are not simulated, so attempts to use them failed: {features}"
-            ));
-        }
+        remarks.extend(unsupported_note(&self.outcome));
         if !self.outcome.outside_writes.is_empty() {
             let paths: Vec<String> = self
                 .outcome

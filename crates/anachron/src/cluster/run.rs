@@ -15,7 +15,7 @@ use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
-use super::output::{log_excerpt, merged_log};
+use super::output::{log_excerpt, merged_log, unsupported_note};
 use super::{Cluster, Error, RunOptions, faults, history};
 use crate::artefact::sha256;
 use crate::check::{Report, Verdict};
@@ -289,7 +289,8 @@ fn classify(
     let error = |problem: String, nodes: &[NodeId], hint: &str| {
         let logs: String =
             nodes.iter().map(|&node| log_excerpt(outcome, node, &hosts[node.index()])).collect();
-        Err(Breakage { problem, details: logs + hint })
+        let note = unsupported_note(outcome).map(|note| note + "\n").unwrap_or_default();
+        Err(Breakage { problem, details: logs + &note + hint })
     };
     // A client may exit slightly early if the end of the workload falls between two operations.
     let slack = VirtualDuration(scenario.duration.0 / 20).min(VirtualDuration::secs(1));

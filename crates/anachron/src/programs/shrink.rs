@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use anachron_experiment::ExperimentError;
 use anachron_experiment::assess::{Finding, Kind, LINEARIZABILITY};
 use anachron_experiment::shrink::Scope;
-use anachron_program::{LIVENESS, from_file_form, to_file_form, variant};
+use anachron_program::{LIVENESS, final_reads_start, from_file_form, to_file_form, variant};
 use anachron_scenario::{Available, ClientPlan, Completes, Scenario, ScriptedOperation};
 use anachron_sim::Workload as ClientWorkload;
 use anachron_vocabulary::{ClientId, Operation, Ratio, Value, VirtualDuration, VirtualTime};
@@ -13,6 +13,7 @@ use anachron_vocabulary::{ClientId, Operation, Ratio, Value, VirtualDuration, Vi
 use super::recording::Detail;
 use super::run::prepare;
 use super::{TestRun, Workload};
+use crate::check::History;
 use crate::runs::{Runner, ShrinkError, Shrunk, Size};
 
 /// The interval at which a failed operation is repeated, to show that the failure outlasts any election.
@@ -74,8 +75,22 @@ impl TestRun<'_> {
         }
     }
 
-    /// Returns whether a program that is available enough in the original scenario can be expected to be so in `candidate`.
+    /// Returns whether a program that passes the original scenario can be expected to pass `candidate`.
     fn is_fair(&self, failure: &Finding, candidate: &Scenario) -> bool {
+        // Without a final read, even a correct program is undecided.
+        let has_final_read = |scenario: &Scenario| {
+            let start = final_reads_start(scenario, &History::default());
+            scenario.clients.iter().flat_map(script).any(|scripted| {
+                matches!(scripted.operation, Operation::Read | Operation::Drain)
+                    && start.is_some_and(|start| scripted.at >= start)
+            })
+        };
+        if self.test.workload.has_final_reads()
+            && has_final_read(self.scenario())
+            && !has_final_read(candidate)
+        {
+            return false;
+        }
         let (before, after) = (Size::of(self.scenario()), Size::of(candidate));
         // Under faults, fewer nodes may lack a quorum, and fewer operations may all fall within an outage.
         let is_fraction = failure.kind == Kind::Availability && self.test.availability < 1.0;

@@ -85,7 +85,8 @@ impl Source {
         let source = if let Some(built_in_scenario) = id.and_then(built_in) {
             Self { file: built_in_scenario.repository_path(), ..Self::parse(built_in_scenario.text)? }
         } else if let Some(text) = id.and_then(generate) {
-            Self::parse(text)?
+            // Unlike the scenario's ID, the name includes any injected bug.
+            Self { name: quote(name.as_ref(), Style::default()), ..Self::parse(text)? }
         } else if is_path || path.exists() {
             Self::read(path)?
         } else {

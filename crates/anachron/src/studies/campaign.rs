@@ -157,8 +157,10 @@ impl Evaluator<'_> {
                 self.emit(Event::Result(&result));
                 results.modes.push(result);
             }
-            (results.is_complete, results.is_shard) =
-                (!self.is_interrupted() && !totals.is_interrupted(), totals.is_shard());
+            (results.is_complete, results.is_shard) = (
+                !self.is_interrupted() && !totals.is_interrupted(),
+                totals.is_shard() && totals.is_complete(),
+            );
             if !results.is_complete
                 || search.stop_at.is_some() && totals.rows().any(|row| !row.causes().is_empty())
             {
@@ -370,7 +372,7 @@ impl CampaignResults {
         }
     }
 
-    /// Returns whether these are the results of one shard of a larger campaign.
+    /// Returns whether these are the results of one complete shard of a larger campaign.
     pub fn is_shard(&self) -> bool {
         self.is_shard
     }

@@ -32,7 +32,7 @@ use super::results::Progress;
 use super::tally::StoredTally;
 use super::{Error, Results, records};
 pub(super) use read::StoredSweep;
-pub(super) use write::{Appender, SweepFile};
+pub(super) use write::SweepFile;
 
 /// The text before a checkpoint's checksum, which is its last field.
 const CHECKSUM_FIELD: &str = ",\"checksum\":\"";

@@ -58,3 +58,4 @@ mod terminal;
 mod transactions;
 #[cfg(unix)]
 mod untrusted;
+mod verdicts;

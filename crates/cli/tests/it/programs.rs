@@ -3,6 +3,7 @@
 mod assignments;
 mod faults;
 mod grade;
+mod verdicts;
 mod workloads;
 
 use std::path::{Path, PathBuf};
@@ -173,7 +174,7 @@ fn broadcast_and_kafka_failures_shrink() {
             "kafka --node-count 2",
             vec![&**PYTHON, &logs, "loses"],
             "Total order",
-            "2 operations, 0 faults",
+            "3 operations, 0 faults",
             "has two messages",
         ),
     ] {

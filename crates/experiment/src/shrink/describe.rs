@@ -33,12 +33,23 @@ pub(super) fn finish_scenario(
     seed: u64,
     mut search: Search<'_>,
 ) -> Scenario {
-    // Apply each cosmetic change only if the run still fails with it.
-    for change in [rename_clients, renumber_values, round_duration, restore_healing] {
+    // Apply the cosmetic changes only if the run still fails with them: all at once, or else one by one.
+    let mut apply = |edits: &[fn(&mut Scenario)]| {
         let mut changed = search.best.clone();
-        change(&mut changed);
-        if changed != search.best && search.reproduce(&changed, changed.variants[0].seed).is_some() {
+        for edit in edits {
+            edit(&mut changed);
+        }
+        let still_fails =
+            changed == search.best || search.reproduce(&changed, changed.variants[0].seed).is_some();
+        if still_fails {
             search.best = changed;
+        }
+        still_fails
+    };
+    let edits = [rename_clients, renumber_values, round_duration, restore_healing];
+    if !apply(&edits) {
+        for edit in edits {
+            apply(&[edit]);
         }
     }
     // A history with no successful operations is vacuous, so extend the run until one succeeds.

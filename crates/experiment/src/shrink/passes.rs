@@ -32,7 +32,7 @@ const INTERVAL_START: VirtualTime = VirtualTime(100 * MILLISECOND);
 /// The number of operations, faults and operator actions up to which a scenario is easy to read.
 const READABLE_SIZE: usize = 12;
 /// The total virtual time, in nanoseconds, that slow runs may spend on improving a readable scenario.
-const POLISH_TIME: u64 = 400_000 * MILLISECOND;
+const POLISH_TIME: u64 = 120_000 * MILLISECOND;
 /// The maximum number of chunks into which plain deletion splits a list if runs are slow. Deleting single events from a long run
 /// would use up all the runs.
 const MAX_SLOW_CHUNKS: usize = 16;
@@ -66,7 +66,9 @@ fn run_all(search: &mut Search<'_>) {
     keep_counterexample(search, 0);
     end_after_failure(search);
     delete_plainly(search);
-    keep_counterexample(search, MANY_SEEDS);
+    if !search.is_slow || element_count(&search.best) > READABLE_SIZE {
+        keep_counterexample(search, MANY_SEEDS);
+    }
     if search.is_slow && element_count(&search.best) > READABLE_SIZE {
         end_after_failure(search);
         while shrink_to_interval(search) {
@@ -121,7 +123,7 @@ fn delete_plainly(search: &mut Search<'_>) {
         }
     }
     if search.is_slow && element_count(&search.best) <= READABLE_SIZE {
-        let runs = (POLISH_TIME / search.best.duration.0.max(1)).clamp(10, 150);
+        let runs = (POLISH_TIME / search.best.duration.0.max(1)).clamp(3, 150);
         search.max_runs = search.max_runs.min(search.runs + runs);
     }
 }
@@ -141,8 +143,7 @@ pub(super) fn run_fault_passes(search: &mut Search<'_>) {
         });
     };
     end_earlier(search);
-    let without_faults = |scenario: &Scenario, removed| Some(edit::without_faults(scenario, removed));
-    remove_chunks(search, 0, usize::MAX, |scenario| scenario.faults.len(), without_faults);
+    remove_faults(search, 0, usize::MAX);
     end_earlier(search);
 }
 
@@ -153,20 +154,48 @@ fn is_nearly_minimal(scenario: &Scenario) -> bool {
 
 /// Tries removing faults, operator actions, clients, operations and nodes, and then lowering numeric options.
 fn remove_elements(search: &mut Search<'_>, other_seeds: u64) {
-    let max_chunks = if search.is_slow && other_seeds == 0 { MAX_SLOW_CHUNKS } else { usize::MAX };
-    let without_faults = |scenario: &Scenario, removed| Some(edit::without_faults(scenario, removed));
-    remove_chunks(search, other_seeds, max_chunks, |scenario| scenario.faults.len(), without_faults);
-    let without_actions = |scenario: &Scenario, removed| Some(edit::without_actions(scenario, removed));
-    remove_chunks(search, other_seeds, max_chunks, |scenario| scenario.operator.len(), without_actions);
-    let without_clients = |scenario: &Scenario, removed: Range<usize>| {
-        edit::with_operations(scenario, &|client, _| !removed.contains(&client))
-    };
-    remove_chunks(search, other_seeds, max_chunks, |scenario| scenario.clients.len(), without_clients);
-    remove_chunks(search, other_seeds, max_chunks, edit::operation_count, without_operations);
+    let is_frugal = search.is_slow && other_seeds == 0;
+    let max_chunks = if is_frugal { MAX_SLOW_CHUNKS } else { usize::MAX };
+    remove_faults(search, other_seeds, max_chunks);
+    remove_chunks(
+        search,
+        other_seeds,
+        max_chunks,
+        |scenario| scenario.operator.len(),
+        |scenario, removed, _| Some(edit::without_actions(scenario, removed)),
+    );
+    if !is_frugal || edit::operation_count(&search.best) > MAX_SLOW_CHUNKS {
+        remove_chunks(
+            search,
+            other_seeds,
+            max_chunks,
+            |scenario| scenario.clients.len(),
+            |scenario, removed, _| edit::with_operations(scenario, &|client, _| !removed.contains(&client)),
+        );
+    }
+    remove_chunks(
+        search,
+        other_seeds,
+        max_chunks,
+        edit::operation_count,
+        |scenario, removed, counterexample| {
+            without_operations(scenario, removed, if is_frugal { counterexample } else { &[] })
+        },
+    );
     remove_nodes(search, other_seeds.min(FEW_SEEDS));
     if other_seeds > 0 {
         reduce_options(search);
     }
+}
+
+fn remove_faults(search: &mut Search<'_>, other_seeds: u64, max_chunks: usize) {
+    remove_chunks(
+        search,
+        other_seeds,
+        max_chunks,
+        |scenario| scenario.faults.len(),
+        |scenario, removed, _| Some(edit::without_faults(scenario, removed)),
+    );
 }
 
 /// Tries short intervals of a long run, latest first, each with several seeds. Returns whether one was accepted.
@@ -257,13 +286,13 @@ fn reduce_options(search: &mut Search<'_>) {
 }
 
 /// Tries to remove chunks of a list, as in delta debugging: first the entire list, then halves, then
-/// quarters, and so on, up to `max_chunks` chunks.
+/// quarters, and so on, up to `max_chunks` chunks. `without` also receives the operations of the current counterexample.
 fn remove_chunks(
     search: &mut Search<'_>,
     other_seeds: u64,
     max_chunks: usize,
     count: impl Fn(&Scenario) -> usize,
-    without: impl Fn(&Scenario, Range<usize>) -> Option<Scenario> + Sync,
+    without: impl Fn(&Scenario, Range<usize>, &[(usize, usize)]) -> Option<Scenario> + Sync,
 ) {
     let mut chunk_size = count(&search.best);
     while chunk_size > 0 && count(&search.best).div_ceil(chunk_size) <= max_chunks {
@@ -275,17 +304,29 @@ fn remove_chunks(
                 first..(first + chunk_size).min(total)
             };
             let candidates = total.saturating_sub(start).div_ceil(chunk_size);
-            match search.try_candidates(candidates, other_seeds, &|best, index| without(best, range(index))) {
+            let needed = search.counterexample();
+            match search
+                .try_candidates(candidates, other_seeds, &|best, index| without(best, range(index), &needed))
+            {
                 Some(index) => start += index * chunk_size,
                 None => break,
             }
         }
-        chunk_size = if chunk_size == 1 { 0 } else { chunk_size.div_ceil(2) };
+        chunk_size = match chunk_size {
+            1 => 0,
+            // In a short list, the intermediate sizes cost more runs than they save.
+            _ if search.is_slow && count(&search.best) <= MAX_SLOW_CHUNKS / 2 => 1,
+            _ => chunk_size.div_ceil(2),
+        };
     }
 }
 
-/// Removes a range of operations, indexed in time order.
-fn without_operations(scenario: &Scenario, removed: Range<usize>) -> Option<Scenario> {
+/// Removes a range of operations, indexed in time order, except for those in `kept`.
+fn without_operations(
+    scenario: &Scenario,
+    removed: Range<usize>,
+    kept: &[(usize, usize)],
+) -> Option<Scenario> {
     let mut operations_by_time = Vec::new();
     for (client, plan) in scenario.clients.iter().enumerate() {
         let Workload::Script(operations) = &plan.workload else { continue };
@@ -295,14 +336,17 @@ fn without_operations(scenario: &Scenario, removed: Range<usize>) -> Option<Scen
     operations_by_time.sort_unstable();
     let mut removed: Vec<(usize, usize)> =
         operations_by_time.get(removed)?.iter().map(|&(_, client, index)| (client, index)).collect();
+    removed.retain(|operation| !kept.contains(operation));
+    if removed.is_empty() {
+        return None;
+    }
     anachron_sorted::by_key(&mut removed, |&removed| removed);
     edit::with_operations(scenario, &|client, index| removed.binary_search(&(client, index)).is_err())
 }
 
 /// Tries keeping only the operations of the counterexample. All faults stay, since any of them may be needed.
 fn keep_counterexample(search: &mut Search<'_>, other_seeds: u64) {
-    let counterexample: Vec<(usize, usize)> =
-        search.symptoms().flat_map(|finding| finding.operations.clone()).collect();
+    let counterexample = search.counterexample();
     search.try_candidates(1, other_seeds, &|best, _| {
         edit::with_operations(best, &|client, index| counterexample.contains(&(client, index)))
             .filter(|smaller| element_count(smaller) < element_count(best))

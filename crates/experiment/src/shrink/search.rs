@@ -82,6 +82,11 @@ impl<'a> Search<'a> {
         self.original.symptoms().filter_map(find)
     }
 
+    /// Returns the operations of the best scenario that demonstrate the failure, as client and script indices.
+    pub(super) fn counterexample(&self) -> Vec<(usize, usize)> {
+        self.symptoms().flat_map(|finding| finding.operations.iter().copied()).collect()
+    }
+
     /// Runs a candidate, and returns its assessment if it fails in the same way as the original.
     pub(super) fn reproduce(&self, candidate: &Scenario, seed: u64) -> Option<Assessment> {
         (self.assess)(candidate, seed).filter(|assessment| assessment.reproduces(self.original))

@@ -171,3 +171,49 @@ fn a_server_that_is_killed_while_paused_does_not_resume() {
     };
     output.assert_code(0);
 }
+
+#[test]
+fn the_history_of_a_client_that_exits_with_an_error_is_saved_and_checked() {
+    let read = r#"printf '{"process":0,"type":"%s","f":"read","value":%s}\n' invoke null ok $READ"#;
+    let script = format!("{PRINT_HISTORY}; {read}; sleep 3; exit 1");
+    let dir = cluster(&[CRASH, "env.READ = 'null'", &servers("a", "", IDLE), &client(&script)]);
+    for (value, code, cause) in [("null", 1, "stale read"), ("1", 2, "test error")] {
+        for seeds in ["--seed 0", "--seed-count 2 --keep-going --shrink small.toml"] {
+            let flags = format!("{seeds} --env READ={value} --history history.jsonl --output jsonl");
+            let Some(output) = run(&dir, &flags) else { return };
+            let record = summary(&output);
+            assert!(
+                record["cause"] == cause && record["failure"] == "the client exited with code 1",
+                "{record}"
+            );
+            assert!(!output.stdout.contains("nothing-observed"), "{}", output.stdout);
+            assert!(dir.read("history.jsonl").ends_with(&format!("{value}}}\n")));
+            assert_replays(&dir, &output.assert_code(code));
+        }
+        let shrunk = super::run_file(&dir, "small.toml", "--output jsonl").unwrap().assert_code(code);
+        assert_eq!(summary(&shrunk)["cause"], cause);
+    }
+}
+
+#[test]
+fn a_passing_sweep_warns_about_nondeterminism() {
+    let dir = TestDir::new();
+    let variables = format!("env.RUNS = '{}/runs'", dir.path().display());
+    let script = r#"echo >> "$RUNS"; n=$(wc -l < "$RUNS")
+        printf '{"process":0,"type":"%s","f":"write","value":%s}\n' invoke $n ok $n"#;
+    write_cluster(&dir, &[&variables, &servers("a", "", IDLE), &client(script)]);
+    let Some(output) = run(&dir, "--seed-count 2") else { return };
+    output.assert_code(0).assert_stderr_has("two runs of seed 0 differed");
+    let output = run(&dir, "--seed-count 2 --env RUNS=runs").unwrap().assert_code(0);
+    assert!(!output.stderr.contains("differed"), "{}", output.stderr);
+}
+
+#[test]
+fn a_failed_start_shows_its_first_error_and_what_is_not_simulated() {
+    let server =
+        "python3 -Sc 'import ctypes; ctypes.CDLL(None).semget(0, 1, 0)'; echo FATAL: no lock; seq 20; exit 1";
+    let Some(output) = run(&cluster(&[&servers("a", "", server), "[clients]\nrun = 'sleep 9'"]), "") else {
+        return;
+    };
+    output.assert_code(2).assert_stderr_has("FATAL: no lock").assert_stderr_has("not simulated");
+}
