@@ -246,6 +246,7 @@ impl Assessment {
     /// Returns the distinct labels of the findings that a retry excused.
     pub fn excused(&self) -> Vec<String> {
         let mut labels: Vec<String> = self.excused.iter().map(Excused::label).collect();
+        labels.sort_unstable();
         labels.dedup();
         labels
     }

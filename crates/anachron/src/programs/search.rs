@@ -71,7 +71,7 @@ impl Test {
     }
 
     /// Runs a sweep, and returns its results with the first run that did not pass, or else the last run. There is no run after
-    /// an interrupt, or if all seeds had already passed.
+    /// an interrupt, or for a shard without seeds.
     ///
     /// # Errors
     /// Fails if a seed cannot be run, or if the results cannot be saved.
@@ -107,8 +107,11 @@ impl Test {
         }
         error.into_inner().filter(|_| !results.is_complete()).map_or(Ok(()), Err)?;
         let mut run = lock().take();
-        // The first failure may have been loaded from the file.
-        if let Some((.., seed)) = results.rows().flat_map(Row::causes).next()
+        // The seed to report may have been loaded from the file. Running it also tests the program as it is today, which may
+        // have changed in a file that the digest does not cover.
+        let first_failure = results.rows().flat_map(Row::causes).next().map(|(.., seed)| seed);
+        let last = results.runs().checked_sub(1).map(|index| results.seeds().start + index);
+        if let Some(seed) = first_failure.or(last.filter(|_| run.is_none()))
             && run.as_ref().is_none_or(|run| run.seed() != seed)
         {
             run = Some(self.run(seed, interrupt)?);

@@ -46,7 +46,7 @@ pub struct CampaignResults {
     modes: Vec<ModeResult>,
     options: CampaignOptions,
     is_complete: bool,
-    is_shard: bool,
+    is_complete_shard: Option<bool>,
 }
 
 struct ModeResult {
@@ -131,7 +131,7 @@ impl Evaluator<'_> {
             modes: Vec::new(),
             options: options.clone(),
             is_complete: true,
-            is_shard: false,
+            is_complete_shard: None,
         };
         if search.seeds.as_ref().is_some_and(Range::is_empty) {
             results.modes.extend(modes.iter().map(|(_, mode)| ModeResult::new(mode, options.generator)));
@@ -157,9 +157,9 @@ impl Evaluator<'_> {
                 self.emit(Event::Result(&result));
                 results.modes.push(result);
             }
-            (results.is_complete, results.is_shard) = (
+            (results.is_complete, results.is_complete_shard) = (
                 !self.is_interrupted() && !totals.is_interrupted(),
-                totals.is_shard() && totals.is_complete(),
+                totals.is_shard().then_some(totals.is_complete()),
             );
             if !results.is_complete
                 || search.stop_at.is_some() && totals.rows().any(|row| !row.causes().is_empty())
@@ -372,9 +372,10 @@ impl CampaignResults {
         }
     }
 
-    /// Returns whether these are the results of one complete shard of a larger campaign.
-    pub fn is_shard(&self) -> bool {
-        self.is_shard
+    /// Returns whether a shard has run all its seeds, or `None` if the campaign is not sharded.
+    #[doc(hidden)]
+    pub fn is_complete_shard(&self) -> Option<bool> {
+        self.is_complete_shard
     }
 
     /// Returns the number of runs, over all modes.

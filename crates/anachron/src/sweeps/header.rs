@@ -148,7 +148,7 @@ impl Header {
         let (all_seeds, shard) = match (&options.seeds, resumed) {
             (Some(seeds), _) => (seeds.clone(), options.shard),
             (None, Some(old)) => (old.all_seeds(), options.shard.or(old.shard.map(|old| old.shard))),
-            (None, None) if options.time.is_some() => (0..u64::MAX, options.shard),
+            (None, None) if options.time.is_some() && options.shard.is_none() => (0..u64::MAX, None),
             (None, None) => (0..1000, options.shard),
         };
         if all_seeds.is_empty() {

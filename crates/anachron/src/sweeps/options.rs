@@ -15,7 +15,7 @@ use crate::scenarios::Change;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Options {
-    /// The seeds to run. The default is `0..1000`, or all seeds if `time` is set.
+    /// The seeds to run. The default is `0..1000`, or all seeds if `time` is set and `shard` is not.
     pub seeds: Option<Range<u64>>,
     /// The time after which no further seed starts. A sweep that it ends can be resumed.
     pub time: Option<Duration>,

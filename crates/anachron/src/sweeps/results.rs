@@ -206,6 +206,7 @@ impl<'a> Row<'a> {
 
     /// Returns each cause of a run that did not pass, with its number of runs and its first seed, in seed order. For the sweep
     /// of a scenario, the list is empty and the [`summary`](Self::summary) has the groups.
+    #[doc(hidden)]
     pub fn causes(self) -> Vec<(&'a str, u64, u64)> {
         let mut causes: Vec<_> =
             self.tally().causes.iter().map(|(cause, &(runs, seed))| (&**cause, runs, seed)).collect();

@@ -52,7 +52,7 @@ pub(crate) struct SearchArgs {
     seed_count: Option<u64>,
     /// Start no further seed after this much real time
     ///
-    /// The number of seeds is unlimited unless `--seed-count` or `--seeds` is given.
+    /// The number of seeds is unlimited unless `--seed-count`, `--seeds` or `--shard` is given.
     #[arg(id = "search_time", long = "time", value_name = "TIME", value_parser = parse_time, help_heading = "Search")]
     pub time: Option<Duration>,
     /// Continue after a failure, and group the failures by cause
@@ -127,7 +127,9 @@ impl SearchArgs {
             Some(seeds) if seeds.is_empty() => {
                 return Err(sweeps::Error::EmptySeedRange(seeds.clone()).into());
             }
-            None if self.time.is_none() && !is_resumed => options.seeds = Some(DEFAULT_SEEDS),
+            None if (self.time.is_none() || self.shard.is_some()) && !is_resumed => {
+                options.seeds = Some(DEFAULT_SEEDS)
+            }
             _ => {}
         }
         Ok(options)

@@ -44,5 +44,9 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         return Err(study::interrupted_error());
     }
     study::save(report, || results.markdown())?;
-    Ok(if results.is_shard() { Exit::Success } else { results.status().into() })
+    Ok(match (results.is_complete_shard(), results.status()) {
+        (Some(true), _) => Exit::Success,
+        (Some(false), Status::Pass) => Exit::Undecided,
+        (_, status) => status.into(),
+    })
 }

@@ -7,6 +7,7 @@ use std::ops::ControlFlow;
 use std::path::{PathBuf, absolute};
 use std::time::Instant;
 
+use anachron::runs::Status;
 use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
 use anachron_report::number::{count, thousands};
 use anachron_report::{jsonl, verdict};
@@ -61,6 +62,9 @@ pub(super) fn exit_code(results: &Results) -> Exit {
     } else if results.is_shard() && results.is_complete() {
         // Succeed even after a violation, so that a batch scheduler does not retry the shard.
         Exit::Success
+    } else if results.is_shard() && results.status() == Status::Pass {
+        // For a shard, success means that it is complete.
+        Exit::Undecided
     } else {
         results.status().into()
     }

@@ -109,7 +109,9 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         }
     }
     Ok(match totals {
-        Some(totals) if totals.status() != Status::Pass => sweep::exit_code(&totals),
+        Some(totals) if totals.status() != Status::Pass || run.status() == Status::Pass => {
+            sweep::exit_code(&totals)
+        }
         _ => run.status().into(),
     })
 }
@@ -136,6 +138,12 @@ fn search<'a>(
 ) -> Result<(Results, Option<TestRun<'a>>), CliError> {
     sweep::ensure_distinct(args.search.file(), [&args.history, &args.report, &args.shrink])?;
     let plan = exit_on_signal(|| test.plan(options, inputs))?;
+    if let runs @ 1.. = plan.results().runs() {
+        let runs = count(runs, "run");
+        note(&format!(
+            "Loaded {runs} from the file\nhint: if the program has changed, start over with `--out` and `--replace`"
+        ));
+    }
     plan.warnings().iter().for_each(|warning| note(warning));
     let (progress, style) = (sweep::show_progress("testing", &plan, output), output.style);
     progress.set_live_message(test.progress());

@@ -13,7 +13,7 @@ fn output_matches_golden() {
         dir.anachron(&format!("explore {SCENARIO} --variant abd")).run().assert_code(0),
         dir.anachron("explore leader-death-under-raft").run().assert_code(0),
         dir.anachron("explore two-votes-one-term --crashes 1 --out votes.json").run().assert_code(6),
-        dir.anachron("run votes.json").run().assert_code(0),
+        dir.anachron("run votes.json").run().assert_code(6),
         dir.anachron("explore deposit-lost").run().assert_code(2),
     ];
     assert_golden("explore", &outputs);

@@ -61,13 +61,13 @@ pub fn judge<S: Subject>(subject: &S, run: S::Run) -> Result<(S::Run, Assessment
     };
     let rerun = subject.execute(case)?;
     let mut second = subject.assess(&rerun);
-    let is_refuted = |finding: &Finding| {
-        !second.findings.iter().any(|other| other.matches(finding)) && subject.retests(&run, finding, &rerun)
-    };
+    let recurs = |finding: &Finding| second.findings.iter().any(|other| other.matches(finding));
+    let is_refuted = |finding: &Finding| !recurs(finding) && subject.retests(&run, finding, &rerun);
     let (refuted, standing): (Vec<_>, Vec<_>) = first.findings.iter().cloned().partition(is_refuted);
     let standing = Assessment::from_iter(standing);
     let excused = refuted.into_iter().map(|finding| Excused { finding, change }).collect();
-    Ok(if replaces_run && second.severity() >= standing.severity() {
+    let supersedes = second.severity() > standing.severity() || standing.findings.iter().all(recurs);
+    Ok(if replaces_run && supersedes {
         second.excused = excused;
         (rerun, second)
     } else if !replaces_run && second.severity() <= Severity::Empty {
