@@ -227,8 +227,9 @@ fn a_seed_a_range_the_replay_and_the_shrunk_file_have_one_finding() {
         assert!(shrink::Size::of(&shrunk).operations <= 4 && shrunk.operator.is_empty(), "{message}");
         let seed = shrunk.variants[0].seed;
         let rerun =
-            |bug| campaign::<Central>(bug).scenario(shrunk.clone()).seeds(seed..seed + 1).run().unwrap();
-        assert_eq!(rerun(bug).failures[0].cause, failure.cause);
+            |bug| campaign::<Central>(bug).scenario(shrunk.clone()).seeds(seed..seed + 20).run().unwrap();
+        let again = rerun(bug).failures.remove(0);
+        assert_eq!((again.seed, &again.cause), (seed, &failure.cause));
         assert!(rerun(Bug::None).passed(), "{message}");
 
         let (variables, test) =

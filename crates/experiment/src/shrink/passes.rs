@@ -63,31 +63,37 @@ fn run_all(search: &mut Search<'_>) {
             Some(Scenario { afterwards: recovery, ..best.clone() })
         });
     }
-    keep_counterexample(search, 0);
+    keep_counterexample(search, if search.is_slow { 0 } else { MANY_SEEDS });
+    // Plain deletion may end in a local minimum, so the first random subsets also draw on what it has removed.
+    let whole = search.best.clone();
     end_after_failure(search);
     delete_plainly(search);
-    if !search.is_slow || element_count(&search.best) > READABLE_SIZE {
-        keep_counterexample(search, MANY_SEEDS);
-    }
     if search.is_slow && element_count(&search.best) > READABLE_SIZE {
+        keep_counterexample(search, MANY_SEEDS);
         end_after_failure(search);
         while shrink_to_interval(search) {
             end_after_failure(search);
         }
     }
-    try_random_subsets(search, 3_000);
+    try_random_subsets(search, &whole, 3_000);
     let mut other_seeds = FEW_SEEDS;
     while !search.should_stop() {
         let before = search.best.clone();
         end_after_failure(search);
         delete_plainly(search);
         remove_elements(search, other_seeds);
-        if search.best != before || try_random_subsets(search, 5_000) {
+        if search.best != before {
             continue;
         }
         if other_seeds == FEW_SEEDS && !is_nearly_minimal(&before) {
             // A scenario that is still large may have a rare failure, so try more seeds.
             other_seeds = MANY_SEEDS;
+            continue;
+        }
+        // Leave some runs for the passes that improve readability.
+        let spare_runs =
+            usize::try_from(search.max_runs.saturating_sub(search.runs) / 2).unwrap_or(usize::MAX);
+        if try_random_subsets(search, &before, if search.is_slow { 5_000 } else { spare_runs.min(5_000) }) {
             continue;
         }
         restore_defaults(search);
@@ -222,10 +228,10 @@ fn shrink_to_interval(search: &mut Search<'_>) -> bool {
     })
 }
 
-/// Tries small random subsets of the scenario, with shorter gaps between events. A rare failure may depend on
+/// Tries small random subsets of `source`, with shorter gaps between events. A rare failure may depend on
 /// a few scattered events, and may be more likely when they are close together. Small scenarios run quickly,
 /// so thousands can be tried. Returns whether a subset was accepted.
-fn try_random_subsets(search: &mut Search<'_>, candidates: usize) -> bool {
+fn try_random_subsets(search: &mut Search<'_>, source: &Scenario, candidates: usize) -> bool {
     if is_nearly_minimal(&search.best) || search.is_slow && element_count(&search.best) <= READABLE_SIZE {
         return false;
     }
@@ -239,9 +245,9 @@ fn try_random_subsets(search: &mut Search<'_>, candidates: usize) -> bool {
         let keep = |kind: u64, item: usize, total: usize| {
             sample(kind, item, total) < 1 + sample(kind, usize::MAX, MAX_SUBSET_SIZE)
         };
-        let mut smaller = best.clone();
+        let mut smaller = source.clone();
         let (faults, actions, operations) =
-            (best.faults.len(), best.operator.len(), edit::operation_count(best));
+            (source.faults.len(), source.operator.len(), edit::operation_count(source));
         let mut indices = 0..;
         smaller.faults.retain(|_| indices.next().is_some_and(|item| keep(1, item, faults)));
         let mut indices = 0..;
