@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::{fmt, fs};
 
 use anachron_checker::explain::AnomalyKind;
+use anachron_experiment::assess::Requirements;
 use anachron_experiment::memory::memory_allowance;
 use anachron_experiment::strategy::{self, OptionError, STRATEGIES, StrategyEntry, option_warning};
 use anachron_experiment::{ENGINE, Experiment, ExperimentError, campaign, matrix};
@@ -84,7 +85,8 @@ impl Source {
         let source = if let Some(built_in_scenario) = id.and_then(built_in) {
             Self { file: built_in_scenario.repository_path(), ..Self::parse(built_in_scenario.text)? }
         } else if let Some(text) = id.and_then(generate) {
-            Self::parse(text)?
+            // Unlike the scenario's ID, the name includes any injected bug.
+            Self { name: quote(name.as_ref(), Style::default()), ..Self::parse(text)? }
         } else if is_path || path.exists() {
             Self::read(path)?
         } else {
@@ -216,12 +218,18 @@ impl Source {
         {
             return Err(Error::UnknownBug { strategy: strategy.clone(), name: name.clone(), available });
         }
-        let experiment = self.prepare(&self.scenario, variant).map_err(|error| {
+        let mut experiment = self.prepare(&self.scenario, variant).map_err(|error| {
             let errors = vec![self.locate(variant, &error.fields(), error.message())];
             Error::Invalid { name: self.name.clone(), errors }
         })?;
+        experiment.requirements = Requirements::of_scenario(self.strategies, &self.scenario, variant);
         ensure_memory(&experiment, 1)?;
         Ok(experiment)
+    }
+
+    /// Returns whether a variant's strategy has every injected bug, so that the variant can run.
+    pub(crate) fn has_injected_bugs(&self, variant: &Variant) -> bool {
+        self.injected_bugs.is_empty() || !matches!(self.experiment(variant), Err(Error::UnknownBug { .. }))
     }
 
     /// Returns the shell command that runs a variant with a seed.
