@@ -44,6 +44,7 @@ pub(crate) struct Operation {
     #[serde(default)]
     pub(crate) arg: Argument,
     pub(crate) node: Option<String>,
+    pub(crate) one_shot: Option<bool>,
 }
 
 #[derive(Deserialize)]

@@ -251,8 +251,11 @@ fn resolve_script(
         }
         let key = keys.intern(key);
         let operation = if keys.model == Model::Transactions && raw.f.0 == OperationKind::Transaction {
-            transaction::resolve(cx, &path, keys, &raw.arg)
+            transaction::resolve(cx, &path, keys, &raw.arg, raw.one_shot == Some(true))
         } else {
+            if raw.one_shot.is_some() {
+                cx.schema_error(&path.field("one_shot"), "`one_shot` applies only to `txn`");
+            }
             resolve_operation(cx, &path, keys.model, raw.f.0, &raw.arg)
         };
         let node = raw.node.and_then(|name| names.node(cx, &path.field("node"), &name));

@@ -10,8 +10,14 @@ use crate::raw::Argument;
 const STEP_FORMS: &str = "[\"r\", key], [\"w\", key, value], [\"append\", key, value], [\"add\", key, number] \
                      or [\"if\", key, \"=\", value], which can also compare with \"!=\", \"<\" or \">=\"";
 
-/// Resolves the steps of a transaction and assigns a key ID to each register.
-pub(super) fn resolve(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, argument: &Argument) -> Operation {
+/// Resolves the steps of a transaction. The registers of an interactive transaction are assigned key IDs.
+pub(super) fn resolve(
+    cx: &mut Context<'_>,
+    path: &Path,
+    keys: &mut Keys,
+    argument: &Argument,
+    is_one_shot: bool,
+) -> Operation {
     let steps = match argument {
         Argument::Steps(steps) => steps.as_slice(),
         other => {
@@ -21,6 +27,7 @@ pub(super) fn resolve(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, argume
         }
     };
     let mut clauses = Vec::with_capacity(steps.len());
+    let mut one_shot_steps = Vec::new();
     for (index, parts) in steps.iter().enumerate() {
         let path = path.field("arg").index(index);
         let Some(clause) = parse_clause(parts) else {
@@ -29,9 +36,20 @@ pub(super) fn resolve(cx: &mut Context<'_>, path: &Path, keys: &mut Keys, argume
         };
         if let Some(Value::Text(register)) = parts.get(1) {
             cx.check_name(&path.index(1), register);
-            keys.intern(register);
+            if !is_one_shot {
+                keys.intern(register);
+            }
         }
-        clauses.push(clause);
+        match clause {
+            clause if !is_one_shot => clauses.push(clause),
+            Clause::Take(step) => one_shot_steps.push(step),
+            Clause::If(..) | Clause::Add(..) => {
+                cx.error(&path, "a one-shot transaction cannot use `if` or `add`\nhint: remove `one_shot`");
+            }
+        }
+    }
+    if is_one_shot {
+        return Operation::Transaction(one_shot_steps.into());
     }
     Operation::Interactive(Interactive::Plan(clauses.into()))
 }

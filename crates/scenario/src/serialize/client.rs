@@ -128,11 +128,12 @@ fn retry(retry: &Retry) -> Object {
 fn scripted(scripted: &ScriptedOperation, scenario: &Scenario, names: &Names<'_>) -> Json {
     let ScriptedOperation { at, key, operation, node } = scripted;
     let key = scenario.keys.get(key.index()).map_or("?", |name| &**name);
+    let parts = |clause: &Clause| -> Json { clause.parts().iter().map(scalar).collect() };
     let arg = match operation {
         Operation::CompareAndSet { expected, new } => Some(json!([scalar(expected), scalar(new)])),
-        Operation::Interactive(Interactive::Plan(clauses)) => {
-            let parts = |clause: &Clause| -> Json { clause.parts().iter().map(scalar).collect() };
-            Some(clauses.iter().map(parts).collect())
+        Operation::Interactive(Interactive::Plan(clauses)) => Some(clauses.iter().map(parts).collect()),
+        Operation::Transaction(steps) => {
+            Some(steps.iter().map(|step| parts(&Clause::Take(step.clone()))).collect())
         }
         other => other.arguments().first().map(scalar),
     };
@@ -141,6 +142,7 @@ fn scripted(scripted: &ScriptedOperation, scenario: &Scenario, names: &Names<'_>
         .with("f", operation.name())
         .with_unless(key == scenario.model.default_key(), "key", key)
         .with_some("arg", arg)
+        .with_unless(!matches!(operation, Operation::Transaction(_)), "one_shot", true)
         .with_some("node", node.map(|node| names.node(node)))
         .into()
 }

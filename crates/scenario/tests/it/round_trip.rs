@@ -130,3 +130,21 @@ fn large_fractional_bounds_round_trip() {
         assert_round_trip(bound, &Scenario::parse(&text).expect("the bound is valid"));
     }
 }
+
+#[test]
+fn one_shot_transaction_round_trips() {
+    use anachron_vocabulary::{Operation, Step};
+
+    let text = r#"{"model": "transactions", "strategy": "transactions", "clients": [{"name": "A",
+        "operations": [{"f": "txn", "one_shot": true, "arg": [["r", "0"], ["append", "1", 2]]}]}]}"#;
+    let scenario = Scenario::parse(text).unwrap();
+    let anachron_world::Workload::Script(script) = &scenario.clients[0].workload else {
+        panic!("not a script")
+    };
+    let steps = [Step::Read("0".into()), Step::Append("1".into(), 2.into())];
+    assert_eq!(script[0].operation, Operation::Transaction(steps.into()));
+    assert_eq!(scenario.keys, ["database"]);
+    assert_round_trip("one-shot", &scenario);
+    let error = Scenario::parse(&text.replace("append", "add")).unwrap_err();
+    assert!(error.to_string().contains("cannot use `if` or `add`"), "{error}");
+}
