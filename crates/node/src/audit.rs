@@ -170,7 +170,8 @@ pub trait AuditedLog {
     /// Returns a digest of the command at `index`, which must be greater than the base.
     fn digest(&self, index: u64) -> u64;
 
-    /// Returns the last index that is durable.
+    /// Returns the last index that is durable. The simulator checks this against the disk, and may boot a
+    /// scratch replica from the synced records to do so.
     fn durable(&self) -> u64;
 
     /// Returns the commit index.

@@ -22,3 +22,30 @@ impl<Record> Disk<'_, Record> {
         Disk { records: &[], torn_tail: false }
     }
 }
+
+/// A failed sync, which [`Replica::on_disk_error`](crate::Replica::on_disk_error) handles.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct DiskError {
+    /// The number of records at the end of the journal that did not become durable. They may include records
+    /// that the node recovered at boot.
+    pub unsynced_records: usize,
+}
+
+impl DiskError {
+    /// Creates an error. Only drivers and tests need to call this.
+    pub const fn new(unsynced_records: usize) -> Self {
+        Self { unsynced_records }
+    }
+}
+
+/// A replica's reaction to a [`DiskError`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum DiskErrorAction {
+    /// Crashes the node, which restarts when the fault ends. The handler's effects are discarded.
+    Stop,
+    /// Keeps the node running. The unsynced records are discarded, as are the syncs in progress and the messages
+    /// and responses that were waiting for them. Then the handler's effects are applied.
+    Continue,
+}

@@ -43,7 +43,7 @@ pub mod transaction;
 pub use anachron_vocabulary::OperatorCommand;
 pub use audit::{AuditedBallot, AuditedLog, Claim, LogOutline, Voters};
 pub use context::{Context, ContextParts, Effect};
-pub use disk::{Disk, Position};
+pub use disk::{Disk, DiskError, DiskErrorAction, Position};
 pub use fact::{Clock, Command, Datum, Entry, Holder, Property, Version, Writer};
 pub use names::{Names, Naming};
 pub use random::Random;

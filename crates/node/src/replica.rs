@@ -5,7 +5,9 @@ use std::hash::Hash;
 
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value};
 
-use crate::{AuditedLog, Claim, Context, Disk, Position, Request, State, Summary};
+use crate::{
+    AuditedLog, Claim, Context, Disk, DiskError, DiskErrorAction, Position, Request, State, Summary,
+};
 
 /// The state machine of a replication strategy. Each node has one instance.
 ///
@@ -36,6 +38,10 @@ pub trait Replica: Sized {
     /// and checksums would.
     const RECORDS_STAND_ALONE: bool = false;
 
+    /// Whether the protocol keeps its guarantees when one node rejoins with an empty disk. If so, some runs of a
+    /// campaign erase one node's disk once.
+    const TOLERATES_DISK_LOSS: bool = false;
+
     /// The states that at least one run of a fault-injection campaign should reach. The replica reports
     /// reaching them with [`Context::sometimes`].
     const SOMETIMES: &'static [&'static str] = &[];
@@ -57,6 +63,15 @@ pub trait Replica: Sized {
     /// sync have already been sent.
     fn on_synced(&mut self, synced: Position, cx: &mut Context<'_, Self>) {
         let _ = (synced, cx);
+    }
+
+    /// Handles a sync that has failed because of a `failing-write` fault. The default stops the node.
+    ///
+    /// As on Linux, a later sync succeeds without writing the affected records, so a replica that continues
+    /// must append them again.
+    fn on_disk_error(&mut self, error: DiskError, cx: &mut Context<'_, Self>) -> DiskErrorAction {
+        let _ = (error, cx);
+        DiskErrorAction::Stop
     }
 
     /// Handles an operator's command. A strategy may ignore commands that it does not support.

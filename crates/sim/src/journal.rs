@@ -70,6 +70,18 @@ impl Journal {
         Position(self.durable as u64 + self.lost)
     }
 
+    /// Returns the number of records that a crash can lose.
+    pub(crate) fn unsynced(&self) -> usize {
+        self.count - self.durable
+    }
+
+    /// Returns the number of records that are durable or precede `position`.
+    pub(crate) fn count_up_to(&self, position: Position) -> usize {
+        let count =
+            usize::try_from(position.0.saturating_sub(self.lost)).expect("the journal fits in memory");
+        self.durable.max(count)
+    }
+
     /// Counts a newly appended record.
     pub(crate) fn append(&mut self) {
         self.count += 1;
@@ -77,9 +89,12 @@ impl Journal {
 
     /// Marks all records up to `position` as durable.
     pub(crate) fn make_durable(&mut self, position: Position) {
-        let count =
-            usize::try_from(position.0.saturating_sub(self.lost)).expect("the journal fits in memory");
-        self.durable = self.durable.max(count.min(self.count));
+        self.durable = self.count_up_to(position).min(self.count);
+    }
+
+    /// Handles a process kill, which leaves every record intact and makes none durable.
+    pub(crate) fn kill(&mut self) {
+        self.torn_tail = false;
     }
 
     /// Discards the records that are lost in a crash and returns their number. `tail` determines which

@@ -24,6 +24,7 @@
 mod bandwidth;
 mod client;
 mod clock;
+mod durability;
 mod journal;
 mod network;
 mod panic;

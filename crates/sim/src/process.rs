@@ -29,6 +29,14 @@ pub(crate) struct Process {
     /// The number of active crash-on-write and crash-on-sync faults that have triggered. Together they count
     /// once in `crash_faults`.
     pub(crate) triggered_crashes: usize,
+    /// The number of active failing-write faults whose error the replica has handled.
+    pub(crate) handled_disk_errors: usize,
+    /// The number of this incarnation's syncs whose completion is scheduled.
+    pub(crate) pending_syncs: usize,
+    /// The number of those syncs, oldest first, that a disk error has cancelled.
+    pub(crate) cancelled_syncs: usize,
+    /// The end of the journal when the process was last killed, unless the node has crashed since.
+    pub(crate) killed_at: Option<Position>,
     /// The number of active faults that freeze the clock.
     pub(crate) freeze_faults: u32,
     pub(crate) clock: Clock,

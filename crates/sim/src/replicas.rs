@@ -10,17 +10,19 @@
 //! replicas: n2 sends message 8 to n1        → loop:     schedule its arrival 3 ms later
 //! ```
 
+use std::cell::Cell;
 use std::fmt::Debug;
 use std::hash::Hash;
 
 use anachron_node::{
-    Answer, Applied, AuditedLog, Claim, Context, ContextParts, Disk, Effect, LogOutline, Position, Replica,
-    Request, RequestId, State, Summary, View,
+    Answer, Applied, AuditedLog, Claim, Context, ContextParts, Disk, DiskError, DiskErrorAction, Effect,
+    LogOutline, Position, Replica, Request, RequestId, State, Summary, View,
 };
 use anachron_trace::{FingerprintHasher, TraceLevel};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualTime};
 
 use crate::bandwidth::message_size;
+use crate::durability::{DurabilityCheck, RecordCounts, recoverable_index};
 use crate::journal::Records;
 use crate::process::Process;
 use crate::simulation::Simulation;
@@ -45,6 +47,9 @@ pub(crate) enum Input<'a> {
     },
     Timer(Slot),
     Synced(Position),
+    /// A sync has failed, and the cell receives the replica's reaction. If it continues, the handler's effects
+    /// are applied by the next step, which must be an `Inspect` of the same node.
+    DiskError(DiskError, &'a Cell<DiskErrorAction>),
     Operator(&'a OperatorCommand),
     /// Runs no handler. Used to refresh the node's [`Status`].
     Inspect,
@@ -148,6 +153,7 @@ struct Node<R: Replica> {
     timers: Vec<R::Timer>,
     /// The status after the last traced step.
     status: Option<Status>,
+    durability: DurabilityCheck,
 }
 
 /// The part of a replica's state that invariants depend on.
@@ -159,6 +165,8 @@ pub(crate) struct Status {
     pub(crate) applied: Option<Applied>,
     pub(crate) log: Option<LogOutline>,
     is_durable: bool,
+    /// The last log index that is on disk, if `log` or `is_durable` overstates it.
+    pub(crate) corrected_durable: Option<u64>,
 }
 
 impl Status {
@@ -166,7 +174,7 @@ impl Status {
     /// occasionally be reported as different.
     #[inline]
     fn same_as(&self, other: &Self) -> bool {
-        let Self { role, term, commit, applied, log, is_durable } = *self;
+        let Self { role, term, commit, applied, log, is_durable, corrected_durable: _ } = *self;
         std::ptr::eq(role, other.role)
             && term == other.term
             && commit == other.commit
@@ -178,7 +186,13 @@ impl Status {
 
 impl<'w, R: Replica> TypedReplicas<'w, R> {
     pub(crate) fn new(config: &'w R::Config, nodes: u16) -> Self {
-        let node = |_| Node { replica: None, records: Vec::new(), timers: Vec::new(), status: None };
+        let node = |_| Node {
+            replica: None,
+            records: Vec::new(),
+            timers: Vec::new(),
+            status: None,
+            durability: DurabilityCheck::default(),
+        };
         Self {
             config,
             node_count: nodes,
@@ -252,12 +266,24 @@ impl<R: Replica> Node<R> {
         let Some(replica) = &self.replica else { return false };
         let View { role, term, commit, .. } = replica.view();
         let (applied, log) = (replica.applied(), replica.audited_log().map(AuditedLog::outline));
-        let status = Status { role, term, commit, applied, log, is_durable };
-        let changed = !self.status.as_ref().is_some_and(|before| before.same_as(&status));
+        let status = Status { role, term, commit, applied, log, is_durable, corrected_durable: None };
+        // An overstated durable index is checked after every step, because a sync may have made it true.
+        let is_same = |before: &Status| before.same_as(&status) && before.corrected_durable.is_none();
+        let changed = !self.status.as_ref().is_some_and(is_same);
         if changed {
             self.status = Some(status);
         }
         changed
+    }
+
+    /// Compares the durable index in the cached status with the disk.
+    fn check_durability(&mut self, config: &R::Config, cluster: (NodeId, u16), counts: RecordCounts) {
+        let (Some(replica), Some(status)) = (&self.replica, &mut self.status) else { return };
+        let (Some(log), Some(outline)) = (replica.audited_log(), &status.log) else { return };
+        // The monitor assumes that a fully synced journal contains the entire log.
+        let claimed = if status.is_durable && counts.after > 0 { outline.last } else { outline.durable };
+        let recover = || recoverable_index::<R>(config, cluster, self.records.get(..counts.synced)?, log);
+        status.corrected_durable = self.durability.correct((log, outline), claimed, counts, &recover);
     }
 }
 
@@ -323,7 +349,7 @@ impl<R: Replica> TypedReplicas<'_, R> {
 impl<R: Replica> Replicas for TypedReplicas<'_, R> {
     fn step(&mut self, node: NodeId, input: &Input<'_>, simulation: &mut Simulation<'_>) -> bool {
         let (index, wants_notes) = (node.index(), simulation.wants_notes());
-        let Process { clock, random, journal, .. } = &mut simulation.processes[index];
+        let Process { clock, random, journal, synced, .. } = &mut simulation.processes[index];
         let (local, mut appended) = (clock.local(simulation.now), journal.appended());
         let parts = ContextParts {
             node,
@@ -350,6 +376,15 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
             }
             (Input::Synced(position), Some(replica)) => replica.on_synced(position, cx),
             (Input::Operator(command), Some(replica)) => replica.on_operator(command.clone(), cx),
+            (Input::DiskError(error, action), Some(replica)) => {
+                action.set(replica.on_disk_error(error, cx));
+                if action.get() == DiskErrorAction::Stop {
+                    self.effects.clear();
+                } else {
+                    (state.status, state.durability) = Default::default();
+                }
+                return false;
+            }
             (Input::Inspect, _) => {}
             (Input::Boot { torn_tail }, replica) => {
                 *replica = Some(R::boot(self.config, Disk { records: &state.records, torn_tail }, cx));
@@ -358,6 +393,11 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
         }
         let is_durable = journal.durable() == appended;
         let changed = simulation.trace_level >= TraceLevel::Invariants && state.refresh_status(is_durable);
+        if changed {
+            let [after, synced] = [appended, *synced].map(|position| journal.count_up_to(position));
+            let counts = RecordCounts { before: state.records.len(), after, synced };
+            state.check_durability(self.config, (node, self.node_count), counts);
+        }
         if !self.coverage.is_empty() {
             self.coverage
                 .drain(..)
@@ -376,7 +416,7 @@ impl<R: Replica> Replicas for TypedReplicas<'_, R> {
 
     fn stop(&mut self, node: NodeId) -> &mut dyn Records {
         let node = &mut self.nodes[node.index()];
-        (node.replica, node.status) = (None, None);
+        (node.replica, node.status, node.durability) = Default::default();
         node.timers.clear();
         &mut node.records
     }

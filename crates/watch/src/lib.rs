@@ -6,7 +6,8 @@
 //!
 //! The monitor has four inputs. All are structured data, so monitoring adds little to the cost of a run:
 //! - trace events for crashes, role changes and applied updates;
-//! - each node's log after each step ([`AuditedLog`](anachron_node::AuditedLog));
+//! - each node's log after each step ([`AuditedLog`](anachron_node::AuditedLog)), whose durable index the
+//!   simulator has checked against the disk;
 //! - the protocol facts that each message asserts, such as a vote or a promise ([`Claim`]);
 //! - the violations that replicas detect themselves
 //!   ([`Context::report_violation`](anachron_node::Context::report_violation)).
@@ -124,6 +125,15 @@ impl InvariantMonitor {
     #[inline(never)]
     fn update_shadow_log(&mut self, audit: &Audit<'_>) {
         let Audit { time, node, log, ref outline, .. } = *audit;
+        let shadow = &self.cluster.node(node).log;
+        // After a violation, there may be no single committed log with which to compare a snapshot.
+        if outline.base > 0
+            && (outline.base != shadow.base || shadow.needs_full_scan)
+            && self.broken.is_empty()
+        {
+            let (index, term, voters) = (outline.base, log.term(outline.base), log.voters(outline.base));
+            self.check(time, Observation::Snapshot { node, index, term, voters: voters.as_ref() });
+        }
         let mut voters_changed = false;
         let mut truncated_to = None;
         let last_kept = self.cluster.node(node).log.last_common_index(log, outline);

@@ -1,5 +1,7 @@
 //! Invariants of replicated logs: log matching, match indices, commits and membership changes.
 
+use std::collections::BTreeSet;
+
 use anachron_vocabulary::NodeId;
 
 use super::ballots::is_majority;
@@ -45,7 +47,41 @@ pub(super) const INVARIANTS: &[Invariant] = &[
         applies_to: &[ObservationKind::Reconfigured],
         check: check_latest_configuration,
     },
+    Invariant {
+        name: "Snapshot Validity",
+        says: "A snapshot covers only committed entries, and has the term and the configuration that the \
+            committed log has at its last index.",
+        source: "Ongaro and Ousterhout 2014, section 7",
+        applies_to: &[ObservationKind::Snapshot],
+        check: check_snapshot,
+    },
 ];
+
+fn check_snapshot(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
+    let Observation::Snapshot { node, index, term, voters } = *observation else { return None };
+    let describe = |detail: &str| format!("{}'s snapshot at index {index} {detail}", cluster.name(node));
+    // The node may have committed entries in this step. Commit durability checks those.
+    let committed = cluster.last_committed.map_or(0, |last| last.index).max(cluster.node(node).commit_index);
+    if index > committed {
+        return Some(describe(&format!("covers uncommitted entries (commit index: {committed})")));
+    }
+    let committed_term = cluster.committed_term(index)?;
+    if term != committed_term {
+        return Some(describe(&format!(
+            "has term {term}, but the committed entry has term {committed_term}"
+        )));
+    }
+    let sorted = |voters: &anachron_node::Voters| {
+        voters.iter().map(|set| set.iter().copied().collect()).collect::<BTreeSet<BTreeSet<NodeId>>>()
+    };
+    for &change in cluster.configuration_indices.iter().rev().filter(|&&change| change <= index) {
+        if let Some(expected) = &cluster.entries.get(&(change, cluster.committed_term(change)?))?.0.voters {
+            return (sorted(expected) != sorted(voters?))
+                .then(|| describe(&format!("differs from the configuration committed at index {change}")));
+        }
+    }
+    None
+}
 
 fn check_log_matching(cluster: &ClusterState, observation: &Observation<'_>) -> Option<String> {
     let Observation::Appended { node, index, entry } = *observation else { return None };

@@ -18,7 +18,7 @@ pub(super) struct LoggedEntry {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ShadowLog {
     /// The last index that the node's snapshot covers, or 0 if there is no snapshot.
-    base: u64,
+    pub(super) base: u64,
     /// The terms at `base` and at each later index. Empty until the node's log is first observed.
     terms: Vec<u64>,
     /// The last durable index.

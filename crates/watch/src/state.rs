@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use anachron_node::{AuditedBallot, Claim};
-use anachron_sorted::SortedMap;
+use anachron_node::{AuditedBallot, Claim, Voters};
+use anachron_sorted::{SortedMap, SortedSet};
 use anachron_vocabulary::{ClientId, Key, NodeId};
 
 use super::shadow_log::{LoggedEntry, ShadowLog};
@@ -21,6 +21,8 @@ pub(super) enum Observation<'a> {
     Appended { node: NodeId, index: u64, entry: &'a LoggedEntry },
     /// A node discarded every entry after `last_kept`.
     Truncated { node: NodeId, last_kept: u64 },
+    /// A node took, installed or recovered a snapshot that ends with the entry at `index`.
+    Snapshot { node: NodeId, index: u64, term: u64, voters: Option<&'a Voters> },
     /// The configuration in a node's log changed. `in_use` is the one that the node now uses.
     Reconfigured { node: NodeId, in_use: &'a [Vec<NodeId>] },
     /// A leader's match index for a follower changed.
@@ -42,6 +44,7 @@ pub(super) enum ObservationKind {
     Claim,
     Appended,
     Truncated,
+    Snapshot,
     Reconfigured,
     Matched,
     Committed,
@@ -61,6 +64,7 @@ impl Observation<'_> {
             Self::Claim { .. } => ObservationKind::Claim,
             Self::Appended { .. } => ObservationKind::Appended,
             Self::Truncated { .. } => ObservationKind::Truncated,
+            Self::Snapshot { .. } => ObservationKind::Snapshot,
             Self::Reconfigured { .. } => ObservationKind::Reconfigured,
             Self::Matched { .. } => ObservationKind::Matched,
             Self::Committed { .. } => ObservationKind::Committed,
@@ -114,6 +118,8 @@ pub(super) struct ClusterState {
     pub(super) votes: SortedMap<(NodeId, u64), NodeId>,
     /// The first entry with each index and term, and the node that stored it.
     pub(super) entries: SortedMap<(u64, u64), (LoggedEntry, NodeId)>,
+    /// The index of each configuration entry in `entries`.
+    pub(super) configuration_indices: SortedSet<u64>,
     pub(super) last_committed: Option<CommittedEntry>,
     /// Maps a count of applied updates to the digest of those updates and the first node to report it.
     pub(super) applied: SortedMap<u64, (u64, NodeId)>,
@@ -170,6 +176,26 @@ impl ClusterState {
         self.nodes.iter().enumerate().map(|(index, node)| (NodeId::from_index(index), node))
     }
 
+    /// Returns the term of the committed entry at `index`, if it is known.
+    pub(super) fn committed_term(&self, index: u64) -> Option<u64> {
+        let last = self.last_committed.filter(|last| last.index >= index)?;
+        // The entries of one term form a single sequence, so only the first of each term has to be read.
+        let (mut end, mut term) = (last.index, last.term);
+        while !self.entries.contains_key(&(index, term)) {
+            let mut before = index;
+            while end - before > 1 {
+                let middle = before.midpoint(end);
+                if self.entries.contains_key(&(middle, term)) {
+                    end = middle;
+                } else {
+                    before = middle;
+                }
+            }
+            (end, term) = (end - 1, self.entries.get(&(end, term))?.0.previous_term);
+        }
+        Some(term)
+    }
+
     /// Updates the state with an observation.
     #[inline(always)]
     #[allow(clippy::inline_always)] // Each caller passes one variant, so inlining leaves one match arm.
@@ -184,6 +210,9 @@ impl ClusterState {
             Observation::Claim { node, claim } => self.record_claim(node, claim),
             Observation::Appended { node, index, entry } => {
                 self.entries.entry((index, entry.term)).or_insert_with(|| (entry.clone(), node));
+                if entry.voters.is_some() {
+                    self.configuration_indices.insert(index);
+                }
             }
             Observation::Committed { node, index } => {
                 let node = self.node(node);
@@ -197,6 +226,7 @@ impl ClusterState {
                 self.applied.entry(count).or_insert((digest, node));
             }
             Observation::Truncated { .. }
+            | Observation::Snapshot { .. }
             | Observation::Reconfigured { .. }
             | Observation::Matched { .. }
             | Observation::CommitDecreased { .. }

@@ -39,6 +39,7 @@ fn violated(monitor: InvariantMonitor) -> Vec<&'static str> {
 /// A mock log.
 #[derive(Clone, Default)]
 struct Log {
+    base: u64,
     terms: Vec<u64>,
     /// The digest that is reported for each entry. All entries share it.
     digest: u64,
@@ -56,7 +57,7 @@ fn voters(ids: &[u16]) -> Voters {
 
 impl AuditedLog for Log {
     fn base(&self) -> u64 {
-        0
+        self.base
     }
 
     fn last(&self) -> u64 {
@@ -82,7 +83,7 @@ impl AuditedLog for Log {
     fn voters(&self, index: u64) -> Option<Voters> {
         match &self.configuration_entry {
             Some((change_index, voters)) if *change_index == index => Some(voters.clone()),
-            _ => (index == 0).then(|| voters(&[0, 1, 2])),
+            _ => (index == self.base).then(|| voters(&[0, 1, 2])),
         }
     }
 
@@ -398,4 +399,24 @@ fn detects_decreasing_fencing_token_per_key() {
             .is_empty()
     );
     assert_eq!(check_claims(&[(3, admits(0, 2)), (3, admits(0, 1))]), ["Fences only rise"]);
+}
+
+#[test]
+fn snapshot_must_match_the_committed_log() {
+    let violations = |base, term, members: &[u16]| {
+        let configuration_entry = Some((2, voters(&[0, 1])));
+        let log = Log { terms: vec![1, 1, 2, 2, 4, 4, 4], durable: 7, configuration_entry, ..Log::default() };
+        let mut monitor = InvariantMonitor::default();
+        audit_log(&mut monitor, 1, 4, &log);
+        audit_log(&mut monitor, 0, 4, &Log { committed: 6, ..log });
+        let (terms, configuration_entry) = ((0..base).map(|_| term).collect(), Some((base, voters(members))));
+        audit_log(&mut monitor, 2, 4, &Log { base, terms, configuration_entry, ..Log::default() });
+        violated(monitor)
+    };
+    for (base, term) in [(2, 1), (3, 2), (4, 2), (6, 4)] {
+        assert!(violations(base, term, &[1, 0]).is_empty());
+        assert_eq!(violations(base, term + 1, &[0, 1]), ["Snapshot Validity"]);
+        assert_eq!(violations(base, term, &[0, 1, 2]), ["Snapshot Validity"]);
+    }
+    assert_eq!(violations(7, 4, &[0, 1]), ["Snapshot Validity"], "the entry is not committed");
 }

@@ -216,9 +216,9 @@ pub enum Fault {
         /// The node.
         node: NodeId,
     },
-    /// Fails a write, which the node discovers when its next sync would complete. The node then crashes,
-    /// with an arbitrary unsynced record missing, and restarts when the fault ends. Has no effect if no sync
-    /// would complete before then.
+    /// Fails a write, which the node discovers when its next sync would complete. Unless its replica handles the
+    /// error, the node crashes with an arbitrary unsynced record missing, and restarts when the fault ends. Has
+    /// no effect if no sync would complete before then.
     FailingWrite {
         /// The node.
         node: NodeId,
@@ -405,6 +405,10 @@ impl Fault {
         ("rot", |fields| {
             let unnoticed = fields.flag("unnoticed");
             on_nodes(fields, &|node| Self::Rot { node, unnoticed })
+        }),
+        ("kill", |fields| {
+            fields.ends("restart");
+            on_nodes(fields, &Self::kill)
         }),
     ];
 

@@ -20,6 +20,11 @@ impl Fault {
 
     /// Builds the label, using `names` to format each group of endpoints.
     fn label_with(&self, names: &dyn Fn(&[Endpoint]) -> String) -> String {
+        if self.is_kill() {
+            let mut killed = self.endpoints();
+            killed.dedup();
+            return format!("{} killed", names(&killed));
+        }
         let parts = self.parts();
         let Some(first) = parts.first() else { return String::new() };
         let describe = |part: &Self| part.details().map_or("".into(), |details| details.shown);

@@ -20,6 +20,7 @@ mod distribution;
 mod fault;
 mod fault_kind;
 mod fields;
+mod kill;
 mod label;
 mod plan;
 mod renamed;

@@ -260,11 +260,11 @@ fn kind_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Checks that no fault crashes a node that is already down. Only crashes of named nodes at fixed times are
-/// compared.
+/// compared. A node whose process is killed can still lose power.
 fn check_overlapping_crashes(cx: &mut Context<'_>, faults: &[(Path, ScheduledFault)]) {
     let crashed_nodes = |fault: &Fault| -> Vec<NodeId> {
         let node = |part: &Fault| if let Fault::Crash { node, .. } = part { Some(*node) } else { None };
-        fault.parts().iter().filter_map(node).collect()
+        if fault.is_kill() { Vec::new() } else { fault.parts().iter().filter_map(node).collect() }
     };
     let crashes: Vec<(&Path, &ScheduledFault, Vec<NodeId>)> =
         faults.iter().map(|(path, scheduled)| (path, scheduled, crashed_nodes(&scheduled.fault))).collect();

@@ -78,6 +78,12 @@ enum Targets {
 }
 
 fn action(fault: &Fault, names: &Names<'_>) -> Result<Action, WriteError> {
+    if fault.is_kill() {
+        let mut killed = fault.endpoints();
+        killed.dedup();
+        let targets = Targets::Nodes(names.endpoints(&killed));
+        return Ok(Action { kind: "kill", fields: Object::default(), end_field: Some("restart"), targets });
+    }
     let parts = fault.parts();
     let first = parts.first().ok_or_else(|| WriteError::new("cannot write a fault that has no target"))?;
     let (kind, fields) = kind_and_fields(first)?;

@@ -48,6 +48,12 @@ impl Simulation<'_> {
             };
             self.observe_at(TraceLevel::Invariants, || event);
         }
+        if fault.is_kill() {
+            for node in fault.nodes() {
+                self.set_crashed(replicas, node, None, false, begins);
+            }
+            return;
+        }
         let mut is_network_updated = false;
         for part in fault.parts() {
             // One update of the network covers all parts, such as both directions of a link.
@@ -139,12 +145,7 @@ impl Simulation<'_> {
                     if begins { self.slow_message_faults + 1 } else { self.slow_message_faults - 1 };
             }
             Fault::Crash { node, tail, wipe } => {
-                if begins {
-                    self.crash(replicas, *node, *tail, *wipe);
-                } else {
-                    self.processes[node.index()].crash_faults -= 1;
-                    self.try_boot(replicas, *node);
-                }
+                self.set_crashed(replicas, *node, Some(*tail), *wipe, begins)
             }
             Fault::CrashWriting { node, tail } | Fault::CrashSyncing { node, tail } => {
                 let process = &mut self.processes[node.index()];
@@ -166,6 +167,11 @@ impl Simulation<'_> {
             Fault::DiskFull { node } => {
                 let crash = Fault::CrashWriting { node: *node, tail: UnsyncedTail::AllButLast };
                 self.apply_fault(replicas, &crash, begins);
+            }
+            Fault::FailingWrite { node }
+                if !begins && self.processes[node.index()].handled_disk_errors > 0 =>
+            {
+                self.processes[node.index()].handled_disk_errors -= 1;
             }
             Fault::FailingWrite { node } => {
                 let crash = Fault::CrashSyncing { node: *node, tail: UnsyncedTail::AllButOne };
@@ -273,16 +279,40 @@ impl Simulation<'_> {
         }
     }
 
-    /// Crashes a node. If it is already down, the fault keeps it down and may still wipe its disk.
-    fn crash(&mut self, replicas: &mut dyn Replicas, node: NodeId, tail: UnsyncedTail, wipe: bool) {
+    /// Starts or ends a fault that [crashes](Self::crash) a node.
+    fn set_crashed(
+        &mut self,
+        replicas: &mut dyn Replicas,
+        node: NodeId,
+        tail: Option<UnsyncedTail>,
+        wipe: bool,
+        begins: bool,
+    ) {
+        if begins {
+            self.crash(replicas, node, tail, wipe);
+        } else {
+            self.processes[node.index()].crash_faults -= 1;
+            self.try_boot(replicas, node);
+        }
+    }
+
+    /// Crashes a node or, without a `tail`, kills its process. If it is already down, the fault keeps it down, and
+    /// may still wipe its disk or lose the records that a kill left unsynced.
+    fn crash(&mut self, replicas: &mut dyn Replicas, node: NodeId, tail: Option<UnsyncedTail>, wipe: bool) {
         let mut random = self.streams.crash(node, self.now);
         let process = &mut self.processes[node.index()];
         process.crash_faults += 1;
+        let killed_at = process.killed_at.take_if(|_| tail.is_some());
+        if wipe {
+            self.observer.sometimes("disk lost", true);
+        } else if killed_at.is_some_and(|position| position > process.journal.durable()) {
+            self.observer.sometimes("power loss after a kill with unsynced data", true);
+        }
         // The node may already be down, or waiting for a pause to end before it boots. A node that crashes at
         // time zero has not booted yet either, but its crash is still reported.
         let at_start = process.crash_faults == 1 && self.now == VirtualTime::ZERO;
         if !process.is_up && !at_start {
-            if wipe {
+            if let Some(tail) = tail.filter(|_| wipe || killed_at.is_some()) {
                 let records = replicas.records(node);
                 process.journal.crash(records, tail, wipe, self.gap_policy, &mut random);
             }
@@ -297,7 +327,13 @@ impl Simulation<'_> {
         let (deferred, unsent) =
             (std::mem::take(&mut process.deferred), std::mem::take(&mut process.after_sync));
         let records = replicas.stop(node);
-        let lost_records = process.journal.crash(records, tail, wipe, self.gap_policy, &mut random);
+        let lost_records = if let Some(tail) = tail {
+            process.journal.crash(records, tail, wipe, self.gap_policy, &mut random)
+        } else {
+            process.journal.kill();
+            process.killed_at = Some(process.journal.appended());
+            0
+        };
         self.clear_trace_state(node);
         for (_, effect) in unsent {
             if let AfterSync::Send(_, message) = effect {
@@ -337,7 +373,7 @@ impl Simulation<'_> {
     fn trigger_crash(&mut self, replicas: &mut dyn Replicas, node: NodeId, armed: &[UnsyncedTail]) -> bool {
         let Some(&tail) = armed.last() else { return false };
         self.processes[node.index()].triggered_crashes += armed.len();
-        self.crash(replicas, node, tail, false);
+        self.crash(replicas, node, Some(tail), false);
         true
     }
 

@@ -24,6 +24,7 @@ use crate::{ClientPlan, Environment, Fault, PANIC_INVARIANT, ScheduledFault, cat
 
 mod busy;
 mod clients;
+mod disk_errors;
 mod faults;
 mod final_probes;
 mod messages;
@@ -163,6 +164,10 @@ impl<'w> Simulation<'w> {
                 crash_on_write: Vec::new(),
                 crash_on_sync: Vec::new(),
                 triggered_crashes: 0,
+                handled_disk_errors: 0,
+                pending_syncs: 0,
+                cancelled_syncs: 0,
+                killed_at: None,
                 freeze_faults: 0,
                 clock: Clock::new(clock.offset, clock.drift_ppm),
                 journal: Journal::default(),

@@ -58,7 +58,14 @@ impl Simulation<'_> {
             self.defer(node, SimEvent::Synced { node, incarnation, position });
             return;
         }
-        if self.trigger_sync_crash(replicas, node) {
+        process.pending_syncs -= 1;
+        if process.cancelled_syncs > 0 {
+            process.cancelled_syncs -= 1;
+            return;
+        }
+        if !process.crash_on_sync.is_empty()
+            && (self.report_disk_error(replicas, node) || self.trigger_sync_crash(replicas, node))
+        {
             return;
         }
         let process = &mut self.processes[node.index()];
@@ -107,6 +114,7 @@ impl Simulation<'_> {
         process.random = self.streams.node(node, process.incarnation);
         process.synced = process.journal.durable();
         process.last_sync = self.now;
+        (process.pending_syncs, process.cancelled_syncs) = (0, 0);
         let incarnation = process.incarnation;
         self.record_step(8, u64::from(node.0), u64::from(incarnation));
         self.observe_at(TraceLevel::Invariants, || EventKind::Booted { node, boot: incarnation });
@@ -206,6 +214,7 @@ impl Simulation<'_> {
         let process = &mut self.processes[node.index()];
         let completes_at = (self.now + latency).max(process.last_sync);
         process.last_sync = completes_at;
+        process.pending_syncs += 1;
         let (incarnation, position) = (process.incarnation, process.journal.appended());
         self.queue.push_with(completes_at, || SimEvent::Synced { node, incarnation, position });
     }

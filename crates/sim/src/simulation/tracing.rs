@@ -421,13 +421,15 @@ fn report_log(
     time: VirtualTime,
     node: NodeId,
     process: &Process,
-    &Status { term, log: outline, .. }: &Status,
+    &Status { term, log: outline, corrected_durable, .. }: &Status,
     log: Option<&dyn AuditedLog>,
 ) {
-    if let (Some(log), Some(outline)) = (log, outline) {
+    if let (Some(log), Some(mut outline)) = (log, outline) {
+        outline.durable = corrected_durable.unwrap_or(outline.durable);
         let clock = process.clock.local(time);
         let wall_clock = process.clock.wall(clock);
-        let is_durable = process.journal.durable() == process.journal.appended();
+        let is_durable =
+            corrected_durable.is_none() && process.journal.durable() == process.journal.appended();
         observer.audit(&Audit { time, node, clock, wall_clock, term, is_durable, outline, log });
     }
 }
