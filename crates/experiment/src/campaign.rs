@@ -15,9 +15,12 @@ mod coverage;
 mod focus;
 mod generator;
 mod recovery;
+mod restarts;
 mod runner;
 mod scenario;
+mod support;
 mod tally;
+mod workload;
 
 use std::sync::atomic::AtomicBool;
 

@@ -235,7 +235,7 @@ pub fn expose(
 #[derive(Clone, Copy)]
 #[non_exhaustive]
 pub struct MutantSearch<'a> {
-    /// The fault generator. The default is [`Generator::Swarm`].
+    /// The fault generator. The default is [`Generator::Full`].
     pub generator: Generator,
     /// Called after each run.
     pub on_run: &'a (dyn Fn() + Sync),

@@ -8,28 +8,35 @@ use anachron_sim::{
 };
 use anachron_vocabulary::{Endpoint, NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
-use super::CampaignScenario;
 use super::behavior::{Behavior, message_types};
 use super::focus::Focus;
+use super::support::{Prepare, Support};
+use super::{CampaignScenario, restarts, workload};
 use crate::strategy::Mode;
 use crate::strategy::mode::{Clocks, Cluster, Consistency, Convergence, Level, Retries};
 use crate::swarm::{Kind, Rng, Stream, Swarm};
 
-/// The way in which a campaign generates faults.
+/// The way in which a campaign generates operations and faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub enum Generator {
     /// [Swarm testing](crate::swarm): each seed selects a few kinds of fault, and its own rates, latencies
     /// and clients. Short runs, which are cheap, are mixed with long ones, which also check liveness and
     /// convergence.
-    #[default]
     Swarm,
     /// Every seed injects most kinds of fault independently, at fixed rates, in a long run.
     Classic,
+    /// Extends `Swarm` with every operation that the strategy supports, several keys, process kills that are
+    /// followed by a power loss, and the loss of a disk if the strategy tolerates it.
+    #[default]
+    Full,
 }
 
 impl Generator {
     /// All generators, with their names on the command line and in JSON.
+    pub const NAMED: [(&'static str, Self); 3] = [("full", Self::Full), Self::ALL[0], Self::ALL[1]];
+
+    /// The generators that differ in how they schedule faults. [`NAMED`](Self::NAMED) lists all generators.
     pub const ALL: [(&'static str, Self); 2] = [("swarm", Self::Swarm), ("classic", Self::Classic)];
 
     /// Returns the generator's name.
@@ -37,7 +44,14 @@ impl Generator {
         match self {
             Self::Swarm => "swarm",
             Self::Classic => "classic",
+            Self::Full => "full",
         }
+    }
+
+    /// Splits the ID of a scenario that was generated for one seed into its generator and the rest.
+    pub(super) fn split_id(id: &str) -> Option<(Self, &str)> {
+        let (name, rest) = id.split_once('-')?;
+        Some(([Self::Full, Self::Swarm].into_iter().find(|generator| generator.name() == name)?, rest))
     }
 }
 
@@ -53,9 +67,6 @@ enum Profile {
     /// The classic scenario with its own fault plan, which exposes a few bugs sooner than swarm faults do.
     Classic,
 }
-
-/// The prefix of the IDs of swarm scenarios.
-pub(super) const SWARM_PREFIX: &str = "swarm-";
 
 /// The time that the operator gets to restore the membership after the faults.
 const RESTORE_PERIOD: VirtualDuration = VirtualDuration::millis(1_400);
@@ -77,6 +88,7 @@ pub(super) struct Cache {
     short_templates: OnceLock<Vec<Scenario>>,
     behavior: OnceLock<Behavior>,
     message_types: OnceLock<Vec<String>>,
+    support: OnceLock<Support>,
 }
 
 /// Generates the swarm scenarios of a mode from its classic ones.
@@ -91,7 +103,39 @@ pub(super) struct SwarmScenarios<'a> {
 
 impl SwarmScenarios<'_> {
     /// Returns the scenario of a seed, and the conditions under which it is checked.
-    pub(super) fn generate(&self, seed: u64) -> (Scenario, Conditions) {
+    pub(super) fn generate(
+        &self,
+        generator: Generator,
+        seed: u64,
+        prepare: Prepare<'_>,
+    ) -> (Scenario, Conditions) {
+        let (mut scenario, conditions, swarm) = self.generate_swarm(seed);
+        scenario.id = format!("{}-{}-{seed}", generator.name(), scenario.variants[0].name);
+        if generator != Generator::Full {
+            return (scenario, conditions);
+        }
+        let support = self.cache.support.get_or_init(|| Support::of(self.mode, &self.templates[0], prepare));
+        let rng = |stream| Rng::unscaled(self.mode_seed(seed), stream);
+        if let Some(operations) = &support.operations {
+            workload::vary(&mut scenario, operations, &mut rng(Stream::Workload));
+            if self.mode.convergence() == Convergence::MajorityAgrees {
+                workload::probe_every_key(&mut scenario);
+            }
+        }
+        if let Some(swarm) = swarm.filter(|_| !conditions.meets_timing_assumptions) {
+            let rng = &mut rng(Stream::Restarts);
+            if rng.percent(20) {
+                restarts::add_kills(&mut scenario, &swarm, rng);
+            }
+            if support.tolerates_disk_loss && rng.percent(30) {
+                restarts::add_disk_loss(&mut scenario, &swarm, rng);
+            }
+        }
+        (scenario, conditions)
+    }
+
+    /// Returns the swarm scenario of a seed, its conditions and, unless it has a fault plan, the limits of its faults.
+    fn generate_swarm(&self, seed: u64) -> (Scenario, Conditions, Option<Swarm>) {
         let mode_seed = self.mode_seed(seed);
         let mut rng = Rng::unscaled(mode_seed, Stream::Scenario);
         let profile = rng.choose(&[
@@ -125,11 +169,10 @@ impl SwarmScenarios<'_> {
         let mut scenario =
             if is_short { &self.cache.short_templates.get_or_init(short_templates)[index] } else { template }
                 .clone();
-        scenario.id = format!("{SWARM_PREFIX}{}-{seed}", scenario.variants[0].name);
         scenario.variants[0].seed = seed;
         let Some(plan) = template.fault_plan.as_ref().filter(|_| profile != Profile::Classic) else {
             let faults_end = template.fault_plan.as_ref().map(|plan| plan.until);
-            return (scenario, Conditions { meets_timing_assumptions: false, faults_end });
+            return (scenario, Conditions { meets_timing_assumptions: false, faults_end }, None);
         };
         scenario.fault_plan = None;
         let window = if profile == Profile::Long {
@@ -192,7 +235,7 @@ impl SwarmScenarios<'_> {
         scenario.story = describe_setup(&scenario, profile, swarm.window.end);
         "The scenario depends on the seed in its ID. Another `--seed` changes only latencies and timeouts."
             .clone_into(&mut scenario.notice);
-        (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) })
+        (scenario, Conditions { meets_timing_assumptions, faults_end: Some(swarm.window.end) }, Some(swarm))
     }
 
     /// Returns the seed from which the mode's scenario is sampled.

@@ -16,7 +16,7 @@
 //! - with four nodes, requests complete while the links that the mode does not need stay down (`still`);
 //! - with learners, a leader that is isolated together with them serves no stale reads (`still`).
 //!
-//! No strategy claims to tolerate lying syncs, lost disks or undetected corruption, so these are not injected.
+//! These scenarios inject no lying syncs, lost disks or undetected corruption.
 
 use anachron_scenario::{Model, Scenario};
 use serde_json::{Value as Json, json};

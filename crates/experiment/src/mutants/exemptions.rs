@@ -53,7 +53,7 @@ pub(super) fn find(strategy: &str, bug: &str) -> Option<Exemption> {
                 "The code belongs to timestamps, and the modes of this strategy use dotted version vectors.",
             )
         }
-        ("leaderless" | "multi-leader", "vv-actor-reuse") => Harmless(
+        ("multi-leader", "vv-actor-reuse") => Harmless(
             "An actor ID is reused only after a node loses its disk, and the fault model assumes that synced data is durable.",
         ),
         ("single-leader", "sl-promote-any") => Harmless(

@@ -72,6 +72,11 @@ pub trait Strategy: Send + Sync {
         None
     }
 
+    /// Returns whether campaigns may erase a node's disk. See [`Replica::TOLERATES_DISK_LOSS`].
+    fn tolerates_disk_loss(&self) -> bool {
+        false
+    }
+
     /// Simulates with an observer until the run ends or `interrupted` is set. The default implementation
     /// ignores `interrupted`.
     fn run_until(
@@ -109,6 +114,11 @@ pub trait Simulate: Send + Sync {
         interrupted: &AtomicBool,
     ) -> Run;
 
+    /// See [`Strategy::tolerates_disk_loss`].
+    fn tolerates_disk_loss(&self) -> bool {
+        false
+    }
+
     /// See [`Strategy::nodes`].
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
         let _ = setup;
@@ -132,6 +142,10 @@ where
 
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
         Some(Box::new(Cluster::new::<R>(self.0.clone(), setup, None)))
+    }
+
+    fn tolerates_disk_loss(&self) -> bool {
+        R::TOLERATES_DISK_LOSS
     }
 }
 
@@ -197,6 +211,10 @@ impl<S: Simulate> Strategy for S {
 
     fn nodes(&self, setup: Setup) -> Option<Box<dyn Nodes>> {
         Simulate::nodes(self, setup)
+    }
+
+    fn tolerates_disk_loss(&self) -> bool {
+        Simulate::tolerates_disk_loss(self)
     }
 }
 

@@ -285,6 +285,19 @@ impl Mode {
         self.promise == Consistency::Linearizable
     }
 
+    /// Returns the weaker consistency level that campaigns check, if there is one.
+    ///
+    /// A causal store whose replicas converge provides causal convergence. With several keys, that does not
+    /// imply causal memory (Bouajjani et al. 2017).
+    pub(crate) fn checker_level(&self) -> Option<levels::Level> {
+        match (self.promise.checker_level(), self.at_rest) {
+            (Some(levels::Level::CausalMemory), Convergence::AllAgree) => {
+                Some(levels::Level::CausalConvergence)
+            }
+            (level, _) => level,
+        }
+    }
+
     /// Returns which replicas must agree after healing.
     pub const fn convergence(&self) -> Convergence {
         self.at_rest

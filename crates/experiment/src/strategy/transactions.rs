@@ -62,7 +62,7 @@ pub(super) const ENTRY: StrategyEntry = StrategyEntry {
     configure,
 };
 
-/// The defaults for both modes. Campaigns use a register workload, so each transaction has one operation.
+/// The defaults for both modes.
 const MODE: Mode = Mode {
     source: "Kung and Robinson 1981; Ongaro and Ousterhout 2014, section 5.3",
     keeps_commits: true,

@@ -14,6 +14,10 @@ pub(crate) enum Stream {
     Environment,
     /// The fault schedule.
     Faults,
+    /// The operations and keys of the full generator.
+    Workload,
+    /// The faults that the full generator adds.
+    Restarts,
 }
 
 /// A random stream whose durations are whole microseconds, which keeps scenario files readable.

@@ -1,6 +1,6 @@
 //! Tests that the default campaign still finds the injected bugs that it found before. Otherwise, a clean campaign would mean little.
 //!
-//! For each bug that is not exempt, `data/injected_bugs.txt` lists a mode and a seed that expose it, or `missed`. The test
+//! For each bug that is not exempt, `data/injected_bugs.txt` lists a mode and a seed that expose it. The test
 //! repeats each run.
 //! `UPDATE_EXPECT=1 cargo test --release -p anachron-experiment --test it injected_bugs` searches again for the entries that
 //! are missing or no longer hold. `reports/mutants.md` reports how quickly each bug is found.
@@ -25,7 +25,7 @@ fn recorded_seeds_still_expose_their_bugs() {
     let mut rows = String::new();
     for mutant in Mutant::all().into_iter().filter(|mutant| mutant.exemption().is_none()) {
         let id = mutant.id();
-        let row = match recorded.lines().find(|row| *row == format!("{id} missed") || exposes(row, &mutant)) {
+        let row = match recorded.lines().find(|row| exposes(row, &mutant)) {
             Some(row) => row.to_owned(),
             None if updates => search(&mutant),
             None => panic!("no recorded seed exposes {id}; UPDATE_EXPECT=1 searches for one"),
@@ -43,7 +43,7 @@ fn recorded_seeds_still_expose_their_bugs() {
 fn exposes(row: &str, mutant: &Mutant) -> bool {
     let [id, mode, seed] = row.split(' ').collect::<Vec<_>>()[..] else { return false };
     id == mutant.id()
-        && mutant.runners(Generator::Swarm).any(|(other, runner)| {
+        && mutant.runners(Generator::default()).any(|(other, runner)| {
             other.name == mode
                 && expose(&runner, seed.parse().unwrap(), single_threaded(), &AtomicBool::new(false))
                     .is_some()
@@ -54,8 +54,8 @@ fn search(mutant: &Mutant) -> String {
     let interrupted = AtomicBool::new(false);
     let search = MutantSearch::new(Limits::default(), &interrupted);
     let found = search.investigate_undetected(mutant, 0, MAX_SEEDS).later;
-    let run = found.map_or("missed".to_owned(), |found| format!("{} {}", found.mode.name, found.seed));
-    format!("{} {run}", mutant.id())
+    let found = found.unwrap_or_else(|| panic!("the campaign misses {} in {MAX_SEEDS} seeds", mutant.id()));
+    format!("{} {} {}", mutant.id(), found.mode.name, found.seed)
 }
 
 #[test]

@@ -1,0 +1,130 @@
+//! Determines which operations and optional faults a strategy supports.
+//!
+//! Those of a built-in strategy are listed here, so that a bug cannot remove an operation from its campaign.
+//! A custom strategy is tried with each set of operations, with one client and no faults.
+
+use std::num::NonZeroUsize;
+use std::sync::atomic::AtomicBool;
+
+use anachron_checker::VerdictKind;
+use anachron_scenario::{Model, Scenario, Variant};
+use anachron_sim::{Distribution, NodeChoice, ScriptedOperation, Workload, catch_panic};
+use anachron_vocabulary::{Key, Operation, Outcome, VirtualDuration, VirtualTime};
+
+use super::CampaignScenario;
+use super::generator::without_bugs;
+use super::workload::Operations::{self, ListTransactions, Of, Strings};
+use crate::check::Limits;
+use crate::strategy::Mode;
+use crate::swarm::{Rng, Stream};
+use crate::{Experiment, ExperimentError};
+
+/// Builds the experiment for a scenario.
+pub(super) type Prepare<'a> = &'a dyn Fn(&Scenario, &Variant) -> Result<Experiment, ExperimentError>;
+
+/// The operations on an object that is stored as one value.
+const SINGLE_VALUE: [Operations; 8] = [
+    Of(Model::Register),
+    Of(Model::CasRegister),
+    Of(Model::KeyValue),
+    Strings,
+    Of(Model::List),
+    Of(Model::Queue),
+    Of(Model::Counter),
+    Of(Model::LeaderRegister),
+];
+
+const TRANSACTIONS: [Operations; 2] = [Of(Model::Transactions), ListTransactions];
+
+/// The time at which a trial's client starts, once the strategy has had time to elect a leader.
+const TRIAL_START: VirtualTime = VirtualTime(1_000_000_000);
+
+/// What the full generator may ask of a strategy.
+pub(super) struct Support {
+    /// The sets of operations that it supports in addition to those of its mode, or `None` if it rejects
+    /// scenarios with several keys.
+    pub(super) operations: Option<Vec<Operations>>,
+    pub(super) tolerates_disk_loss: bool,
+}
+
+impl Support {
+    pub(super) fn of(mode: &Mode, template: &CampaignScenario, prepare: Prepare<'_>) -> Self {
+        let name = template.variant().strategy.name.as_str();
+        // A dot includes the ID of its disk, and gossip refills an empty replica. In the other built-in strategies,
+        // such a node could forget a vote, reuse a timestamp, or leave a permanent gap in its updates.
+        let tolerates_disk_loss = name == "leaderless" || template.experiment.strategy.tolerates_disk_loss();
+        let mut operations = match name {
+            _ if crate::strategy::find(name).is_none() => discover(&template.scenario, prepare),
+            "abd" => Some(Vec::new()),
+            "lamport" | "leaderless" | "multi-leader" => Some(vec![Of(Model::KeyValue)]),
+            "transactions" => Some(TRANSACTIONS.into()),
+            // A lock that expires is not a linearizable mutex.
+            "lease-lock" | "redlock" => Some(SINGLE_VALUE.into()),
+            _ => Some([&SINGLE_VALUE[..], &[Of(Model::Set), Of(Model::Mutex)]].concat()),
+        };
+        // The weaker levels are checked for reads and writes of unique values.
+        if let (Some(operations), Some(_)) = (&mut operations, mode.checker_level()) {
+            operations.clear();
+        }
+        Self { operations, tolerates_disk_loss }
+    }
+}
+
+/// Returns the sets of operations that a custom strategy supports.
+///
+/// Stores differ in what an operation such as `append` means, and some acknowledge operations that they do not
+/// know. A set therefore counts only if its trial is linearizable, or if its operations have only one meaning
+/// and the strategy does reject unknown ones.
+fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Vec<Operations>> {
+    let trial = |operations| {
+        let scenario = trial_scenario(template, operations);
+        prepare(&scenario, &scenario.variants[0]).ok()
+    };
+    let mut control = trial(Of(template.model))?;
+    let candidates = match template.model {
+        Model::Register | Model::CasRegister | Model::KeyValue => {
+            [&SINGLE_VALUE[1..], &[Of(Model::Set)], &TRANSACTIONS].concat()
+        }
+        Model::Transactions => vec![ListTransactions],
+        _ => return Some(Vec::new()),
+    };
+    let operation = Operation::AcquirePermits(1);
+    control.world.clients[0].workload =
+        Workload::Script(vec![ScriptedOperation { at: TRIAL_START, key: Key(0), operation, node: None }]);
+    let rejects_unknown = !accepts_operations(&control);
+    let is_supported = |&operations: &Operations| {
+        trial(operations).filter(accepts_operations).is_some_and(|experiment| {
+            let is_unambiguous =
+                matches!(operations, Of(Model::CasRegister | Model::KeyValue | Model::Transactions))
+                    || operations.model() == template.model;
+            let limits = Limits { threads: NonZeroUsize::MIN, ..Limits::default() };
+            let verdict = || experiment.run(0, limits, &AtomicBool::new(false)).verdict_kind();
+            is_unambiguous && rejects_unknown || matches!(catch_panic(verdict), Ok(VerdictKind::Linearizable))
+        })
+    };
+    Some(candidates.into_iter().filter(is_supported).collect())
+}
+
+/// Returns a scenario without faults in which one client performs `operations` on two keys.
+fn trial_scenario(template: &Scenario, operations: Operations) -> Scenario {
+    let mut scenario = template.clone();
+    (scenario.faults, scenario.fault_plan, scenario.operator) = Default::default();
+    scenario.variants = vec![without_bugs(&template.variants[0])];
+    (scenario.duration, scenario.afterwards.heal) = (VirtualDuration::secs(4), false);
+    scenario.clients.truncate(1);
+    scenario.clients[0].choice = NodeChoice::Leader(template.node_ids().collect());
+    if let Workload::Generated(workload) = &mut scenario.clients[0].workload {
+        (workload.start, workload.operations) = (TRIAL_START, 60);
+        workload.think_time = Distribution::Constant(VirtualDuration::millis(1));
+    }
+    operations.assign(&mut scenario, 2, &mut Rng::unscaled(0, Stream::Workload));
+    scenario
+}
+
+/// Returns whether every operation of a trial succeeds, except for one that the end of the run interrupts.
+fn accepts_operations(experiment: &Experiment) -> bool {
+    catch_panic(|| experiment.strategy.run(&experiment.environment(0))).is_ok_and(|run| {
+        let mut completed = run.history.records.iter().filter(|record| record.end.is_some()).peekable();
+        completed.peek().is_some() && completed.all(|record| matches!(record.outcome, Outcome::Ok(_)))
+    })
+}
