@@ -2,7 +2,8 @@
 //!
 //! Records are opaque, so the only way to learn what a disk holds is to boot a scratch replica from the synced
 //! records and read its log. That takes linear time, so it is skipped in the common case: entries that were
-//! added in the same step as at least as many records are durable once those records are synced.
+//! added in the same step as at least as many records are durable once those records are synced. In case
+//! the records are the wrong ones, they are also replayed whenever the durable index has quadrupled.
 
 use std::collections::VecDeque;
 
@@ -38,11 +39,13 @@ pub(crate) struct DurabilityCheck {
     /// Journal lengths that are not synced yet, each with the last index that it covers.
     pending: VecDeque<(usize, u64)>,
     replayed_records: usize,
+    /// The claimed index at the latest replay.
+    replayed_index: u64,
 }
 
 impl DurabilityCheck {
-    /// Returns the true durable index if it is less than `claimed`. `recover` computes it from the disk.
-    pub(crate) fn correct(
+    /// Returns the true durable index if it is found to be less than `claimed`. `recover` computes it from the disk.
+    pub(crate) fn find_overstatement(
         &mut self,
         (log, outline): (&dyn AuditedLog, &LogOutline),
         claimed: u64,
@@ -63,12 +66,13 @@ impl DurabilityCheck {
         while let Some((_, index)) = self.pending.pop_front_if(|(length, _)| *length <= records.synced) {
             self.durable = self.durable.max(index);
         }
-        if claimed <= self.durable
+        if claimed <= self.durable.min(self.replayed_index.saturating_mul(4).max(3))
             || self.replayed_records > BASE_REPLAYS + REPLAYS_PER_RECORD * records.after
         {
             return None;
         }
         self.replayed_records += records.synced + 1;
+        self.replayed_index = claimed;
         self.durable = recover()?;
         self.written = self.written.max(self.durable);
         (self.durable < claimed).then_some(self.durable)
@@ -91,5 +95,7 @@ pub(crate) fn recoverable_index<R: Replica>(
     catch_panic(|| scratch.boot(config)).ok()?;
     let recovered = scratch.replica.as_ref()?.audited_log()?;
     let is_recovered = |&index: &u64| index < recovered.base() || recovered.term(index) == log.term(index);
-    Some((log.base()..=log.last().min(recovered.last())).rev().find(is_recovered).unwrap_or(0))
+    let last = (log.base()..=log.last().min(recovered.last())).rev().find(is_recovered).unwrap_or(0);
+    let precedes_wrong_command = |&index: &u64| recovered.digest(index + 1) != log.digest(index + 1);
+    Some((log.base().max(recovered.base())..last).find(precedes_wrong_command).unwrap_or(last))
 }

@@ -280,10 +280,12 @@ impl<R: Replica> Node<R> {
     fn check_durability(&mut self, config: &R::Config, cluster: (NodeId, u16), counts: RecordCounts) {
         let (Some(replica), Some(status)) = (&self.replica, &mut self.status) else { return };
         let (Some(log), Some(outline)) = (replica.audited_log(), &status.log) else { return };
-        // The monitor assumes that a fully synced journal contains the entire log.
-        let claimed = if status.is_durable && counts.after > 0 { outline.last } else { outline.durable };
+        // The monitor assumes that a fully synced journal contains the entire log. That is not checked for a log
+        // that claims no durability, because a protocol may keep it in memory by design.
+        let claimed = if status.is_durable && outline.durable > 0 { outline.last } else { outline.durable };
         let recover = || recoverable_index::<R>(config, cluster, self.records.get(..counts.synced)?, log);
-        status.corrected_durable = self.durability.correct((log, outline), claimed, counts, &recover);
+        status.corrected_durable =
+            self.durability.find_overstatement((log, outline), claimed, counts, &recover);
     }
 }
 

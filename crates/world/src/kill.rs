@@ -9,7 +9,8 @@ impl Fault {
     /// but the unsynced ones stay unsynced, so a later crash can lose them.
     ///
     /// The fault has two parts, which must stay together: a disk that makes nothing durable, and a crash that
-    /// keeps every record. Use [`together`](Self::together) to kill several nodes.
+    /// keeps every record. Use [`together`](Self::together) to kill several nodes, but schedule
+    /// other kinds of fault separately: a mixed fault is not a kill, and makes the records durable.
     pub fn kill(node: NodeId) -> Self {
         Self::Together(kill_parts(node).into())
     }

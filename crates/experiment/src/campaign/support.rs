@@ -63,7 +63,7 @@ impl Support {
             _ => Some([&SINGLE_VALUE[..], &[Of(Model::Set), Of(Model::Mutex)]].concat()),
         };
         // The weaker levels are checked for reads and writes of unique values.
-        if let (Some(operations), Some(_)) = (&mut operations, mode.checker_level()) {
+        if let (Some(operations), Some(_)) = (&mut operations, mode.promise.checker_level()) {
             operations.clear();
         }
         Self { operations, tolerates_disk_loss }
@@ -91,15 +91,20 @@ fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Vec<Operations>
     let operation = Operation::AcquirePermits(1);
     control.world.clients[0].workload =
         Workload::Script(vec![ScriptedOperation { at: TRIAL_START, key: Key(0), operation, node: None }]);
-    let rejects_unknown = !accepts_operations(&control);
+    let unknown = run_trial(&control);
     let is_supported = |&operations: &Operations| {
-        trial(operations).filter(accepts_operations).is_some_and(|experiment| {
+        trial(operations).is_some_and(|experiment| {
             let is_unambiguous =
                 matches!(operations, Of(Model::CasRegister | Model::KeyValue | Model::Transactions))
                     || operations.model() == template.model;
             let limits = Limits { threads: NonZeroUsize::MIN, ..Limits::default() };
             let verdict = || experiment.run(0, limits, &AtomicBool::new(false)).verdict_kind();
-            is_unambiguous && rejects_unknown || matches!(catch_panic(verdict), Ok(VerdictKind::Linearizable))
+            match run_trial(&experiment) {
+                Trial::Accepted if is_unambiguous && unknown != Trial::Accepted => true,
+                Trial::Accepted => matches!(catch_panic(verdict), Ok(VerdictKind::Linearizable)),
+                Trial::Rejected => false,
+                Trial::Broken => is_unambiguous && unknown == Trial::Rejected,
+            }
         })
     };
     Some(candidates.into_iter().filter(is_supported).collect())
@@ -121,10 +126,29 @@ fn trial_scenario(template: &Scenario, operations: Operations) -> Scenario {
     scenario
 }
 
-/// Returns whether every operation of a trial succeeds, except for one that the end of the run interrupts.
-fn accepts_operations(experiment: &Experiment) -> bool {
-    catch_panic(|| experiment.strategy.run(&experiment.environment(0))).is_ok_and(|run| {
-        let mut completed = run.history.records.iter().filter(|record| record.end.is_some()).peekable();
-        completed.peek().is_some() && completed.all(|record| matches!(record.outcome, Outcome::Ok(_)))
-    })
+/// A strategy's response to the operations of a trial.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Trial {
+    /// All succeed, except for one that the end of the run interrupts.
+    Accepted,
+    /// At least one is rejected.
+    Rejected,
+    /// A replica panics or does not respond.
+    Broken,
+}
+
+fn run_trial(experiment: &Experiment) -> Trial {
+    let Ok(run) = catch_panic(|| experiment.strategy.run(&experiment.environment(0))) else {
+        return Trial::Broken;
+    };
+    let completed = || run.history.records.iter().filter(|record| record.end.is_some());
+    if completed().any(|record| record.outcome == Outcome::Failed) {
+        Trial::Rejected
+    } else if completed().next().is_some()
+        && completed().all(|record| matches!(record.outcome, Outcome::Ok(_)))
+    {
+        Trial::Accepted
+    } else {
+        Trial::Broken
+    }
 }

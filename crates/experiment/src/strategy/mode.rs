@@ -285,13 +285,13 @@ impl Mode {
         self.promise == Consistency::Linearizable
     }
 
-    /// Returns the weaker consistency level that campaigns check, if there is one.
+    /// Returns the weaker consistency level that campaigns check in a run with this many keys, if there is one.
     ///
     /// A causal store whose replicas converge provides causal convergence. With several keys, that does not
     /// imply causal memory (Bouajjani et al. 2017).
-    pub(crate) fn checker_level(&self) -> Option<levels::Level> {
+    pub(crate) fn checker_level(&self, keys: usize) -> Option<levels::Level> {
         match (self.promise.checker_level(), self.at_rest) {
-            (Some(levels::Level::CausalMemory), Convergence::AllAgree) => {
+            (Some(levels::Level::CausalMemory), Convergence::AllAgree) if keys > 1 => {
                 Some(levels::Level::CausalConvergence)
             }
             (level, _) => level,

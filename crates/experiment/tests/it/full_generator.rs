@@ -27,6 +27,7 @@ enum Behavior {
     PanicsAtUnknown,
     IgnoresKey,
     CasAlwaysSucceeds,
+    CasPanics,
     IgnoresDelete,
     RecoversOneKey,
     TrustsRecoveredRecords,
@@ -56,6 +57,7 @@ impl<const T: bool> Store<T> {
             Operation::Write(new) => value.clone_from(new),
             Operation::Delete if self.behavior != Behavior::IgnoresDelete => *value = Value::Null,
             Operation::CompareAndSet { expected, new } => {
+                assert_ne!(self.behavior, Behavior::CasPanics);
                 let swaps = value == expected || self.behavior == Behavior::CasAlwaysSucceeds;
                 if swaps {
                     value.clone_from(new);
@@ -336,4 +338,9 @@ fn correct_modes_pass_in_corner_cases() {
         let runner = runner(mode);
         assert_eq!(runner.run(&runner.case(seed), single_threaded(), &NEVER).cause, None, "{situation}");
     }
+}
+
+#[test]
+fn an_operation_that_panics_in_its_trial_is_still_tested() {
+    assert!(matches!(search(&store_runner::<false>(Behavior::CasPanics, 1)), Err(Cause::Panic(_))));
 }

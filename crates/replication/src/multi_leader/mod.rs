@@ -20,6 +20,9 @@
 //! that have the same updates have the same state. Reads are local, so they may miss other leaders' writes.
 //! With causal delivery, no leader applies a write before the writes that it depends on.
 //!
+//! After the loss of a disk, the leaders may not converge. Updates that follow a lost one are never relayed,
+//! and a neighbour that receives a leader's old update late assumes that the leader still has it.
+//!
 //! Not implemented: followers (see single-leader replication), log truncation, custom conflict handlers, and
 //! conflict avoidance by routing each key to one leader (which clients can do).
 
