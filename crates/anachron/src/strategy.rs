@@ -49,6 +49,7 @@
 pub(crate) mod assertion;
 mod campaign;
 pub(crate) mod findings;
+pub(crate) mod operation_coverage;
 
 pub use anachron_experiment::campaign::{Cause, Coverage, Generator};
 pub use anachron_experiment::strategy::mode::{Clocks, Convergence, Crashes, Mode, Retries};
@@ -60,6 +61,7 @@ pub use anachron_node::{
     Answer, Applied, AuditedBallot, AuditedLog, Claim, Context, Datum, Disk, LogOutline, OperatorCommand,
     Position, Property, Random, Refusal, Replica, Request, RequestId, State, Summary, View, Voters,
 };
+pub use anachron_node::{DiskError, DiskErrorAction};
 pub use anachron_scenario::{Model, Scenario};
 pub use anachron_vocabulary::{
     ClientId, DecodeError, Initial, Interactive, Key, NodeId, Operation, Reply, Step, Value, VirtualDuration,

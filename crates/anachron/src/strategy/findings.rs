@@ -52,6 +52,7 @@ impl fmt::Display for Findings {
         f.write_str(&coverage_lines(
             self.coverage.states().map(|(state, runs)| (state, runs, self.coverage.runs())),
         ))?;
+        f.write_str(&super::operation_coverage::text(&self.coverage))?;
         self.coverage.unreached().try_for_each(|state| writeln!(f, "warning: no run reached: {state}"))
     }
 }

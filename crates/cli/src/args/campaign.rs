@@ -54,7 +54,7 @@ pub(crate) struct CampaignArgs {
     ///
     /// `swarm` picks a small random subset of the fault types for each seed, and mixes short and long runs. `classic` injects
     /// most fault types in every run, at fixed rates.
-    #[arg(long, value_name = "NAME", default_value = "swarm", value_parser = parse_generator())]
+    #[arg(long, value_name = "NAME", default_value = "full", value_parser = parse_generator())]
     pub generator: Generator,
     /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]

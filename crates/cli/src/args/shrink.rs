@@ -64,7 +64,7 @@ pub(crate) struct MutantsArgs {
     #[arg(long, value_name = "RANGE", default_value_t = 200, value_parser = parse_seed_count)]
     pub seeds: u64,
     /// Algorithm for generating random faults (see `anachron help campaign`)
-    #[arg(long, value_name = "NAME", default_value = "swarm", value_parser = parse_generator())]
+    #[arg(long, value_name = "NAME", default_value = "full", value_parser = parse_generator())]
     pub generator: Generator,
     /// Write a reduced scenario for each detected bug to this directory
     #[arg(long, value_name = "DIR")]

@@ -57,8 +57,8 @@ pub(super) fn parse_initial(text: &str) -> Result<Initial, String> {
 
 /// Returns a parser for the names of generators.
 pub(super) fn parse_generator() -> impl TypedValueParser<Value = Generator> {
-    PossibleValuesParser::new(Generator::ALL.map(|(name, _)| name)).map(|name| {
-        Generator::ALL
+    PossibleValuesParser::new(Generator::NAMED.map(|(name, _)| name)).map(|name| {
+        Generator::NAMED
             .into_iter()
             .find(|(other, _)| *other == name)
             .map_or_else(Generator::default, |(_, generator)| generator)

@@ -117,7 +117,7 @@ pub(super) fn check_seed(
         };
     let (run, verdict) = (&result.run, result.verdict_kind());
     let lost_write = result.failures().iter().find(|failure| matches!(failure, RunFailure::Vanished(_)));
-    let level = match mode.promise.checker_level() {
+    let level = match mode.checker_level(experiment.world.keys.len()) {
         Some(level) => {
             Some(check_level(level, &run.history, &experiment.options, result.verdict(), limits, interrupted))
         }

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicBool;
 use anachron_scenario::{Scenario, Variant};
 
 use super::check::{SeedReport, check_seed};
-use super::generator::{Cache, Conditions, SWARM_PREFIX, SwarmScenarios, removed_nodes, without_bugs};
+use super::generator::{Cache, Conditions, SwarmScenarios, removed_nodes, without_bugs};
 use super::recovery::{has_late_completion, with_longer_recovery};
 use super::{CampaignScenario, Cause, Generator, cluster_configs, find_mode, scenario, scenario_index};
 use crate::check::Limits;
@@ -124,7 +124,7 @@ impl<'a> Runner<'a> {
             prepare_without_bugs,
             cache: &self.cache,
         };
-        let (scenario, conditions) = scenarios.generate(seed);
+        let (scenario, conditions) = scenarios.generate(self.generator, seed, &*self.prepare);
         // A custom strategy may reject the generated scenario, for example because of a short timeout. In that
         // case, fall back to the classic one.
         self.prepare_case(scenario, seed, conditions).unwrap_or(classic)
@@ -221,11 +221,11 @@ impl<'a> Runner<'a> {
 
 /// Returns the swarm scenario with a name such as `swarm-raft-log-17` or `swarm-raft-log-17+raft-vote-not-persisted`.
 pub(super) fn swarm_scenario(table: &[StrategyEntry], name: &str) -> Option<Scenario> {
-    let name = name.strip_prefix(SWARM_PREFIX)?;
+    let (generator, name) = Generator::split_id(name)?;
     let (name, bug) = name.split_once('+').map_or((name, None), |(name, bug)| (name, Some(bug)));
     let (mode, seed) = name.rsplit_once('-')?;
     let (entry, mode) = find_mode(table, mode)?;
-    let runner = Runner::new(entry, mode, None, Generator::Swarm).ok()?;
+    let runner = Runner::new(entry, mode, None, generator).ok()?;
     let mut scenario = runner.case(seed.parse().ok()?).scenario.clone();
     // Loading the scenario reports an unknown bug with a suggestion.
     scenario.variants[0].strategy.weakenings.extend(bug.map(str::to_owned));

@@ -94,7 +94,7 @@ fn effective_faults(faults: Vec<ScheduledFault>, scenario: &Scenario) -> Vec<Sch
         // Split the fault by node: each node may have its own parameters, but a fault in a scenario file has
         // only one set.
         let has_one_endpoint = |part: &Fault| matches!(part.endpoints()[..], [_]);
-        if fault.parts().len() > 1 && fault.parts().iter().all(has_one_endpoint) {
+        if fault.parts().len() > 1 && !fault.is_kill() && fault.parts().iter().all(has_one_endpoint) {
             let parts = fault.into_parts().into_iter();
             effective.extend(parts.map(|fault| ScheduledFault {
                 at,

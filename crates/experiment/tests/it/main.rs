@@ -7,6 +7,7 @@ mod determinism;
 mod earliest_violation;
 mod engine;
 mod explore;
+mod full_generator;
 mod injected_bugs;
 mod modes;
 mod objects;

@@ -53,6 +53,7 @@ impl CampaignResults {
         };
         let mut text =
             coverage_lines(total.states().map(|(state, runs)| (state, runs, applicable_runs(state))));
+        text += &crate::strategy::operation_coverage::text(&total);
         for (mode, coverage) in self.coverage() {
             let unreached = coverage.unreached().collect::<Vec<_>>().join("; ");
             if !unreached.is_empty() {
@@ -190,6 +191,7 @@ impl Render for ModeResult {
             "broken": tally.broken, "diverged": tally.diverged, "stuck": tally.stuck,
             "digest": tally.digest().to_string(), "engine": ENGINE, "generator": self.generator.name(),
             "coverage": self.coverage.states().collect::<Json>(),
+            "operation_coverage": crate::strategy::operation_coverage::json(&self.coverage),
             "causes": self.failures.iter().map(FailureGroup::to_json).collect::<Json>(),
         });
         vec![jsonl::line("campaign", fields)]

@@ -1,6 +1,6 @@
 //! Lists strategies and their modes, and describes a strategy in full.
 
-use anachron_experiment::campaign::scenario_id;
+use anachron_experiment::campaign::{mode_options, scenario_id};
 use anachron_experiment::cost::{Cost, measure};
 use anachron_experiment::strategy::mode::{Clocks, Consistency};
 use anachron_experiment::strategy::{StrategyEntry, modes_in};
@@ -16,9 +16,9 @@ use crate::studies::{Error, Render, StrategyMode, is_custom};
 const TAGLINES: [(&str, &str); 15] = [
     ("single-leader", "One leader orders writes and ships its log to followers"),
     ("in-sync-replicas", "The leader waits for all in-sync replicas, as in Kafka"),
-    ("multi-leader", "Every node accepts writes; conflicts are resolved later"),
-    ("lamport", "Last write wins, ordered by Lamport timestamps"),
-    ("leaderless", "Dynamo-style quorums with read repair and hinted handoff"),
+    ("multi-leader", "Any node accepts writes; Lamport clocks or version vectors"),
+    ("lamport", "Last write wins, ordered by Lamport clocks"),
+    ("leaderless", "Dynamo-style quorums; version vectors or Lamport clocks"),
     ("abd", "Linearizable registers using majorities and write-back"),
     ("total-order", "All nodes apply the same operations in the same order"),
     ("chain", "Writes enter at the head, and the tail serves reads"),
@@ -33,6 +33,17 @@ const TAGLINES: [(&str, &str); 15] = [
 
 fn tagline(name: &str) -> Option<&'static str> {
     TAGLINES.iter().find(|(strategy, _)| *strategy == name).map(|(_, tagline)| *tagline)
+}
+
+/// Returns the kind of logical clock with which a built-in mode orders writes, if it uses one.
+fn logical_clock((entry, mode): StrategyMode) -> Option<&'static str> {
+    let options = (!is_custom(entry)).then(|| mode_options(mode, 3))?;
+    let choice = ["versions", "conflicts", "protocol"].into_iter().find_map(|name| options[name].as_str());
+    match choice.unwrap_or(entry.name) {
+        "dotted" => Some("With version vectors"),
+        "lamport" | "lamport-1978" => Some("With Lamport clocks"),
+        _ => None,
+    }
 }
 
 /// A list of strategies, one per line. The JSON records also describe every mode.
@@ -73,7 +84,13 @@ impl Render for Modes {
             modes_in(self.0)
                 .map(|(entry, mode)| [mode.name, entry.name, mode.promise.label()].map(str::to_owned)),
         );
-        table(&rows, style)
+        let mut text = table(&rows, style);
+        let clocks = modes_in(self.0).filter_map(|mode| Some((logical_clock(mode)?, mode.1.name.to_owned())));
+        for (clock, modes) in group(clocks) {
+            text += "\n";
+            text += &paragraph(&format!("{clock}: "), &modes.join(", "), style);
+        }
+        text
     }
 
     fn json_lines(&self) -> Vec<String> {
