@@ -55,7 +55,7 @@ impl Campaign {
         let chosen = self.generator.or(replayed_generator()?.filter(|_| replayed.is_some()));
         let findings = self.try_assert_with(chosen.unwrap_or_default(), replayed)?;
         if replayed.is_some() && chosen.is_none() {
-            for (_, other) in Generator::ALL.into_iter().filter(|(_, other)| *other != Generator::default()) {
+            for (_, other) in Generator::NAMED.into_iter().filter(|(_, other)| *other != Generator::default()) {
                 let _ = self.try_assert_with(other, replayed)?;
             }
         }
@@ -172,9 +172,9 @@ impl Campaign {
 /// Returns the generator that `ANACHRON_GENERATOR` names, or `None` if it is unset or empty. Fails if there is no such generator.
 pub(crate) fn replayed_generator() -> Result<Option<Generator>, String> {
     let Some(text) = env::var_os(GENERATOR_VARIABLE).filter(|text| !text.is_empty()) else { return Ok(None) };
-    let found = Generator::ALL.into_iter().find(|(name, _)| text == *name);
+    let found = Generator::NAMED.into_iter().find(|(name, _)| text == *name);
     found.map(|(_, generator)| Some(generator)).ok_or_else(|| {
-        let names = Generator::ALL.map(|(name, _)| name).join(", ");
+        let names = Generator::NAMED.map(|(name, _)| name).join(", ");
         format!("{GENERATOR_VARIABLE} must be one of {names}, but is `{}`", text.display())
     })
 }

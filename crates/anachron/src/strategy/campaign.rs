@@ -222,7 +222,7 @@ impl Campaign {
         // A generated scenario keeps its probes when it is saved, unless it was shrunk to a safety violation.
         let has_probes = self.scenario.as_ref().is_none_or(|given| {
             let prefix = given.id.split('-').next().unwrap_or_default();
-            let is_generated = Generator::ALL.iter().any(|(name, _)| *name == prefix);
+            let is_generated = Generator::NAMED.iter().any(|(name, _)| *name == prefix);
             (is_generated || prefix == "campaign") && !given.id.ends_with("-smallest")
         });
         let mut requirements =

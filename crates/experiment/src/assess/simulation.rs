@@ -137,7 +137,7 @@ impl Simulation<'_> {
     fn check(&self, mut result: RunResult, anomaly: Option<AnomalyKind>) -> Checked {
         let Some(requirements) = &self.requirements else { return Checked { result, anomaly, level: None } };
         let (mode, options) = (&requirements.mode, &self.experiment.options);
-        let level = match mode.promise.checker_level() {
+        let level = match mode.checker_level(self.experiment.world.keys.len()) {
             Some(level) => Some(check_level(
                 level,
                 &result.run.history,
