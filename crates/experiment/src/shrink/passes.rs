@@ -66,8 +66,11 @@ fn run_all(search: &mut Search<'_>) {
     keep_counterexample(search, if search.is_slow { 0 } else { MANY_SEEDS });
     // Plain deletion may end in a local minimum, so the first random subsets also draw on what it has removed.
     let whole = search.best.clone();
-    end_after_failure(search);
-    delete_plainly(search);
+    // Random subsets only accept a smaller scenario, so they go first where runs are cheap and the failure is short.
+    if search.is_slow || !search.is_safety_violation() {
+        end_after_failure(search);
+        delete_plainly(search);
+    }
     if search.is_slow && element_count(&search.best) > READABLE_SIZE {
         keep_counterexample(search, MANY_SEEDS);
         end_after_failure(search);
