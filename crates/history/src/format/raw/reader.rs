@@ -75,7 +75,7 @@ fn parse_json(text: &str, names: &Naming, model: RawModel, has_watch: &mut bool)
         lines.push(line);
         Ok(())
     })?;
-    let time_unit = assign_times(&mut lines)?;
+    let (time_unit, time_scale) = assign_times(&mut lines)?;
     let mut parsed = Parsed {
         history: History { time_unit, ..History::default() },
         format: Format::JsonLines,
@@ -86,6 +86,7 @@ fn parse_json(text: &str, names: &Naming, model: RawModel, has_watch: &mut bool)
         faults: Vec::new(),
         servers: Servers::default(),
     };
+    parsed.history.set_time_scale(time_scale);
     let operations = pair(lines, &mut parsed)?;
     if operations.is_empty() {
         return Err(RawError::expected(0, "at least one operation with `f`, `call` and `return`"));
@@ -383,8 +384,8 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Parses the timestamps. Events of Jepsen and Porcupine are instead sorted and numbered.
-fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<TimeUnit> {
+/// Parses the timestamps, and returns their unit and scale. Events of Jepsen and Porcupine are instead sorted and numbered.
+fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<(TimeUnit, i64)> {
     let mut format = TimeFormat::default();
     // The first pass settles the scale, which depends on whether any timestamp has a fraction.
     for _ in 0..2 {
@@ -400,7 +401,10 @@ fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<TimeUnit> {
     }
     if !lines.iter().any(|line| line.is_positional) {
         let is_in_nanoseconds = format.scale() == 1 && lines.iter().any(|line| line.is_in_nanoseconds);
-        return Ok(if is_in_nanoseconds { TimeUnit::Nanoseconds } else { TimeUnit::Unstated });
+        return Ok((
+            if is_in_nanoseconds { TimeUnit::Nanoseconds } else { TimeUnit::Unstated },
+            format.scale(),
+        ));
     }
     if let Some(line) = lines.iter().find(|line| !line.is_positional && line.kind != Kind::Remark) {
         return Err(RawError::expected(line.at, "an event with a `type`, like the others"));
@@ -411,7 +415,7 @@ fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<TimeUnit> {
     for (line, index) in lines.iter_mut().zip(0..) {
         line.times = [Some(index), (line.kind == Kind::Return).then_some(index)];
     }
-    Ok(TimeUnit::EventIndex)
+    Ok((TimeUnit::EventIndex, 1))
 }
 
 /// Joins calls and returns into operations, and moves the faults to `parsed`.
