@@ -173,7 +173,7 @@ impl From<&InvariantViolation> for Finding {
         }
         // A trace event has no field for the location.
         let detail = Panic::location_in(text).unwrap_or_default().to_owned();
-        Self { at, detail, ..Self::new(Kind::Panic, invariant, text) }
+        Self { detail, at, ..Self::new(Kind::Panic, invariant, text) }
     }
 }
 

@@ -50,7 +50,7 @@ impl TestRun<'_> {
             }
             Verdict::Empty => findings.push(Finding { text: reason(), ..Finding::empty() }),
             Verdict::Aborted if findings.is_empty() => {
-                findings.push(Finding::new(Kind::BrokenTest, "aborted", reason()))
+                findings.push(Finding::new(Kind::BrokenTest, "aborted", reason()));
             }
             Verdict::Aborted | Verdict::Pass => {}
         }

@@ -55,7 +55,8 @@ impl Campaign {
         let chosen = self.generator.or(replayed_generator()?.filter(|_| replayed.is_some()));
         let findings = self.try_assert_with(chosen.unwrap_or_default(), replayed)?;
         if replayed.is_some() && chosen.is_none() {
-            for (_, other) in Generator::NAMED.into_iter().filter(|(_, other)| *other != Generator::default()) {
+            for (_, other) in Generator::NAMED.into_iter().filter(|(_, other)| *other != Generator::default())
+            {
                 let _ = self.try_assert_with(other, replayed)?;
             }
         }

@@ -309,7 +309,7 @@ impl Engine {
                 match key {
                     None => self.validate(line, &request, &outcome)?,
                     Some(key) if outcome == Outcome::Failed => {
-                        self.failures.push(FailedOperation { key, request, end })
+                        self.failures.push(FailedOperation { key, request, end });
                     }
                     Some(_) => {}
                 }

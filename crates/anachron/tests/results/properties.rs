@@ -69,7 +69,7 @@ fn an_impossible_result_never_passes_in_any_model_or_format() {
                         Err(Error::Parse(_) | Error::Unchecked(_) | Error::Unsupported(_))
                             if expected != Verdict::Pass =>
                         {
-                            refusals += 1
+                            refusals += 1;
                         }
                         other => failures
                             .push(format!("{model} ({names}), {format}, seed {seed}: {other:?}\n{text}")),

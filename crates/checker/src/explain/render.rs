@@ -319,12 +319,8 @@ impl<'a> Renderer<'a> {
                 with_element("pushed", "push", element, "at the back of")
             }
             Operation::PopAt(end) if let Some(element) = result.filter(|value| **value != Value::Null) => {
-                with_element(
-                    "popped",
-                    "pop",
-                    element,
-                    if *end == End::Front { "from the front of" } else { "from the back of" },
-                )
+                let side = if *end == End::Front { "from the front of" } else { "from the back of" };
+                with_element("popped", "pop", element, side)
             }
             Operation::PopAt(End::Front) => removal("popped", "pop-front"),
             Operation::PopAt(End::Back) => removal("popped", "pop-back"),

@@ -105,7 +105,7 @@ fn step_key(state: &Value, command: &Command, reply: Option<&Reply>) -> Option<V
         (None, _) => true,
         (Some(Reply::Done), _) => applies,
         (Some(Reply::Answer(existed)), Returns::Existed) => *existed == is_present,
-        (Some(Reply::Answer(applied)), _) => *applied == applies,
+        (Some(Reply::Answer(answer)), _) => *answer == applies,
         (Some(Reply::Value(result)), Returns::Previous) => {
             result == value || !is_present && *result == "".into()
         }

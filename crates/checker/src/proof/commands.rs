@@ -143,9 +143,10 @@ pub(super) fn verify(
     if let Some(relaxation) = Relaxation::new(object.iter(), options.model) {
         let options = CheckOptions { model: relaxation.model, ..options.clone() };
         let records = ObjectRecords::for_key(&relaxation.history, object.key);
-        match verify_with_effort(&records, &options, &relaxation.translate(counterexample), effort) {
-            result @ (Ok(()) | Err(Flaw::TooBig)) => return result,
-            Err(_) => {}
+        if let result @ (Ok(()) | Err(Flaw::TooBig)) =
+            verify_with_effort(&records, &options, &relaxation.translate(counterexample), effort)
+        {
+            return result;
         }
     }
     if counterexample.start != Start::Initial {

@@ -128,7 +128,7 @@ impl SearchArgs {
                 return Err(sweeps::Error::EmptySeedRange(seeds.clone()).into());
             }
             None if (self.time.is_none() || self.shard.is_some()) && !is_resumed => {
-                options.seeds = Some(DEFAULT_SEEDS)
+                options.seeds = Some(DEFAULT_SEEDS);
             }
             _ => {}
         }

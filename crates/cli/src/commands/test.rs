@@ -194,10 +194,11 @@ fn configure(program: Program, args: &TestArgs, style: Style) -> Result<Test, Cl
     }
     test = args.nemesis.iter().copied().fold(test, Test::nemesis);
     test = match (args.nemesis_interval, args.generator) {
-        (Some(_), Some(Generator::Swarm)) => {
-            return Err(CliError::usage(
-                "`--nemesis-interval` cannot be combined with `--generator swarm`, which chooses its own rates",
-            ));
+        (Some(_), Some(generator)) if generator != Generator::Classic => {
+            return Err(CliError::usage(format!(
+                "`--nemesis-interval` cannot be combined with `--generator {}`, which chooses its own rates",
+                generator.name()
+            )));
         }
         (Some(interval), _) => test.nemesis_interval(seconds(interval)),
         (None, Some(generator)) => test.generator(generator),
@@ -355,12 +356,12 @@ fn replay_command(test: &Test, seed: u64, style: Style) -> String {
     let mut words = vec![source::executable(style)];
     let mut arguments = std::env::args_os().skip(1).peekable();
     while let Some(word) = arguments.next_if(|word| word != "--") {
-        let text = word.to_string_lossy();
-        if NOT_REPLAYED.contains(&&*text) {
+        let argument = word.to_string_lossy();
+        if NOT_REPLAYED.contains(&&*argument) {
             arguments.next();
-        } else if !FLAGS_NOT_REPLAYED.contains(&&*text)
-            && !text.starts_with("-o")
-            && !text.split_once('=').is_some_and(|(option, _)| NOT_REPLAYED.contains(&option))
+        } else if !FLAGS_NOT_REPLAYED.contains(&&*argument)
+            && !argument.starts_with("-o")
+            && !argument.split_once('=').is_some_and(|(option, _)| NOT_REPLAYED.contains(&option))
         {
             words.push(quote(&word, style));
         }

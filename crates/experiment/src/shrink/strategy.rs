@@ -191,7 +191,7 @@ impl Shrinker<'_> {
     ) -> u64 {
         let variant = &scenario.variants[0];
         let allow_attempt = |search: &mut Search<'_>| {
-            search.max_runs = self.settings.most_runs.min(search.runs + RUNS_PER_ATTEMPT)
+            search.max_runs = self.settings.most_runs.min(search.runs + RUNS_PER_ATTEMPT);
         };
         allow_attempt(search);
         passes::run(search, Scope::Everything);

@@ -274,7 +274,7 @@ impl<'a> Reader<'a> {
                 Some("error" | "exception") => fields.has_reason |= edn.clone().token() != "nil",
                 Some(name) if fields.time.is_none() && timestamp_rank(name).is_some() => fields.time = offset,
                 Some(name) if !name.is_empty() && Extras::wants(name, edn.peek(), self.names) => {
-                    fields.extras.push((at, edn.at))
+                    fields.extras.push((at, edn.at));
                 }
                 _ => {}
             }

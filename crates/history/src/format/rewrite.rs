@@ -48,7 +48,7 @@ impl Rewriter {
             (Verb::Read | Verb::CompareAndSet, _) => {}
             (Verb::Append | Verb::AppendAll | Verb::GetAndAppend, _) => self.has_appends = true,
             (Verb::Write | Verb::GetAndSet | Verb::PutIfAbsent, _) => {
-                _ = self.unversioned_write_at.get_or_insert(at)
+                _ = self.unversioned_write_at.get_or_insert(at);
             }
             (Verb::Generate, _) => self.id_operations.push(index),
             (Verb::WriteIfVersion, _) => self.puts.push(index),

@@ -211,7 +211,7 @@ impl Decoder<'_> {
         match (raw.f, &arg) {
             ("read" | "get", Value::Null) => access.observed = Some((ret.clone(), true)),
             ("write" | "put" | "set", _) if is_plain || to_json(&ret) == "true" => {
-                access.written = Some(arg.clone())
+                access.written = Some(arg.clone());
             }
             ("delete", Value::Null) if is_plain || answer.is_some() => {
                 access.observed = answer.filter(|_| is_ok).map(|existed| (Value::Null, !existed));

@@ -145,7 +145,7 @@ impl Simulation<'_> {
                     if begins { self.slow_message_faults + 1 } else { self.slow_message_faults - 1 };
             }
             Fault::Crash { node, tail, wipe } => {
-                self.set_crashed(replicas, *node, Some(*tail), *wipe, begins)
+                self.set_crashed(replicas, *node, Some(*tail), *wipe, begins);
             }
             Fault::CrashWriting { node, tail } | Fault::CrashSyncing { node, tail } => {
                 let process = &mut self.processes[node.index()];

@@ -50,7 +50,7 @@ impl Context<'_> {
             Place::Disk if flags.contains(OFlag::O_PATH) || names_directory(&name) => {}
             Place::Disk => match lstat(&path) {
                 Err(Errno::ENOENT) if flags.contains(OFlag::O_CREAT) => {
-                    self.host.expect_creation(path.clone())?
+                    self.host.expect_creation(path.clone())?;
                 }
                 Ok(stat)
                     if file_type(&stat) == libc::S_IFREG

@@ -256,7 +256,7 @@ impl Context<'_> {
             libc::PR_SET_PDEATHSIG if argument > LAST_SIGNAL => return Err(Errno::EINVAL),
             libc::PR_SET_PDEATHSIG => self.process()?.parent_death_signal = argument,
             libc::PR_GET_PDEATHSIG => {
-                self.pointer(argument).write(&(self.process()?.parent_death_signal as u32).to_ne_bytes())?
+                self.pointer(argument).write(&(self.process()?.parent_death_signal as u32).to_ne_bytes())?;
             }
             libc::PR_SET_CHILD_SUBREAPER => return Err(self.host.unsupported("subreapers", Errno::EINVAL)),
             // Only root could supervise a process that is not dumpable.

@@ -125,7 +125,7 @@ impl Socket {
     pub(super) fn add_datagram(&mut self, source: SocketAddrV4, bytes: Arc<[u8]>) -> bool {
         match &mut self.state {
             SocketState::Datagram(queue) if queue.len() < MAX_QUEUED_DATAGRAMS => {
-                queue.push_back((source, bytes))
+                queue.push_back((source, bytes));
             }
             _ => return false,
         }

@@ -107,10 +107,10 @@ impl Context<'_> {
         count: u64,
     ) -> Outcome {
         let (file, output) = (self.file(input)?, self.file(output)?);
-        let stat = fstat(&file)?;
+        let metadata = fstat(&file)?;
         if status_flags(&file)?.contains(OFlag::O_WRONLY) || !is_writable(status_flags(&output)?) {
             return Err(Errno::EBADF);
-        } else if file_type(&stat) != libc::S_IFREG || status_flags(&output)?.contains(OFlag::O_APPEND) {
+        } else if file_type(&metadata) != libc::S_IFREG || status_flags(&output)?.contains(OFlag::O_APPEND) {
             return Err(Errno::EINVAL);
         }
         let start = match position {
@@ -118,20 +118,21 @@ impl Context<'_> {
             None => lseek(&file, 0, Whence::SeekCur)?,
         };
         let start = u64::try_from(start).map_err(|_| Errno::EINVAL)?;
-        let end = start.saturating_add(count - self.thread().transferred).min(stat.st_size.cast_unsigned());
+        let end =
+            start.saturating_add(count - self.thread().transferred).min(metadata.st_size.cast_unsigned());
         self.write_from(output, &Source::File { file, range: start..end, position }, None, 0)
     }
 
     fn write_from(&mut self, file: File, source: &Source, offset: Option<u64>, flags: i32) -> Outcome {
-        let stat = fstat(&file)?;
-        match file_type(&stat) {
+        let metadata = fstat(&file)?;
+        match file_type(&metadata) {
             libc::S_IFSOCK | libc::S_IFIFO if offset.is_some() => Err(Errno::ESPIPE),
-            libc::S_IFSOCK => match self.host.network.find(stat.st_ino) {
+            libc::S_IFSOCK => match self.host.network.find(metadata.st_ino) {
                 Some(id) => self.send(id, file, source),
                 None => self.send_unix(file, source),
             },
             _ if matches!(self.call.number, libc::SYS_sendto | libc::SYS_sendmsg) => Err(Errno::ENOTSOCK),
-            libc::S_IFIFO if self.program.is_output(stat.st_ino) => {
+            libc::S_IFIFO if self.program.is_output(metadata.st_ino) => {
                 if std::mem::replace(&mut self.program.guest.has_output, true) {
                     self.program.read_output();
                 }
@@ -139,7 +140,7 @@ impl Context<'_> {
             }
             libc::S_IFIFO if is_writable(status_flags(&file)?) => self.write_stream(file, source, true),
             libc::S_IFREG if self.host.is_on_disk(&file) => {
-                let (count, scope) = self.write_to_disk(&file, &stat, source, offset, flags)?;
+                let (count, scope) = self.write_to_disk(&file, &metadata, source, offset, flags)?;
                 Ok(scope.map_or(succeed(count), |scope| self.wait_for_sync(scope, count)))
             }
             _ => Ok(PassThrough),
@@ -150,7 +151,7 @@ impl Context<'_> {
     pub(super) fn write_to_disk(
         &mut self,
         file: &File,
-        stat: &libc::stat,
+        metadata: &libc::stat,
         source: &Source,
         offset: Option<u64>,
         flags: i32,
@@ -163,7 +164,7 @@ impl Context<'_> {
         }
         let start = match offset {
             _ if status.contains(OFlag::O_APPEND) || flags & libc::RWF_APPEND != 0 => {
-                stat.st_size.cast_unsigned()
+                metadata.st_size.cast_unsigned()
             }
             Some(offset) => offset,
             None => lseek(file, 0, Whence::SeekCur)?.cast_unsigned(),
@@ -178,20 +179,23 @@ impl Context<'_> {
         {
             return Err(Errno::EINVAL);
         }
-        self.host.check_space(stat, end)?;
+        self.host.check_space(metadata, end)?;
         // With these flags, the program's descriptor would wait for the real disk.
         let buffered = status
             .intersects(OFlag::O_DSYNC | OFlag::O_DIRECT)
             .then(|| force_open(&proc_fd_path(file), true));
         let buffered = buffered.transpose().map_err(to_errno)?;
-        self.host.disk.write(buffered.as_ref().unwrap_or(file), stat, start, &bytes).map_err(to_errno)?;
+        self.host.disk.write(buffered.as_ref().unwrap_or(file), metadata, start, &bytes).map_err(to_errno)?;
         source.consume(end - start)?;
         if offset.is_none() {
             lseek(file, end.cast_signed(), Whence::SeekSet)?;
         }
         let is_synchronous =
             status.contains(OFlag::O_DSYNC) || flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
-        Ok((bytes.len() as i64, is_synchronous.then(|| SyncScope::Ranges(vec![(stat.st_ino, start..end)]))))
+        Ok((
+            bytes.len() as i64,
+            is_synchronous.then(|| SyncScope::Ranges(vec![(metadata.st_ino, start..end)])),
+        ))
     }
 
     /// Handles a write to a pipe or a Unix socket. The writer must not block in the kernel, because the kernel would wake it

@@ -105,7 +105,8 @@ impl Context<'_> {
                 if place != Place::Private {
                     let private =
                         self.host.private_files.join(format!(".socket-{}", self.host.unix_names.files.len()));
-                    path = self.host.unix_names.files.entry(path).or_insert(private).clone();
+                    let stand_in = self.host.unix_names.files.entry(path.clone()).or_insert(private);
+                    path.clone_from(stand_in);
                 }
                 mknod(&path, SFlag::S_IFSOCK, Mode::S_IRWXU, 0).map_err(|_| Errno::EADDRINUSE)?;
                 fs::set_permissions(&path, Permissions::from_mode(0o777 & !umask(self.call.thread)))

@@ -157,7 +157,7 @@ impl UnsyncedFile {
                         .collect();
                 }
                 Change::Write { range, .. } if range.end <= pages.start => {
-                    remaining.push((timestamp, change))
+                    remaining.push((timestamp, change));
                 }
                 Change::Write { range, .. } => {
                     // A write beyond the pages has also added them to the file.

@@ -125,7 +125,7 @@ impl<'h> Evidence<'h> {
                     match step {
                         Step::Put { key, value, .. } => self.acknowledged.push(change(key, value.clone())),
                         Step::Delete(key) if rows.deleted > Some(0) => {
-                            self.acknowledged.push(change(key, Value::Null))
+                            self.acknowledged.push(change(key, Value::Null));
                         }
                         Step::Delete(_) => {}
                         // The transaction itself may replace what it read.

@@ -39,7 +39,7 @@ impl Dialect {
                 // Go writes every field of a struct, with 0 for those that are unset.
                 Some(role)
                     if fields.has_nested_input
-                        && !path.ends_with(".cas")
+                        && !matches!(path.rsplit_once('.'), Some((_, "cas")))
                         && value == Value::Integer(0)
                         && self.naming.role(path).is_none()
                         && (role.is_condition() || role == Role::Version) => {}

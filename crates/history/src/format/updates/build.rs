@@ -143,7 +143,8 @@ impl Results {
             }
             // A conditional write that returns no tag may or may not have been applied.
             (Meaning::Command(Returns::Tag), Some(Value::Null)) if *guard != Guard::Always => {
-                if !entry.details.fields.iter().any(|detail| matches!(detail.role, Role::Flag(_))) {
+                let has_flag = entry.details.fields.iter().any(|detail| matches!(detail.role, Role::Flag(_)));
+                if !has_flag {
                     return Err(unchecked(entry).found("a conditional write that returned no ETag"));
                 }
             }

@@ -155,10 +155,10 @@ fn apply_statuses(
         for record in history.records.iter_mut().filter(|record| record.operation == Operation::Read) {
             match &record.outcome {
                 Outcome::Ok(Reply::Value(Value::Integer(404))) => {
-                    record.outcome = Outcome::Ok(Reply::Value(Value::Null))
+                    record.outcome = Outcome::Ok(Reply::Value(Value::Null));
                 }
                 Outcome::Ok(Reply::Value(code @ Value::Integer(400..))) if is_status(code) => {
-                    record.outcome = Outcome::Unknown
+                    record.outcome = Outcome::Unknown;
                 }
                 _ => {}
             }
@@ -310,9 +310,9 @@ impl Evidence<'_> {
             Operation::Append(Value::List(batch)) if is_batch => i64::try_from(batch.len()).ok()?,
             _ => 1,
         };
-        let first_index = self.count_matches(|batch| batch.first(), 0);
-        let last_index = self.count_matches(|batch| batch.last(), 0);
-        let size = self.count_matches(|batch| batch.last(), 1);
+        let first_index = self.count_matches(<[Value]>::first, 0);
+        let last_index = self.count_matches(<[Value]>::last, 0);
+        let size = self.count_matches(<[Value]>::last, 1);
         let candidates = [
             (last_index, **smallest == (length - 1).into(), Returns::LastIndex),
             (first_index, **smallest == 0.into(), Returns::FirstIndex),
