@@ -138,6 +138,10 @@ pub(crate) fn explain<S: Specification>(
         |change: &Change<_>| blocked.iter().any(|id| events[id].call <= events[&change.id].returned);
     if order.placed > LONG_ORDER {
         order.changes.drain(..order.changes.iter().position(is_concurrent).unwrap_or(0));
+    } else if !counterexample.minimal {
+        // Minimization stopped early, so the earlier changes are not known to be essential.
+        let first = order.changes.iter().position(is_concurrent).unwrap_or(0);
+        order.changes.drain(..first.min(order.changes.len().saturating_sub(MIN_CHANGES)));
     }
 
     let labels = Labels {
