@@ -108,7 +108,16 @@ fn current_json(root: &Path) -> Result<PathBuf, String> {
 fn rustdoc_json(workspace: &Path, target: &Path, lint_flag: &str) -> Result<PathBuf, String> {
     let mut command = cargo(workspace);
     command
-        .args(["doc", "--workspace", "--lib", "--no-deps", "--locked", "--quiet", "--target-dir"])
+        .args([
+            "doc",
+            "--workspace",
+            "--lib",
+            "--no-deps",
+            "--locked",
+            "--keep-going",
+            "--quiet",
+            "--target-dir",
+        ])
         .arg(target);
     // The same flags that `cargo semver-checks` uses.
     command.env("RUSTC_BOOTSTRAP", "1").env(

@@ -382,15 +382,34 @@ mod tests {
     }
 
     #[test]
+    fn one_seed_equals_its_range() {
+        for command in ["sweep s", "compare s", "campaign"] {
+            let selected = |option: &str| {
+                let line = format!("anachron {command} {option}");
+                match parse(line.split_whitespace().map(OsString::from)).expect(option).command {
+                    Some(Command::Sweep(args)) => args.seeds.selected(),
+                    Some(Command::Compare(args)) => args.seeds.selected(),
+                    Some(Command::Campaign(args)) => args.seeds.selected(),
+                    other => panic!("unexpected command: {other:?}"),
+                }
+            };
+            for option in ["--seed 7", "--seeds 7", "--seeds 7..8"] {
+                assert_eq!(
+                    selected(option).map(|seeds| seeds.first..seeds.end),
+                    Some(7..8),
+                    "{command} {option}"
+                );
+            }
+        }
+    }
+
+    #[test]
     fn equivalent_option_spellings_parse_identically() {
         for (command, left, right) in [
             ("matrix", "--seeds 0..50", "--seeds 50"),
             ("mutants", "--seeds 0..50", "--seeds 50"),
             ("reproduce", "--seeds 0..=49", "--seeds 50"),
             ("test --bin b", "--seeds 0..50", "--seeds 50"),
-            ("sweep s", "--seed 7", "--seeds 7..8"),
-            ("compare s", "--seed 7", "--seeds 7..8"),
-            ("campaign", "--seed 7", "--seeds 7..8"),
             ("test --bin b", "--seed 1_000", "--seed 1000"),
             ("test --bin b", "--nodes 3", "--nodes n0,n1,n2"),
             ("test --bin b", "--time-limit 2min", "--time-limit 120"),

@@ -383,7 +383,7 @@ fn save(
     let (style, name) = (output.style, quote_path(path, output.style));
     let certificate_result = certificate.map(|target| {
         let certificate = exit_on_signal(|| report.certificate()).ok_or_else(|| {
-            CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches and custom specifications have none"))
+            CliError::usage(format!("cannot write a certificate for {name}: etcd histories, watches and custom specifications have none, and its first operation uses an encoding that is reserved for them"))
         })?;
         target.write(|file| certificate.write(file))
     });

@@ -74,7 +74,7 @@ fn test_gossip(flags: &str, bug: &str) -> Option<TestOutput> {
     test_binary(&GOSSIP, &format!("--time-limit 5 {flags}"), bug)
 }
 
-/// Asserts that 20 runs with one seed have the same fingerprint under CPU contention, and that another seed
+/// Asserts that repeated runs with one seed have the same fingerprint under CPU contention, and that another seed
 /// has a different one.
 fn assert_deterministic(test: impl Fn(u32) -> Option<TestOutput>) {
     let fingerprint = |seed| Some(test(seed)?.assert_code(0).find_line("run ").to_owned());
@@ -88,7 +88,8 @@ fn assert_deterministic(test: impl Fn(u32) -> Option<TestOutput>) {
                 }
             });
         }
-        let reruns: Vec<_> = (0..19).map(|_| fingerprint(17)).collect();
+        let count = if std::env::var_os("ANACHRON_ALL_CASES").is_some() { 19 } else { 3 };
+        let reruns: Vec<_> = (0..count).map(|_| fingerprint(17)).collect();
         done.store(true, Ordering::Relaxed);
         assert!(reruns.iter().all(|rerun| rerun.as_ref() == Some(&first)), "{first}: {reruns:?}");
     });

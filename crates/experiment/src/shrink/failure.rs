@@ -93,7 +93,7 @@ impl Failure {
     }
 }
 
-/// Returns a noun phrase for the run failure with the given [`RunFailure::name`].
+/// Returns a noun phrase for the run failure with the given `RunFailure::name`.
 fn describe_run_failure(name: &str) -> &str {
     match name {
         "diverged" => "replica divergence",
