@@ -56,10 +56,9 @@ impl Oracle<'_> {
     fn passes_without_bug(&self, scenario: &Scenario, seed: u64) -> bool {
         self.run(scenario, &without_bug(&scenario.variants[0]), seed).is_some_and(|fixed| {
             if self.ignores_recovery() {
-                !fixed
-                    .findings()
-                    .iter()
-                    .any(|finding| finding.kind.is_safety() || finding.kind == Kind::Undecided)
+                !fixed.findings().iter().any(|finding| {
+                    finding.kind.is_safety() || matches!(finding.kind, Kind::Undecided | Kind::Empty)
+                })
             } else {
                 fixed.severity() == Severity::Pass
             }
