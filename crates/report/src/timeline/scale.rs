@@ -156,7 +156,7 @@ mod tests {
         assert_eq!(axis(0, 100 * MS, 50, nanos), "ms 0         20        40        60        80");
         assert_eq!(axis(70 * MS, 72 * MS, 40, nanos), "ms 70.0      70.5      71.0      71.5");
         assert_eq!(axis(0, 90_000 * MS, 40, nanos), "s 0       20       40       60       80");
-        assert_eq!(axis(0, 900, 40, nanos), "us 0.0     0.2      0.4      0.6      0.8");
+        assert_eq!(axis(0, 900, 40, nanos), "µs 0.0     0.2      0.4      0.6      0.8");
         assert_eq!(axis(0, 400, 40, nanos), "ns 0         100       200       300");
         assert_eq!(
             axis(1, 12, 60, TimeUnit::EventIndex),
