@@ -19,19 +19,15 @@ const RELEASES: [&str; 2] = ["8f4f13f", LAST_RELEASE];
 /// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
 const SEMVER_CHECKS_VERSION: &str = "0.51.0";
 
-/// Fails if rustdoc warns about any item of a library, including the private ones.
-pub(crate) fn check_documentation(root: &Path, _: &mut Counts) -> Result<(), String> {
-    current_json(root).map(|_| ())
-}
-
-/// Fails if the public API of any crate has a breaking change since one of the releases.
+/// Fails if the public API of any crate has a breaking change since one of the releases, or if rustdoc warns about any
+/// item of a library.
 pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let work_dir = target_dir(root).join("semver");
+    let current = rustdoc_json(root, &work_dir.join("current"), "--deny=warnings")?;
     let Some(tool) = find_semver_checks(root, &work_dir)? else {
         counts.skip("API compatibility: run `cargo install --locked cargo-semver-checks`");
         return Ok(());
     };
-    let current = current_json(root)?;
     let mut broken = Vec::new();
     for commit in RELEASES {
         let Some(release) = export_release(root, commit, &work_dir)? else {
@@ -98,10 +94,6 @@ fn export_release(root: &Path, commit: &str, work_dir: &Path) -> Result<Option<P
     }
     run_command(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(&release))?;
     Ok(Some(release))
-}
-
-fn current_json(root: &Path) -> Result<PathBuf, String> {
-    rustdoc_json(root, &target_dir(root).join("semver/current"), "--deny=warnings")
 }
 
 /// Generates rustdoc JSON for a workspace's libraries, and returns its directory.

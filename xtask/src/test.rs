@@ -59,11 +59,6 @@ const BUILD_STEPS: &[Step] = &[
         },
     },
     Step {
-        name: "documentation",
-        hint: "run `cargo doc --workspace --no-deps --document-private-items` and fix the warnings",
-        run: semver::check_documentation,
-    },
-    Step {
         name: "changed workspaces",
         hint: SEPARATE_WORKSPACES_HINT,
         run: compatibility::lint_changed_workspaces,
@@ -77,8 +72,8 @@ const SEPARATE_WORKSPACES_HINT: &str =
 /// Steps that have their own target directories. They run alongside [`BUILD_STEPS`], because a single build often
 /// leaves a core idle.
 const COMPATIBILITY_STEPS: &[Step] = &[Step {
-    name: "semver",
-    hint: "keep each released item as a deprecated alias in its crate's renamed.rs",
+    name: "documentation and semver",
+    hint: "fix rustdoc's warnings, and keep each released item as a deprecated alias in its crate's renamed.rs",
     run: semver::check,
 }];
 
