@@ -106,7 +106,7 @@ fn search_respects_ulimit() {
     }
 }
 
-/// The scenario produces a queue history that is too hard to decide.
+/// With seed 1, the scenario produces a queue history that is still undecided after 25 times this budget.
 #[test]
 fn simulation_commands_respect_memory_limit() {
     let dir = TestDir::new();
@@ -117,7 +117,7 @@ fn simulation_commands_respect_memory_limit() {
         "shrink queue.json --seed 1",
         "catalogue queue.json",
     ] {
-        let args = format!("{args} --budget 2s");
+        let args = format!("{args} --budget 1s");
         let limited = measure(dir.anachron(&format!("{args} --memory 60MB")).into_command());
         assert!(limited.peak <= 60 * MEGABYTE + BASE_MEMORY, "{args}: {} MB", limited.peak / MEGABYTE);
         for Measurement { code, printed, .. } in [limited, measure(with_ulimit(600_000, &dir, &args))] {
