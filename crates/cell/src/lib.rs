@@ -24,7 +24,7 @@
 //! - Only one thread runs at a time, and the clocks advance only when the caller sets them or the program reads them. The
 //!   same program, seed, input and clock values therefore produce the same output, even on a busy machine.
 //! - The seed determines the order of threads and the points at which they are preempted: system calls, clock reads and, in
-//!   compiled programs and CPython, function calls. Threads on a `Host` are not preempted.
+//!   compiled programs and CPython, function calls. Threads on a `Host` are preempted only by injected stalls.
 //! - No real packet is sent or received. A standalone program can create and bind Internet sockets, but they never reach a
 //!   peer. A program that runs on a `Host` gets a simulated network, and a disk that can lose power.
 //! - [`run`](Supervisor::run) returns in bounded time, and dropping the supervisor kills all of the program's
@@ -56,12 +56,14 @@
 
 use std::fmt;
 use std::io;
+use std::ops::Range;
+use std::path::PathBuf;
 use std::process::ExitStatus;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{DATA_DIRECTORY, DiskFaults, Host, Packet, PowerLossMode, Supervisor, Usage};
+pub use linux::{DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, Supervisor, Usage};
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
@@ -104,6 +106,52 @@ pub enum KillReason {
     Writes,
     /// It made no progress for [one minute](STALL_LIMIT_SECS).
     Stuck,
+}
+
+/// The system calls at which a crash of a host can be aimed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum CrashPoint {
+    /// After any intercepted call.
+    Call,
+    /// Before a write to a file on the disk.
+    Write,
+    /// Before a sync completes.
+    Sync,
+    /// After a file or directory is created, renamed or removed.
+    Rename,
+    /// After a send on a TCP or UDP socket.
+    Send,
+    /// After such a send, while a recent change to the disk is not durable.
+    UnsyncedSend,
+}
+
+/// A change to a host's disk that a power loss has undone.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum LostChange {
+    /// A write of these bytes of a file. Paths are relative to the disk's root.
+    Write(PathBuf, Range<u64>),
+    /// A change of a file's length to this value.
+    Resize(PathBuf, u64),
+    /// The creation of a file or directory.
+    Creation(PathBuf),
+    /// The removal of a file or directory.
+    Removal(PathBuf),
+    /// A rename from the first path to the second.
+    Rename(PathBuf, PathBuf),
+}
+
+impl fmt::Display for LostChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Write(path, bytes) => write!(f, "bytes {bytes:?} of {}", path.display()),
+            Self::Resize(path, size) => write!(f, "the resizing of {} to {size} bytes", path.display()),
+            Self::Creation(path) => write!(f, "the creation of {}", path.display()),
+            Self::Removal(path) => write!(f, "the removal of {}", path.display()),
+            Self::Rename(from, to) => write!(f, "the renaming of {} to {}", from.display(), to.display()),
+        }
+    }
 }
 
 /// The default limit on CPU time between intercepted system calls, in seconds.

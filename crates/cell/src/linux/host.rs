@@ -13,10 +13,13 @@
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
+//! | Aimed crashes, stalls and short sends | `process_faults.rs` |
+//! | System call traces and packet captures | `call_trace.rs`, `wire.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
 mod addresses;
 mod aio;
+mod call_trace;
 mod channel;
 mod directory_log;
 mod disk;
@@ -32,6 +35,7 @@ mod metadata_calls;
 mod mutex_loops;
 mod network;
 mod paths;
+mod process_faults;
 mod processes;
 mod real_files;
 mod shared_memory;
@@ -47,6 +51,7 @@ mod tcp;
 mod transfer_calls;
 mod unix_sockets;
 mod unsynced;
+mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, DirBuilder};
@@ -59,7 +64,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
 
-use crate::Clocks;
+use crate::{Clocks, LostChange};
 use disk::Disk;
 pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
@@ -67,9 +72,11 @@ pub(crate) use go::prepare_go_program;
 pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
 use network::Network;
 pub use network::Packet;
+use process_faults::ProcessFaults;
 pub(crate) use sync_calls::PendingSync;
 pub(crate) use table::{CALL_LIMIT, Class, classify};
 use unix_sockets::UnixNames;
+pub use wire::PacketEncoder;
 
 /// The path at which every program sees its host's disk.
 pub const DATA_DIRECTORY: &str = "/proc/self/fd/1000";
@@ -119,6 +126,9 @@ pub(crate) struct HostState {
     listing_salt: Option<u64>,
     /// Whether a program has created a symbolic link, after which paths take longer to resolve.
     has_symlinks: bool,
+    process_faults: ProcessFaults,
+    /// The descriptions of recent system calls, or `None` if they are not traced.
+    traced_calls: Option<Vec<String>>,
     pub(crate) usage: Usage,
 }
 
@@ -150,6 +160,8 @@ impl Host {
                 anonymous_inodes: BTreeMap::new(),
                 listing_salt: None,
                 has_symlinks: false,
+                process_faults: ProcessFaults::default(),
+                traced_calls: None,
                 usage: Usage::default(),
             })),
         })
@@ -218,6 +230,11 @@ impl Host {
         self.lock().disk.is_write_through = is_write_through;
     }
 
+    /// Sets whether a file's new length can survive a power loss without its data, as on ext4 with `data=writeback`.
+    pub fn set_writeback_journal(&self, is_writeback: bool) {
+        self.lock().disk.has_writeback_journal = is_writeback;
+    }
+
     /// Sets the active disk faults.
     pub fn set_disk_faults(&self, faults: DiskFaults) {
         self.lock().disk.faults = faults;
@@ -235,6 +252,11 @@ impl Host {
     /// Fails if the real files cannot be changed.
     pub fn lose_power(&self, mode: PowerLossMode, seed: u64) -> io::Result<()> {
         self.lock().disk.lose_power(mode, seed)
+    }
+
+    /// Returns the changes that power losses have undone since the last call.
+    pub fn take_lost_changes(&self) -> Vec<LostChange> {
+        std::mem::take(&mut self.lock().disk.lost_changes)
     }
 
     /// Deletes every file on the disk. No program may be running.

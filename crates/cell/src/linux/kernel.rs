@@ -115,6 +115,8 @@ pub(crate) fn reset_inherited_state(command: &mut Command) {
         // SAFETY: the calls take integers. They fail for invalid numbers, and for a user without capabilities.
         unsafe {
             libc::umask(0o022);
+            // Under Yama, this lets a debugger that the supervisor starts attach to the program.
+            libc::prctl(libc::PR_SET_PTRACER, libc::c_long::from(libc::getppid()));
             let can_read = libc::prctl(libc::PR_CAPBSET_READ, CAP_DAC_READ_SEARCH) == 1;
             for number in 0..64_u64 {
                 libc::signal(number as i32 + 1, libc::SIG_DFL);

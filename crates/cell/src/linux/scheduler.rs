@@ -8,8 +8,8 @@
 //!   takes the GIL from a thread after 5 ms, and Go preempts a goroutine after 10 ms. Stalls add latency, so
 //!   they are rationed, and happen only while inputs arrive close enough together to race.
 //!
-//! A program on a [host](super::host) is never preempted, because servers hold spin locks and a cluster makes many more calls.
-//! The seed still determines which thread runs when another blocks.
+//! A program on a [host](super::host) is preempted only by injected stalls before I/O calls, because servers hold spin locks and
+//! a cluster makes many more calls. The seed still determines which thread runs when another blocks.
 //!
 //! The threads of a standalone program run in a fixed order until it first writes to standard output. During
 //! startup, a runtime reads caches and temporary directories, so its number of system calls differs between runs.
@@ -271,6 +271,10 @@ impl Supervisor {
             return false;
         }
         if call.number == libc::SYS_exit_group {
+            return true;
+        }
+        if let Some(length) = self.choose_host_stall(&call) {
+            self.delay(index, call, length);
             return true;
         }
         if !self.scheduler.has_started || self.host.is_some() {

@@ -93,8 +93,8 @@ impl Supervisor {
         Self::launch(None, command, seed, now)
     }
 
-    /// Starts a program on a host, with the root of the host's disk as its working directory. At most one program may run
-    /// on a host at a time.
+    /// Starts a program on a host, with the root of the host's disk as its working directory. Several programs can share a
+    /// host, but cannot see each other's processes, and all of them must be [run](Self::run) when one may have woken another.
     ///
     /// # Errors
     /// The same as [`start`](Self::start).
@@ -189,7 +189,7 @@ impl Supervisor {
         while self.final_status.is_none() {
             if self.threads.any_running() {
                 self.await_syscall();
-            } else if !self.advance() {
+            } else if self.is_halted() || !self.advance() {
                 break;
             }
             if self.syscall_count > max_count {
@@ -342,6 +342,7 @@ impl Supervisor {
             Decision::Restarted => self.threads.all[index].state = State::Running,
             Decision::Suspended => self.threads.all[index].state = State::InVfork,
             Decision::Spawn { is_vfork } => {
+                self.trace_call(index, &call, Response::Continue);
                 self.resume_spawning_thread(index, &call);
                 self.threads.unregistered += 1;
                 if is_vfork {
@@ -384,6 +385,7 @@ impl Supervisor {
             self.guest.signals.extend(thread.deferred_signals.drain(..));
             return self.deliver_signal(signal);
         }
+        self.trace_call(index, call, response);
         // This closes the supervisor's copies of any watched files, which the thread may be about to close.
         self.threads.all[index].state = State::Running;
         self.prepare_to_resume(call.thread);
@@ -407,6 +409,7 @@ impl Supervisor {
     fn exec(&mut self, index: usize, call: &Syscall) {
         let process = self.threads.all[index].process;
         let mut other_calls = Vec::new();
+        self.trace_call(index, call, Response::Continue);
         match exec(&self.listener, &self.clock, &mut self.random, process, call, &mut other_calls) {
             Ok(ExecResult::Succeeded) => {
                 self.threads.all.retain(|thread| thread.process != process || thread.id == call.thread);

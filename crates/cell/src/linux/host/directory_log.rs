@@ -14,6 +14,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::disk::Timestamp;
+use crate::LostChange;
 
 /// A change to a directory entry. The paths are real, not virtual.
 pub(super) enum EntryChange {
@@ -29,6 +30,16 @@ impl EntryChange {
             Self::Rename { from, to } => (from, Some(to)),
         };
         std::iter::once(first).chain(second).map(PathBuf::as_path)
+    }
+
+    /// Describes the loss of this change on the disk at `root`.
+    pub(super) fn to_lost(&self, root: &Path) -> LostChange {
+        let relative = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_owned();
+        match self {
+            Self::Create(path) => LostChange::Creation(relative(path)),
+            Self::Remove(path) => LostChange::Removal(relative(path)),
+            Self::Rename { from, to } => LostChange::Rename(relative(from), relative(to)),
+        }
     }
 }
 
@@ -144,6 +155,10 @@ impl DirectoryLog {
         let is_backup =
             |record: &&Record| matches!(record.displaced, Displaced::File(_, original) if original == inode);
         self.records.iter().filter(is_backup).count() as u64
+    }
+
+    pub(super) fn changes(&self) -> impl Iterator<Item = &EntryChange> {
+        self.records.iter().map(|record| &record.change)
     }
 
     pub(super) fn len(&self) -> usize {

@@ -14,7 +14,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::directory_log::{DirectoryLog, EntryChange};
 use super::real_files::{force_open, proc_fd_path, unlock_directories};
 use super::unsynced::{Change, UnsyncedFile, WHOLE_FILE};
-use crate::Clocks;
+use crate::{Clocks, LostChange};
 
 /// The age at which Linux writes a change back without a sync, by default.
 const WRITEBACK_AGE_NS: u64 = 30_000_000_000;
@@ -50,9 +50,9 @@ impl PowerLossMode {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct DiskFaults {
-    /// Whether creating a file, or writing or allocating past the end of one, fails with `ENOSPC`.
+    /// Whether creating a file, or writing or allocating past its last page, fails with `ENOSPC`.
     pub is_full: bool,
-    /// Whether syncs fail with `EIO`.
+    /// Whether syncs fail with `EIO`. Their pages are marked clean, so a later sync does not write them.
     pub fails_syncs: bool,
     /// Whether syncs succeed without making anything durable.
     pub ignores_syncs: bool,
@@ -98,6 +98,10 @@ pub(super) struct Disk {
     pub(super) last_error: Option<u64>,
     /// Whether every change is durable immediately.
     pub(super) is_write_through: bool,
+    /// Whether a file's new length can become durable before its data.
+    pub(super) has_writeback_journal: bool,
+    /// The changes that power losses have undone.
+    pub(super) lost_changes: Vec<LostChange>,
     pub(super) now: Clocks,
     /// The virtual metadata of each real inode.
     inodes: BTreeMap<u64, Inode>,
@@ -120,6 +124,8 @@ impl Disk {
             faults: DiskFaults::default(),
             last_error: None,
             is_write_through: false,
+            has_writeback_journal: false,
+            lost_changes: Vec::new(),
             now: Clocks { monotonic: 0, wall: 0 },
             inodes: BTreeMap::new(),
             unsynced: BTreeMap::new(),
@@ -321,6 +327,24 @@ impl Disk {
         }
     }
 
+    /// Ends a sync that has failed. Its data stays in the cache but is never written, as on ext4, XFS and Btrfs (Rebello et
+    /// al. 2020).
+    pub(super) fn fail_sync(&mut self, StartedSync { scope, start }: &StartedSync) {
+        // `syncfs` is rarely the only sync of a file, so its pages stay dirty.
+        let SyncScope::Ranges(ranges) = scope else { return };
+        let is_due = |timestamp: Timestamp| timestamp.sequence < start.sequence;
+        for (inode, range) in ranges {
+            let last_resize = self.with_unsynced(*inode, |file, _| file.abandon(range, is_due));
+            self.log.commit(|timestamp| Some(timestamp.sequence) < last_resize);
+        }
+    }
+
+    /// Returns whether a file has been written in the last `nanoseconds`, and that change is not durable.
+    pub(super) fn has_unsynced_change_within(&self, nanoseconds: u64) -> bool {
+        let mut changes = self.unsynced.values().filter_map(UnsyncedFile::last_change);
+        changes.any(|timestamp| timestamp.time + nanoseconds >= self.now.monotonic)
+    }
+
     /// Makes old changes durable, as the kernel does in the background.
     pub(super) fn write_back(&mut self) {
         self.confirm();
@@ -354,11 +378,16 @@ impl Disk {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         (self.next_writeback, self.next_mapping_scan) = (0, 0);
         for file in std::mem::take(&mut self.unsynced).into_values() {
-            let last_resize = file.lose_power(mode, &mut random)?;
+            let keeps_length =
+                self.has_writeback_journal && mode != PowerLossMode::LoseAll && random.next_u32() % 2 == 0;
+            let (last_resize, lost) = file.lose_power(mode, keeps_length, &self.root, &mut random)?;
+            self.lost_changes.extend(lost);
             self.log.commit(|timestamp| timestamp.sequence < last_resize);
         }
         let mut unlocked = unlock_directories(&self.root)?;
-        for (directory, permissions) in self.log.roll_back(mode.sample_prefix(self.log.len(), &mut random))? {
+        let kept = mode.sample_prefix(self.log.len(), &mut random);
+        self.lost_changes.extend(self.log.changes().skip(kept).map(|change| change.to_lost(&self.root)));
+        for (directory, permissions) in self.log.roll_back(kept)? {
             self.inodes.remove(&directory.metadata()?.ino());
             unlocked.push((directory, permissions));
         }

@@ -16,7 +16,6 @@ use super::shared_memory::Segment;
 use super::signal_calls::SignalPipe;
 use super::table::{Class, classify};
 use super::{DATA_FD, HostState, LIFELINE_FD};
-use crate::Supervisor;
 use crate::linux::arguments::{Argument, Fd, Pointer};
 use crate::linux::buffers::message_flags;
 use crate::linux::kernel::{FdSlot, Response, Syscall, kill_group_on_hangup};
@@ -24,6 +23,7 @@ use crate::linux::signals::Signal;
 use crate::linux::syscalls::{Decision, succeed};
 use crate::linux::threads::{Process, State, Thread};
 use crate::linux::wait::{Condition, Deadline, WatchedFile, is_nonblocking, socket_deadline};
+use crate::{CrashPoint, Supervisor};
 
 /// The result of a handler. An error goes to the program. Only [`Decision::PassThrough`] lets the kernel execute the call.
 pub(super) type Outcome = Result<Decision, Errno>;
@@ -68,6 +68,7 @@ impl Supervisor {
             self.install_host_fds(host, &call).map_err(to_errno)?;
         }
         host.disk.confirm();
+        host.process_faults.reach(CrashPoint::Call);
         let process = self.threads.process_of(call.thread)?;
         process.library_patch.retry(process.id);
         match classify(call.number) {

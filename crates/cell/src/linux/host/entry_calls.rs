@@ -10,6 +10,7 @@ use super::directory_log::EntryChange;
 use super::dispatch::{Context, Outcome};
 use super::paths::{LastLink, Location, Place};
 use super::real_files::to_errno;
+use crate::CrashPoint;
 use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::succeed;
@@ -39,7 +40,7 @@ impl Context<'_> {
     pub(super) fn remove_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
         let Location { path, place, .. } = self.locate_entry(base, name)?;
         match place {
-            Place::Disk => self.host.disk.expect(EntryChange::Remove(path)),
+            Place::Disk => self.host.expect(EntryChange::Remove(path)),
             Place::Private
                 if !path.exists()
                     && self.host.usage.outside_writes.contains(&self.host.virtual_path(path.clone())) => {}
@@ -76,19 +77,25 @@ impl Context<'_> {
             }
             Place::Private if flags != 0 && to.path.exists() => return Err(Errno::EEXIST),
             Place::Private => return fs::rename(from.path, to.path).map(|()| succeed(0)).map_err(to_errno),
-            Place::Disk => self.host.disk.expect(EntryChange::Rename { from: from.path, to: to.path }),
+            Place::Disk => self.host.expect(EntryChange::Rename { from: from.path, to: to.path }),
         }
         Ok(PassThrough)
     }
 }
 
 impl HostState {
+    /// Prepares for a change to a directory of the disk that the kernel is about to attempt.
+    fn expect(&mut self, change: EntryChange) {
+        self.process_faults.reach(CrashPoint::Rename);
+        self.disk.expect(change);
+    }
+
     /// Prepares for the kernel to create the entry at a real path.
     pub(super) fn expect_creation(&mut self, path: PathBuf) -> Result<(), Errno> {
         if self.disk.faults.is_full {
             return Err(self.inject_error(Errno::ENOSPC));
         }
-        self.disk.expect(EntryChange::Create(path));
+        self.expect(EntryChange::Create(path));
         Ok(())
     }
 

@@ -14,7 +14,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 use super::addresses::{Family, IPV6_LOOPBACK};
 use super::channel::Channel;
 use super::socket::{Socket, SocketState};
-use super::tcp::{Bytes, Connection, Segment, Timeouts};
+use super::tcp::{Bytes, Connection, Payload, Segment, Timeouts};
 
 /// The latency of the loopback interface, without which two processes could exchange messages forever at one instant.
 const LOOPBACK_LATENCY_NS: u64 = 20_000;
@@ -30,9 +30,9 @@ const SPLIT_ODDS: u32 = 32;
 /// A TCP segment or a UDP datagram.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Packet {
-    source: SocketAddrV4,
-    destination: SocketAddrV4,
-    body: Body,
+    pub(super) source: SocketAddrV4,
+    pub(super) destination: SocketAddrV4,
+    pub(super) body: Body,
 }
 
 impl Packet {
@@ -40,10 +40,26 @@ impl Packet {
     pub fn destination(&self) -> Ipv4Addr {
         *self.destination.ip()
     }
+
+    /// Returns the source and destination ports.
+    pub fn ports(&self) -> [u16; 2] {
+        [self.source.port(), self.destination.port()]
+    }
+
+    /// Returns the number of bytes of data.
+    pub fn payload_len(&self) -> usize {
+        match &self.body {
+            Body::Udp(Bytes(data))
+            | Body::Tcp(_, Segment::Regular { payload: Some((_, Payload::Data(Bytes(data)))), .. }) => {
+                data.len()
+            }
+            Body::Tcp(..) | Body::PortUnreachable => 0,
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum Body {
+pub(super) enum Body {
     /// A segment, and the key of the end that receives it. Keys are random, so that a host that has rebooted recognizes none
     /// of its old connections. The keys of a connection's two ends differ only in their lowest bit.
     Tcp(u64, Segment),

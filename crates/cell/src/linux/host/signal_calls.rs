@@ -1,5 +1,6 @@
 //! Handles the calls that send signals or read them from a file. No signal reaches a process outside the host.
 
+use std::fs;
 use std::io::{self, PipeWriter, Write as _};
 
 use nix::errno::Errno;
@@ -111,6 +112,26 @@ impl Context<'_> {
 }
 
 impl Supervisor {
+    /// Returns the real IDs of the program's main processes. A shell that waits for its children stands for them.
+    pub fn main_processes(&self) -> Vec<u32> {
+        let shell = fs::canonicalize("/bin/sh").ok();
+        let is_wrapper = |process: &Process| {
+            self.threads.has_children(process.id)
+                && fs::read_link(format!("/proc/{}/exe", process.id)).ok() == shell
+        };
+        let is_main = |process: &&Process| {
+            !is_wrapper(process) && self.threads.process(process.parent).is_none_or(is_wrapper)
+        };
+        self.threads.processes.iter().filter(is_main).map(|process| process.id).collect()
+    }
+
+    /// Sends `SIGTERM` to the [main processes](Self::main_processes) of a program on a host, when it next runs.
+    pub fn request_stop(&mut self) {
+        let (number, info) = (libc::SIGTERM as u64, SignalInfo::sent_by(1, libc::SI_USER));
+        let processes = self.main_processes().into_iter();
+        self.guest.signals.extend(processes.map(|process| Signal { process, thread: None, number, info }));
+    }
+
     /// Delivers one signal from another process. Returns whether there was one.
     ///
     /// A signal waits while its receiver is stopped or between two calls. On Linux, a process that is about to install a

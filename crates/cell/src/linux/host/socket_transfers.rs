@@ -31,12 +31,16 @@ impl Context<'_> {
         if message_flags(&self.call) & libc::MSG_OOB != 0 {
             return Err(self.host.unsupported("urgent data", Errno::EOPNOTSUPP));
         }
+        self.host.count_send();
+        let limit = if self.may_block(&file) { u64::MAX } else { self.send_limit(source.len()) };
         let socket = &mut self.host.network.sockets[id];
         if socket.is_udp() {
             return self.send_datagram(id, &file, source);
         }
-        let Some(room) =
-            socket.connection().filter(|it| it.failure.is_none() && !it.has_sent_fin).map(|it| it.room())
+        let Some(room) = socket
+            .connection()
+            .filter(|it| it.failure.is_none() && !it.has_sent_fin)
+            .map(|it| it.room().min(limit))
         else {
             if let Some(count) = self.partial_count() {
                 return Ok(count);

@@ -16,6 +16,7 @@ use super::dispatch::{Context, Outcome};
 use super::file_calls::{file_type, status_flags};
 use super::real_files::{PAGE, force_open, proc_fd_path, to_errno};
 use super::unsynced::WHOLE_FILE;
+use crate::CrashPoint;
 use crate::linux::arguments::Fd;
 use crate::linux::proc::{Mapping, mappings};
 use crate::linux::syscalls::Decision::{self, PassThrough};
@@ -38,10 +39,11 @@ pub(crate) struct PendingSync {
 
 impl PendingSync {
     pub(crate) fn finish(&self, host: &mut HostState) -> Result<i64, Errno> {
+        host.disk.confirm();
         if self.can_fail && host.disk.faults.fails_syncs {
+            host.disk.fail_sync(&self.sync);
             return Err(host.inject_error(Errno::EIO));
         }
-        host.disk.confirm();
         host.disk.finish_sync(&self.sync);
         Ok(self.result)
     }
@@ -142,6 +144,7 @@ impl Context<'_> {
     /// Starts a sync, and returns it with the time at which it completes. Returns `None` if the disk is write-through.
     pub(super) fn start_sync(&mut self, scope: SyncScope, result: i64) -> Option<(PendingSync, Deadline)> {
         (!self.host.disk.is_write_through).then(|| {
+            self.host.process_faults.reach(CrashPoint::Sync);
             let latency = SYNC_NS.start + self.program.random.next_u64() % (SYNC_NS.end - SYNC_NS.start);
             let deadline =
                 Deadline::after(self.program.clock.now(), latency + self.host.disk.faults.extra_sync_ns);

@@ -15,13 +15,14 @@ use super::HostState;
 use super::disk::SyncScope;
 use super::dispatch::{Context, Outcome};
 use super::file_calls::{file_type, is_writable, status_flags};
-use super::real_files::{self, force_open, proc_fd_path, to_errno};
+use super::real_files::{self, PAGE, force_open, proc_fd_path, to_errno};
 use super::unsynced::SECTOR;
+use crate::CrashPoint;
 use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::buffers::{self, Buffers};
-use crate::linux::syscalls::Decision::PassThrough;
+use crate::linux::syscalls::Decision::{self, PassThrough};
 use crate::linux::syscalls::succeed;
-use crate::linux::wait::is_ready;
+use crate::linux::wait::{Condition, Deadline, is_ready};
 
 /// The number of bytes that a writable pipe accepts without blocking.
 const PIPE_ATOMIC_BYTES: u64 = 4_096;
@@ -140,6 +141,9 @@ impl Context<'_> {
             }
             libc::S_IFIFO if is_writable(status_flags(&file)?) => self.write_stream(file, source, true),
             libc::S_IFREG if self.host.is_on_disk(&file) => {
+                if self.host.process_faults.reach(CrashPoint::Write) {
+                    return Ok(Decision::Wait(Condition::Time, Deadline::Never));
+                }
                 let (count, scope) = self.write_to_disk(&file, &metadata, source, offset, flags)?;
                 Ok(scope.map_or(succeed(count), |scope| self.wait_for_sync(scope, count)))
             }
@@ -169,7 +173,7 @@ impl Context<'_> {
             Some(offset) => offset,
             None => lseek(file, 0, Whence::SeekCur)?.cast_unsigned(),
         };
-        let bytes = source.peek(self.process()?.limits.file_size().saturating_sub(start))?;
+        let mut bytes = source.peek(self.process()?.limits.file_size().saturating_sub(start))?;
         let end = start + bytes.len() as u64;
         if bytes.is_empty() {
             self.raise(libc::SIGXFSZ)?;
@@ -179,7 +183,13 @@ impl Context<'_> {
         {
             return Err(Errno::EINVAL);
         }
-        self.host.check_space(metadata, end)?;
+        let end = match (self.host.check_space(metadata, end), self.host.allocated_size(metadata)) {
+            (Ok(()), _) => end,
+            // Linux writes the part that fits.
+            (Err(_), allocated) if allocated > start => allocated,
+            (Err(error), _) => return Err(error),
+        };
+        bytes.truncate((end - start) as usize);
         // With these flags, the program's descriptor would wait for the real disk.
         let buffered = status
             .intersects(OFlag::O_DSYNC | OFlag::O_DIRECT)
@@ -251,11 +261,14 @@ impl Context<'_> {
 impl HostState {
     /// Fails if the disk is full, and a file has no space up to the offset `end`.
     pub(super) fn check_space(&mut self, stat: &libc::stat, end: u64) -> Result<(), Errno> {
-        if self.disk.faults.is_full
-            && end > self.disk.inode(stat.st_ino).reserved.max(stat.st_size.cast_unsigned())
-        {
+        if self.disk.faults.is_full && end > self.allocated_size(stat) {
             return Err(self.inject_error(Errno::ENOSPC));
         }
         Ok(())
+    }
+
+    /// Returns the offset up to which a file has space. Space is allocated in pages.
+    fn allocated_size(&mut self, stat: &libc::stat) -> u64 {
+        self.disk.inode(stat.st_ino).reserved.max(stat.st_size.cast_unsigned()).next_multiple_of(PAGE)
     }
 }

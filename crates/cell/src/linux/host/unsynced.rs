@@ -6,17 +6,21 @@
 //! Writes through a mapping are not system calls. They are found by comparing pages with a copy, so syncing a file that has
 //! been mapped for writing reads the synced range, except for its holes. Any other sync reads nothing.
 
+use std::cmp::Ordering;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::Path;
 
 use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 use super::disk::{PowerLossMode, Timestamp};
 use super::real_files::{PAGE, force_open, proc_fd_path, read, read_data};
+use crate::LostChange;
 
 /// The unit that a disk writes atomically.
 pub(super) const SECTOR: u64 = 512;
@@ -55,21 +59,48 @@ pub(super) struct UnsyncedFile {
     /// The pages as of the recorded changes, by offset. Missing pages are zero. `None` unless the file has had a shared
     /// writable mapping.
     copy: Option<BTreeMap<u64, Vec<u8>>>,
+    /// The durable contents of the pages that a failed sync has marked clean, by offset.
+    abandoned: BTreeMap<u64, Vec<u8>>,
 }
 
 fn whole_pages(range: &Range<u64>) -> Range<u64> {
     range.start / PAGE * PAGE..range.end.next_multiple_of(PAGE)
 }
 
+/// Removes the pages that overlap `range`.
+fn forget_pages(pages: &mut BTreeMap<u64, Vec<u8>>, range: Range<u64>) {
+    pages.retain(|offset, _| *offset + PAGE <= range.start || range.end <= *offset);
+}
+
+/// Returns the union of `ranges`, in order.
+fn merge(mut ranges: Vec<Range<u64>>) -> Vec<Range<u64>> {
+    ranges.retain(|range| !range.is_empty());
+    ranges.sort_by_key(|range| range.start);
+    ranges.dedup_by(|next, previous| {
+        let touches = next.start <= previous.end;
+        if touches {
+            previous.end = previous.end.max(next.end);
+        }
+        touches
+    });
+    ranges
+}
+
 impl UnsyncedFile {
     pub(super) fn new(file: File) -> io::Result<Self> {
-        Ok(Self { durable_size: file.metadata()?.len(), file, changes: VecDeque::new(), copy: None })
+        let durable_size = file.metadata()?.len();
+        Ok(Self { durable_size, file, changes: VecDeque::new(), copy: None, abandoned: BTreeMap::new() })
+    }
+
+    pub(super) fn last_change(&self) -> Option<Timestamp> {
+        self.changes.back().map(|(timestamp, _)| *timestamp)
     }
 
     /// Returns whether the file has no unsynced changes and has not been mapped or is gone for good, so that it does not need
     /// tracking.
     pub(super) fn is_clean(&self) -> bool {
         self.changes.is_empty()
+            && self.abandoned.is_empty()
             && (self.copy.is_none() || self.file.metadata().is_ok_and(|file| file.nlink() == 0))
     }
 
@@ -150,6 +181,7 @@ impl UnsyncedFile {
         while let Some((timestamp, change)) = self.changes.pop_front_if(|(timestamp, _)| is_due(*timestamp)) {
             match &change {
                 &Change::Resize { size, .. } => {
+                    forget_pages(&mut self.abandoned, size.next_multiple_of(PAGE)..WHOLE_FILE.end);
                     (self.durable_size, last_resize) = (size, timestamp.sequence);
                     remaining = remaining
                         .iter()
@@ -168,6 +200,7 @@ impl UnsyncedFile {
                         remaining.push((timestamp, change));
                         continue;
                     }
+                    forget_pages(&mut self.abandoned, range.start.max(pages.start)..range.end.min(pages.end));
                     let parts = [change.clip(0..pages.start), change.clip(pages.end..u64::MAX)];
                     remaining.extend(parts.into_iter().flatten().map(|part| (timestamp, part)));
                 }
@@ -179,35 +212,93 @@ impl UnsyncedFile {
         last_resize
     }
 
-    /// Undoes the changes that do not survive a power loss. Returns the sequence number of the last surviving change of
-    /// length, or 0.
-    pub(super) fn lose_power(self, mode: PowerLossMode, random: &mut ChaCha8Rng) -> io::Result<u64> {
-        if self.changes.is_empty() {
-            return Ok(0);
+    /// Like [`commit`](Self::commit), but the pages keep their durable contents until they are written again.
+    pub(super) fn abandon(
+        &mut self,
+        range: &Range<u64>,
+        is_due: impl Fn(Timestamp) -> bool,
+    ) -> io::Result<u64> {
+        let mut durable = BTreeMap::new();
+        for (_, change) in self.changes.iter().take_while(|(timestamp, _)| is_due(*timestamp)) {
+            let Some(Change::Write { range, .. }) = change.clip(whole_pages(range)) else { continue };
+            for offset in whole_pages(&range).step_by(PAGE as usize) {
+                if let Entry::Vacant(entry) = durable.entry(offset) {
+                    entry.insert(self.durable_page(offset)?);
+                }
+            }
         }
+        let last_resize = self.commit(range, is_due);
+        self.abandoned.extend(durable);
+        Ok(last_resize)
+    }
+
+    /// Returns what the page at `offset` would hold if the unsynced changes of length became durable without the writes.
+    fn durable_page(&self, offset: u64) -> io::Result<Vec<u8>> {
+        let mut page = read(&self.file, offset..offset + PAGE)?;
+        page.resize(PAGE as usize, 0);
+        let mut end = offset + PAGE;
+        for (_, change) in self.changes.iter().rev() {
+            if let Change::Resize { size, .. } = change {
+                end = end.min(*size).max(offset);
+            } else if let Some(Change::Write { range, mut old_bytes }) = change.clip(offset..end) {
+                old_bytes.resize((range.end - range.start) as usize, 0);
+                page[(range.start - offset) as usize..][..old_bytes.len()].copy_from_slice(&old_bytes);
+            }
+        }
+        if let Some(older) = self.abandoned.get(&offset) {
+            let length = (end - offset) as usize;
+            page[..length].copy_from_slice(&older[..length]);
+        }
+        Ok(page)
+    }
+
+    /// Undoes the changes that do not survive a power loss. With `keeps_length`, a file that has grown keeps its length.
+    ///
+    /// Returns the sequence number of the last surviving change of length, or 0, and the changes that were lost.
+    pub(super) fn lose_power(
+        mut self,
+        mode: PowerLossMode,
+        keeps_length: bool,
+        root: &Path,
+        random: &mut ChaCha8Rng,
+    ) -> io::Result<(u64, Vec<LostChange>)> {
+        if self.changes.is_empty() && self.abandoned.is_empty() {
+            return Ok((0, Vec::new()));
+        }
+        let path = fs::read_link(proc_fd_path(&self.file))?;
+        let path = path.strip_prefix(root).unwrap_or(&path);
         let file = force_open(&proc_fd_path(&self.file), true)?;
-        let kept = mode.sample_prefix(self.changes.len(), random);
+        let (kept, latest_size) = (mode.sample_prefix(self.changes.len(), random), file.metadata()?.len());
         let written = self.undo(&file)?;
         // A file system extends a file only after it has written the new pages, so only writes to existing pages can be lost
         // out of order.
         let (mut size, mut last_resize, salt) = (self.durable_size, 0, random.next_u64() | 1);
         let mut existing_pages = if mode == PowerLossMode::AnyPages { size / PAGE } else { 0 };
-        for (index, ((timestamp, change), bytes)) in
-            self.changes.iter().zip(written).enumerate().take(kept + 1)
-        {
-            let Range { start, end } = match change {
-                Change::Write { range, .. } if index < kept => range.clone(),
-                Change::Write { range, .. } if mode == PowerLossMode::Torn => {
-                    range.start..(range.start + random.next_u64() % bytes.len() as u64) / SECTOR * SECTOR
-                }
+        let (mut lost, mut lost_bytes) = (Vec::new(), Vec::new());
+        for (index, ((timestamp, change), bytes)) in self.changes.iter().zip(written).enumerate() {
+            let range = match change {
+                Change::Write { range, .. } => range,
                 &Change::Resize { size: new, .. } if index < kept => {
                     file.set_len(new)?;
+                    forget_pages(&mut self.abandoned, new.next_multiple_of(PAGE)..WHOLE_FILE.end);
                     (size, last_resize, existing_pages) =
                         (new, timestamp.sequence, existing_pages.min(new / PAGE));
                     continue;
                 }
-                _ => break,
+                &Change::Resize { size, .. } => {
+                    lost.push(LostChange::Resize(path.to_owned(), size));
+                    continue;
+                }
             };
+            let start = range.start;
+            let end = match index.cmp(&kept) {
+                Ordering::Less => range.end,
+                Ordering::Equal if mode == PowerLossMode::Torn => {
+                    start.max((start + random.next_u64() % bytes.len() as u64) / SECTOR * SECTOR)
+                }
+                _ => start,
+            };
+            lost_bytes.push(end..range.end);
             if end > start.max(size) {
                 (size, last_resize) = (end, timestamp.sequence);
             }
@@ -216,11 +307,28 @@ impl UnsyncedFile {
                 let (page, next) = (offset / PAGE, (offset + 1).next_multiple_of(PAGE).min(end));
                 if page >= existing_pages || (page + 1).wrapping_mul(salt) >> 63 == 0 {
                     file.write_all_at(&bytes[(offset - start) as usize..(next - start) as usize], offset)?;
+                    self.abandoned.remove(&(page * PAGE));
+                } else {
+                    lost_bytes.push(offset..next);
                 }
                 offset = next;
             }
         }
-        Ok(last_resize)
+        for (&offset, page) in self.abandoned.range(..size) {
+            let length = PAGE.min(size - offset);
+            file.write_all_at(&page[..length as usize], offset)?;
+            lost_bytes.push(offset..offset + length);
+        }
+        if keeps_length && latest_size > size {
+            file.set_len(latest_size)?;
+            last_resize = self.last_change().map_or(last_resize, |timestamp| timestamp.sequence);
+        }
+        lost.extend(merge(lost_bytes).into_iter().map(|bytes| LostChange::Write(path.to_owned(), bytes)));
+        // Nothing is missed from a file that had been deleted.
+        Ok((
+            last_resize,
+            if path.as_os_str().as_encoded_bytes().ends_with(b" (deleted)") { Vec::new() } else { lost },
+        ))
     }
 
     /// Restores the durable contents, and returns the bytes that each change had written.
