@@ -16,11 +16,15 @@
 //! A cluster file contains shell commands, so load only files that you would run as a script. Simulating a cluster requires
 //! Linux on x86-64.
 
+mod actions;
+mod aim;
+mod debug;
 mod faults;
 mod file;
 mod history;
 mod hosts;
 mod output;
+mod plan;
 mod run;
 mod schedule;
 mod shrink;
@@ -86,6 +90,10 @@ pub struct RunOptions {
     pub until: Option<Duration>,
     /// A new or empty directory in which each host's disk remains after the run. By default, the disks are deleted.
     pub data: Option<PathBuf>,
+    /// Whether to keep the packets for [`ClusterRun::write_capture`].
+    pub captures_packets: bool,
+    /// Whether to keep the system calls for [`ClusterRun::write_calls`].
+    pub traces_calls: bool,
 }
 
 /// A cluster file that is ready to run.
@@ -154,7 +162,7 @@ impl Cluster {
         options: &RunOptions,
         interrupted: &AtomicBool,
     ) -> Result<ClusterRun, Error> {
-        ClusterRun::new(self, self.scenario(seed), seed, options, interrupted)
+        ClusterRun::new(self, faults::plan(&self.file, seed), seed, options, interrupted)
     }
 
     /// Plans a sweep, which runs seeds in parallel and can be saved, sharded and merged like a scenario's sweep.
@@ -193,10 +201,6 @@ impl Cluster {
         sha256(
             format!("{}{:?}{}", self.file.table, self.file.variables, client.unwrap_or_default()).as_bytes(),
         )
-    }
-
-    fn scenario(&self, seed: u64) -> Scenario {
-        faults::scenario(&self.file, seed)
     }
 
     fn hosts(&self, scenario: &Scenario, seed: u64) -> Vec<HostSpec> {

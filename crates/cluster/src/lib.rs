@@ -12,12 +12,15 @@
 //! |---|---|
 //! | The adapter from a host and its program to a replica | `linux/machine.rs` |
 //! | Faults that act on a host's processes or disk | `linux/faults.rs` |
+//! | Graceful stops and operator actions | `linux/machine/operator.rs` |
 //! | Running the simulation, and collecting its trace | `linux.rs` |
+//! | Packet captures | `linux/capture.rs` |
 //!
 //! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
+mod options;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -25,9 +28,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
-use anachron_sim::Environment;
+pub use anachron_cell::{CrashPoint, LostChange};
+use anachron_sim::{Environment, Fault};
 use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+pub use options::{Effect, Inspector, Options, ServerState};
 
 /// The time limit for the client to print its first line.
 pub const START_LIMIT: VirtualDuration = VirtualDuration::secs(120);
@@ -50,6 +55,8 @@ pub struct HostSpec {
     pub run: String,
     /// Whether the `run` command is started again if it exits.
     pub restarts: bool,
+    /// Whether a file's new length can survive a power loss without its data.
+    pub has_writeback_journal: bool,
     /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD` and `TMPDIR` are added.
     pub environment: Vec<(OsString, OsString)>,
     /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
@@ -87,6 +94,22 @@ pub enum Command {
     Restart,
 }
 
+/// A packet between two hosts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct PacketRecord {
+    /// The time at which it was sent.
+    pub sent: VirtualTime,
+    /// The sender and the receiver.
+    pub hosts: [NodeId; 2],
+    /// The source and destination ports.
+    pub ports: [u16; 2],
+    /// The number of bytes of data.
+    pub length: usize,
+    /// Whether it reached the receiver. A packet that was in flight at the end of the run did not.
+    pub is_delivered: bool,
+}
+
 /// The result of one run. Times are measured from the boot of the hosts.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -95,8 +118,22 @@ pub struct Outcome {
     pub fingerprint: Fingerprint,
     /// The client's standard output.
     pub history: String,
-    /// The faults, boots, crashes and pauses, and a note for each line of a log.
+    /// The faults, boots, crashes and pauses, and a note for each line of a log. An aimed crash begins when it is triggered,
+    /// and an action when its command starts.
     pub events: Vec<Event>,
+    /// The faults of the environment. One that targets the leader is replaced by what it did, which is nothing if there was no
+    /// leader.
+    pub faults: Vec<Fault>,
+    /// For each power loss, its time, its host and the changes that it undid.
+    pub power_losses: Vec<(VirtualTime, NodeId, Vec<LostChange>)>,
+    /// The name of each action whose command has exited, and whether it succeeded.
+    pub actions: Vec<(String, bool)>,
+    /// The packets between hosts, in the order in which they were sent.
+    pub traffic: Vec<PacketRecord>,
+    /// Those packets in the pcap format, if [`Options::captures_packets`] is set.
+    pub capture: Vec<u8>,
+    /// The time, host and description of each system call, if [`Options::traces_calls`] is set.
+    pub calls: Vec<(VirtualTime, NodeId, String)>,
     /// The time of the client's first line, if it printed one.
     pub start: Option<VirtualTime>,
     /// The time at which the client exited normally, if it did.
@@ -127,11 +164,26 @@ pub fn simulate(
     directory: &Path,
     interrupted: &AtomicBool,
 ) -> io::Result<Option<Outcome>> {
+    simulate_with(hosts, environment, Options::default(), directory, interrupted)
+}
+
+/// Like [`simulate`], with faults that only a host can implement, and tools for debugging. A fault may target the leader, which
+/// is the host that the client last named by logging `anachron: leader NAME`.
+///
+/// # Errors
+/// The same as [`simulate`].
+pub fn simulate_with(
+    hosts: &[HostSpec],
+    environment: &Environment,
+    options: Options,
+    directory: &Path,
+    interrupted: &AtomicBool,
+) -> io::Result<Option<Outcome>> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    return linux::simulate(hosts, environment, directory, interrupted);
+    return linux::simulate(hosts, environment, options, directory, interrupted);
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
     {
-        let _ = (hosts, environment, directory, interrupted);
+        let _ = (hosts, environment, options, directory, interrupted);
         Err(io::Error::other("simulating servers requires Linux on x86-64"))
     }
 }

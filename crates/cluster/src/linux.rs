@@ -1,5 +1,6 @@
 //! Runs the simulation of a cluster, and collects its trace.
 
+mod capture;
 mod faults;
 mod machine;
 
@@ -14,12 +15,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use anachron_cell::Host;
+use anachron_cell::{Host, Packet};
 use anachron_sim::{Ending, Environment, Stage, simulate_in_stages};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
-use anachron_vocabulary::VirtualTime;
+use anachron_vocabulary::{NodeId, VirtualTime};
 
-use crate::{HostSpec, Outcome, START_LIMIT, Termination};
+use crate::{HostSpec, Inspector, Options, Outcome, PacketRecord, START_LIMIT, Termination};
+use capture::Capture;
 use faults::HostFaults;
 use machine::Machine;
 
@@ -33,12 +35,17 @@ const SCRATCH: &str = ".scratch";
 /// The number of events after which further log lines are dropped.
 const MAX_EVENTS: usize = 500_000;
 
+/// The note with which a machine makes the [`Recorder`] collect its reports. A machine has only its local clock, so it cannot
+/// add the times itself.
+const TICK: &str = "\0tick";
+
 /// The state that all hosts share during a run. It outlives each [`Machine`].
 struct Cluster {
     specs: Vec<HostSpec>,
     hosts: Vec<Host>,
     faults: RefCell<HostFaults>,
     progress: RefCell<Progress>,
+    inspector: Option<Inspector>,
 }
 
 #[derive(Default)]
@@ -50,6 +57,12 @@ struct Progress {
     finish: Option<VirtualTime>,
     termination: Option<Termination>,
     error: Option<io::Error>,
+    actions: Vec<(String, bool)>,
+    traffic: Vec<PacketRecord>,
+    /// The packets that have been sent since the last [`TICK`]. They are the last entries of `traffic`.
+    new_packets: Vec<Packet>,
+    /// The system calls that have been traced since then.
+    new_calls: Vec<String>,
 }
 
 impl Progress {
@@ -73,18 +86,24 @@ fn address(index: usize) -> Ipv4Addr {
 pub(crate) fn simulate(
     specs: &[HostSpec],
     environment: &Environment,
+    options: Options,
     directory: &Path,
     interrupted: &AtomicBool,
 ) -> io::Result<Option<Outcome>> {
     let cluster = Rc::new(Cluster {
         specs: specs.to_vec(),
         hosts: create_hosts(specs, directory)?,
-        faults: RefCell::new(HostFaults::new(environment)),
+        faults: RefCell::new(HostFaults::new(environment, &options.effects)),
+        inspector: options.inspector,
         progress: RefCell::new(Progress { starts: vec![0; specs.len()], ..Progress::default() }),
     });
-    let mut recorder = Recorder { cluster: &cluster, events: Vec::new() };
+    if options.traces_calls {
+        cluster.hosts.iter().for_each(Host::trace_calls);
+    }
+    let capture = options.captures_packets.then(Capture::new);
+    let mut recorder = Recorder { cluster: &cluster, events: Vec::new(), calls: Vec::new(), capture };
     let stage = || cluster.progress.borrow().stage();
-    let simulated = faults::for_simulator(environment);
+    let simulated = cluster.faults.borrow().for_simulator(environment);
     let run = with_interrupts(&cluster.hosts, interrupted, || {
         simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage)
     });
@@ -93,14 +112,22 @@ pub(crate) fn simulate(
         cluster.faults.borrow_mut().apply_power_loss(index, host, environment.seed)?;
     }
     fs::remove_dir_all(directory.join(SCRATCH))?;
-    let Progress { history, start, finish, termination, error, .. } = cluster.progress.take();
+    let Progress { history, start, finish, termination, error, actions, traffic, .. } =
+        cluster.progress.take();
     if let Some(error) = error {
         return Err(error);
     }
+    let (faults, power_losses) = cluster.faults.borrow_mut().finish(&mut recorder.events);
     let mut outcome = Outcome {
         fingerprint: run.fingerprint,
         history,
         events: recorder.events,
+        faults,
+        power_losses,
+        actions,
+        traffic,
+        capture: recorder.capture.map(Capture::into_bytes).unwrap_or_default(),
+        calls: recorder.calls,
         start,
         finish,
         termination,
@@ -140,6 +167,7 @@ fn create_hosts(specs: &[HostSpec], directory: &Path) -> io::Result<Vec<Host>> {
     let create = |(index, spec): (usize, &HostSpec)| {
         let disk = directory.join(&spec.name);
         let host = Host::new(&addresses, index, &disk, &directory.join(SCRATCH).join(&spec.name))?;
+        host.set_writeback_journal(spec.has_writeback_journal);
         for (name, contents) in spec.files {
             let path = disk.join(name);
             fs::create_dir_all(path.parent().unwrap_or(&disk))?;
@@ -154,6 +182,23 @@ fn create_hosts(specs: &[HostSpec], directory: &Path) -> io::Result<Vec<Host>> {
 struct Recorder<'a> {
     cluster: &'a Cluster,
     events: Vec<Event>,
+    calls: Vec<(VirtualTime, NodeId, String)>,
+    capture: Option<Capture>,
+}
+
+impl Recorder<'_> {
+    /// Records the packets and system calls that a machine has reported at `time`.
+    fn collect(&mut self, time: VirtualTime, node: NodeId) {
+        let progress = &mut *self.cluster.progress.borrow_mut();
+        let first = progress.traffic.len() - progress.new_packets.len();
+        for (record, packet) in progress.traffic[first..].iter_mut().zip(progress.new_packets.drain(..)) {
+            record.sent = time;
+            if let Some(capture) = &mut self.capture {
+                capture.add(time, &packet);
+            }
+        }
+        self.calls.extend(progress.new_calls.drain(..).map(|call| (time, node, call)));
+    }
 }
 
 impl Observer for Recorder<'_> {
@@ -162,9 +207,11 @@ impl Observer for Recorder<'_> {
     }
 
     fn observe(&mut self, mut event: Event) {
-        let implied = self.cluster.faults.borrow_mut().observe(&mut event.what);
         let (time, step) = (event.time, event.step);
+        let is_real = self.cluster.faults.borrow_mut().observe(&mut event.what);
         match event.what {
+            _ if !is_real => {}
+            EventKind::Note { node, text } if text == TICK => self.collect(time, node),
             EventKind::Broken { .. } => {
                 if let Some(termination) = &mut self.cluster.progress.borrow_mut().termination {
                     termination.time = time;
@@ -180,6 +227,7 @@ impl Observer for Recorder<'_> {
             | EventKind::Note { .. } => self.events.push(event),
             _ => {}
         }
+        let implied = self.cluster.faults.borrow_mut().take_events(time);
         self.events.extend(implied.into_iter().map(|what| Event { time, step, what }));
     }
 }

@@ -1,12 +1,15 @@
 //! Derives a run's network, clocks and fault schedule from a cluster file and a seed.
 
+use anachron_cluster::{Effect, ServerState};
 use anachron_experiment::swarm::{Kind, Swarm};
 use anachron_node::Random;
 use anachron_scenario::{Link, Model, Scenario, ScheduledFault};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Distribution, Fault, UnsyncedTail};
 
+use super::aim::{self, first_alternative, for_each_alternative};
 use super::file::ClusterFile;
+use super::plan::{Plan, PlannedFault};
 use super::schedule::parse_scenario;
 
 /// The ID of the random stream for everything in this module.
@@ -35,14 +38,19 @@ pub(super) enum FaultType {
     /// A crash of the host.
     PowerLoss,
     DiskFull,
+    /// A graceful stop of the server.
+    Stop,
+    Stall,
+    /// Not a fault of its own: it makes some of the others target the leader.
+    Leader,
     /// A fault that is used exactly as the swarm generator produces it.
     Other(Kind),
 }
 
 impl FaultType {
     /// The fault names that a cluster file accepts, and the types that each one enables.
-    pub(super) const ALL: [(&'static str, &'static [Self]); 16] = {
-        use FaultType::{DiskFull, Kill, Other, PowerLoss};
+    pub(super) const ALL: [(&'static str, &'static [Self]); 19] = {
+        use FaultType::{DiskFull, Kill, Leader, Other, PowerLoss, Stall, Stop};
         [
             ("partition", &[Other(Kind::Partition), Other(Kind::Isolate), Other(Kind::Cut)]),
             ("isolate", &[Other(Kind::Isolate)]),
@@ -53,27 +61,31 @@ impl FaultType {
             ("crash", &[Kill, PowerLoss]),
             ("kill", &[Kill]),
             ("power-loss", &[PowerLoss]),
+            ("stop", &[Stop]),
             ("pause", &[Other(Kind::Pause)]),
+            ("stall", &[Stall]),
             ("clock", &[Other(Kind::ClockStep), Other(Kind::ClockDrift)]),
             ("clock-step", &[Other(Kind::ClockStep)]),
             ("clock-drift", &[Other(Kind::ClockDrift)]),
             ("slow-disk", &[Other(Kind::SlowDisk)]),
             ("disk-full", &[DiskFull]),
             ("failing-write", &[Other(Kind::FailingWrite)]),
+            ("leader", &[Leader]),
         ]
     };
 
     fn kinds(&self) -> &[Kind] {
         match self {
-            Self::Kill | Self::PowerLoss => &[Kind::Crash, Kind::Restart, Kind::CrashAll],
+            Self::Kill | Self::PowerLoss | Self::Stop => &[Kind::Crash, Kind::Restart, Kind::CrashAll],
+            Self::Stall | Self::Leader => &[],
             Self::DiskFull => &[Kind::FailingWrite],
             Self::Other(kind) => std::slice::from_ref(kind),
         }
     }
 }
 
-/// Returns the scenario of one seed. Its last node is the client's host, and all of its faults have fixed times.
-pub(super) fn scenario(file: &ClusterFile, seed: u64) -> Scenario {
+/// Returns the plan of one seed.
+pub(super) fn plan(file: &ClusterFile, seed: u64) -> Plan {
     let mut scenario =
         parse_scenario(&file.servers, file.duration, &[]).expect("the host names have been validated");
     let mut random = Random::new(seed, STREAM);
@@ -86,19 +98,31 @@ pub(super) fn scenario(file: &ClusterFile, seed: u64) -> Scenario {
             random.below(2 * file.clock_skew.0 + 1).cast_signed() - file.clock_skew.0.cast_signed();
     }
     let end = VirtualTime(file.duration.0);
-    for scheduled in &file.schedule {
+    let mut faults = Vec::new();
+    for PlannedFault { scheduled, effect } in &file.schedule {
         let mut resolved = scheduled.sample_times(std::array::from_fn(|_| random.bits()));
         resolved.until =
             (!resolved.fault.is_instantaneous()).then(|| resolved.until.map_or(end, |until| until.min(end)));
-        scenario.faults.extend((resolved.at < end).then_some(resolved));
+        faults.extend(
+            (resolved.at < end).then_some(PlannedFault { scheduled: resolved, effect: effect.clone() }),
+        );
     }
-    for mut scheduled in sample_faults(file, &mut random) {
+    let mut sampled = sample_faults(file, &mut random);
+    // Linux may always stall a thread or shorten a send. A file with only a schedule asks for exactly those faults.
+    if !file.servers.is_empty() && (!file.table.contains_key("schedule") || file.has_random_faults()) {
+        sampled.extend(
+            (seed & 1 != 0 && !file.faults.contains(&FaultType::Stall))
+                .then(|| aim::stall(file, &mut random)),
+        );
+        sampled.extend((seed & 2 != 0).then(|| aim::short_sends(file)));
+    }
+    for PlannedFault { scheduled, .. } in &mut sampled {
         scheduled.label = scheduled.fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
-        scenario.faults.push(scheduled);
     }
-    scenario.faults.sort_by_key(|scheduled| scheduled.at);
+    faults.extend(sampled);
+    faults.sort_by_key(|fault| fault.scheduled.at);
     scenario.variants[0].seed = seed;
-    scenario
+    Plan { scenario, faults }
 }
 
 /// Returns whether any of the fault types in the file's `faults` can be generated for this cluster.
@@ -108,52 +132,79 @@ pub(super) fn can_generate(file: &ClusterFile) -> bool {
 
 /// Samples random schedules and returns the first that has a fault. The result is empty if the file lists no fault types,
 /// or if all [`MAX_ATTEMPTS`] schedules are empty.
-fn sample_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault> {
-    let attempts = if file.faults.is_empty() { 0 } else { MAX_ATTEMPTS };
-    (0..attempts).map(|_| random_faults(file, random)).find(|faults| !faults.is_empty()).unwrap_or_default()
+fn sample_faults(file: &ClusterFile, random: &mut Random) -> Vec<PlannedFault> {
+    let attempts = if file.has_random_faults() { MAX_ATTEMPTS } else { 0 };
+    let sample = |_| {
+        let mut faults = random_faults(file, random);
+        aim::aim_crashes(&mut faults, file, random);
+        aim::add_actions(&mut faults, file, random);
+        faults.extend(file.faults.contains(&FaultType::Stall).then(|| aim::stall(file, random)));
+        faults
+    };
+    (0..attempts).map(sample).find(|faults| !faults.is_empty()).unwrap_or_default()
 }
 
-/// Returns the label of a fault. For a crash, the label distinguishes a kill, a power loss and a lost disk.
-pub(super) fn label(scheduled: &ScheduledFault, hosts: &[String]) -> String {
-    let name = |part: &Fault| match *part {
-        Fault::Crash { node, wipe: true, .. } => Some(format!("{} loses its disk", hosts[node.index()])),
-        Fault::Crash { node, tail: UnsyncedTail::Keep, .. } => {
-            Some(format!("{} killed", hosts[node.index()]))
+/// A way to take a server down.
+#[derive(Clone)]
+enum Outage {
+    Kill,
+    PowerLoss,
+    /// A graceful stop, or an action that needs one.
+    Planned(Effect),
+}
+
+/// Returns the outages that random faults may use.
+fn outages(file: &ClusterFile) -> Vec<Outage> {
+    let types = [
+        (FaultType::Kill, Outage::Kill),
+        (FaultType::PowerLoss, Outage::PowerLoss),
+        (FaultType::Stop, Outage::Planned(Effect::Stop)),
+    ];
+    let enabled = types
+        .into_iter()
+        .filter(|(fault_type, _)| file.faults.contains(fault_type))
+        .map(|(_, outage)| outage);
+    enabled.chain(file.random_actions(ServerState::Stopped).cloned().map(Outage::Planned)).collect()
+}
+
+/// Converts a fault of the swarm generator to one of the types in the file. `choice` selects among those that it can become.
+fn convert(mut scheduled: ScheduledFault, file: &ClusterFile, choice: u64) -> PlannedFault {
+    let outages = outages(file);
+    let outage =
+        choice.checked_rem(outages.len() as u64).and_then(|index| outages.get(usize::try_from(index).ok()?));
+    let has = |fault_type| file.faults.contains(&fault_type);
+    let fills_disk =
+        has(FaultType::DiskFull) && (choice >> 63 == 0 || !has(FaultType::Other(Kind::FailingWrite)));
+    let mut effect = None;
+    for_each_alternative(&mut scheduled.fault, |fault| match (&mut *fault, outage) {
+        (Fault::Crash { tail, .. }, Some(Outage::Kill)) => *tail = UnsyncedTail::Keep,
+        (&mut Fault::Crash { node, .. }, Some(Outage::Planned(planned))) => {
+            (*fault, effect) = (Fault::Pause { node }, Some(planned.clone()));
         }
-        Fault::Crash { node, .. } => Some(format!("{} loses power", hosts[node.index()])),
-        _ => None,
-    };
-    let crashes: Option<Vec<String>> = scheduled.fault.parts().iter().map(name).collect();
-    crashes.map_or_else(|| scheduled.label.clone(), |crashes| crashes.join(", "))
+        (&mut Fault::FailingWrite { node }, _) if fills_disk => *fault = Fault::DiskFull { node },
+        _ => {}
+    });
+    if let Fault::AtLeader(by_leader) = &mut scheduled.fault {
+        // The client's host is never the leader.
+        by_leader.push(Fault::Together(Vec::new()));
+    }
+    if matches!(effect, Some(Effect::Action { .. })) {
+        scheduled.until = Some(scheduled.at + PlannedFault::ACTION_LENGTH);
+    }
+    PlannedFault { scheduled, effect }
 }
 
 /// Generates one random schedule, which may be empty, from the fault types in the file.
-fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault> {
+fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<PlannedFault> {
     let servers = file.servers.len();
-    let kinds: Vec<Kind> = file.faults.iter().flat_map(FaultType::kinds).copied().collect();
-    let mut faults = generate(file, servers, kinds.clone(), random.bits());
+    let mut kinds: Vec<Kind> = file.faults.iter().flat_map(FaultType::kinds).copied().collect();
+    kinds.extend(file.random_actions(ServerState::Stopped).map(|_| Kind::Crash));
+    let has_leader = file.faults.contains(&FaultType::Leader);
+    let mut faults = generate(file, servers, kinds.clone(), has_leader, random.bits());
     faults.dedup_by(|next, previous| (next.at, &next.fault) == (previous.at, &previous.fault));
-    let is_crash = |fault: &Fault| matches!(fault, Fault::Crash { .. });
+    let is_crash = |fault: &Fault| matches!(first_alternative(fault), Fault::Crash { .. });
     limit_rate(&mut faults, file, MAX_CRASHES_PER_MINUTE, is_crash, random);
     limit_rate(&mut faults, file, MAX_FAULTS_PER_MINUTE, |_| true, random);
-    let has = |fault_type| file.faults.contains(&fault_type);
-    let salt = random.bits();
-    for ScheduledFault { at, fault, .. } in &mut faults {
-        // Simultaneous faults have the same type, as in a power failure of a whole rack.
-        let is_first = Random::new(salt, at.0).below(2) == 0;
-        let is_chosen = |first, second| has(first) && (is_first || !has(second));
-        match fault {
-            Fault::Crash { tail, .. } if is_chosen(FaultType::Kill, FaultType::PowerLoss) => {
-                *tail = UnsyncedTail::Keep;
-            }
-            &mut Fault::FailingWrite { node }
-                if is_chosen(FaultType::DiskFull, FaultType::Other(Kind::FailingWrite)) =>
-            {
-                *fault = Fault::DiskFull { node };
-            }
-            _ => {}
-        }
-    }
     // Most anomalies need clients that reach both sides of a partition, so only some seeds disturb the clients' links.
     // With a single server, those are the only links, so every seed does.
     let link_kinds = [Kind::Cut, Kind::Flapping, Kind::SlowLink, Kind::Lossy]
@@ -161,12 +212,18 @@ fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<ScheduledFault>
         .filter(|kind| kinds.contains(kind));
     if servers == 1 || random.below(4) == 0 {
         let client = Endpoint::Node(NodeId::from_index(servers));
-        let mut with_client = generate(file, servers + 1, link_kinds.collect(), random.bits());
+        let mut with_client = generate(file, servers + 1, link_kinds.collect(), false, random.bits());
         with_client.retain(|scheduled| scheduled.fault.endpoints().contains(&client));
         limit_rate(&mut with_client, file, MAX_CLIENT_FAULTS_PER_MINUTE, |_| true, random);
         faults.extend(with_client);
     }
-    faults
+    // Simultaneous faults have the same type, as in a power failure of a whole rack.
+    let salt = random.bits();
+    let to_planned = |scheduled: ScheduledFault| {
+        let choice = Random::new(salt, scheduled.at.0).bits();
+        convert(scheduled, file, choice)
+    };
+    faults.into_iter().map(to_planned).collect()
 }
 
 /// Removes faults that satisfy `is_counted`, at random, until at most `per_minute` of them remain per minute of the run.
@@ -194,12 +251,19 @@ fn limit_rate(
 }
 
 /// Generates faults among the first `nodes` hosts.
-fn generate(file: &ClusterFile, nodes: usize, kinds: Vec<Kind>, seed: u64) -> Vec<ScheduledFault> {
+fn generate(
+    file: &ClusterFile,
+    nodes: usize,
+    kinds: Vec<Kind>,
+    has_leader: bool,
+    seed: u64,
+) -> Vec<ScheduledFault> {
     let mut scenario = Scenario::new(Model::Register, nodes, "cluster");
     let mut swarm = Swarm::new(&scenario, VirtualTime::ZERO..VirtualTime(file.duration.0));
     swarm.timeout = file.timeout.min(VirtualDuration(file.duration.0 / 5)).max(VirtualDuration::millis(1));
     (swarm.kinds, swarm.max_patterns, swarm.max_drift_ppm) = (kinds, MAX_PATTERNS, 100_000);
     swarm.max_down = file.max_down.unwrap_or(swarm.max_down);
+    swarm.has_leader = has_leader;
     swarm.add_faults(&mut scenario, seed);
     scenario.faults
 }
@@ -212,9 +276,12 @@ mod tests {
     use super::super::schedule;
     use super::*;
 
+    const ACTIONS: &str = "[actions.compact]\nrun = ''\n[actions.replace]\nrun = ''\nserver = 'stopped'";
+
     fn file(faults: &str, servers: usize) -> ClusterFile {
-        let text =
-            format!("faults = [{faults}]\n[servers.s]\ncount = {servers}\nrun = ''\n[clients]\nrun = ''");
+        let text = format!(
+            "faults = [{faults}]\n{ACTIONS}\n[servers.s]\ncount = {servers}\nrun = ''\n[clients]\nrun = ''"
+        );
         ClusterFile::parse(&text, Path::new("/")).unwrap()
     }
 
@@ -226,20 +293,30 @@ mod tests {
             ("power-loss", &["crash"]),
             ("crash", &["crash", "kill"]),
             ("pause", &["pause"]),
+            ("stop", &["stop"]),
+            ("stall", &["stall"]),
+            ("compact", &["compact"]),
+            ("replace", &["replace"]),
             ("clock", &["clock-drift", "clock-step"]),
             ("disk-full", &["disk-full"]),
             ("failing-write", &["failing-write"]),
         ] {
             let (file, mut found) = (file(&format!("'{name}'"), 3), BTreeSet::new());
-            for seed in 0..30 {
-                let faults = scenario(&file, seed).faults;
+            // These seeds add no stalls or short sends of their own.
+            for seed in (0..120).step_by(4) {
+                let faults = plan(&file, seed).faults;
                 assert!(!faults.is_empty(), "{name} {seed}");
-                found.extend(faults.iter().flat_map(|scheduled| scheduled.fault.parts()).map(
-                    |part| match part {
-                        Fault::Crash { tail: UnsyncedTail::Keep, .. } => "kill",
-                        part => part.details().unwrap().kind,
-                    },
-                ));
+                for PlannedFault { scheduled, effect } in &faults {
+                    found.extend(scheduled.fault.parts().iter().map(|part| {
+                        String::from(match (effect, part) {
+                            (Some(Effect::Stop), _) => "stop",
+                            (Some(Effect::Stall(_)), _) => "stall",
+                            (Some(Effect::Action { name, .. }), _) => name,
+                            (_, Fault::Crash { tail: UnsyncedTail::Keep, .. }) => "kill",
+                            (_, part) => part.details().unwrap().kind,
+                        })
+                    }));
+                }
             }
             assert_eq!(Vec::from_iter(found), expected, "{name}");
         }
@@ -247,16 +324,38 @@ mod tests {
 
     #[test]
     fn every_generated_schedule_can_be_written_to_a_file() {
-        let names: Vec<String> = FaultType::ALL.iter().map(|(name, _)| format!("'{name}'")).collect();
+        let types = FaultType::ALL.iter().map(|(name, _)| *name).filter(|name| *name != "leader");
+        let names: Vec<String> =
+            types.chain(["compact", "replace"]).map(|name| format!("'{name}'")).collect();
         for (servers, seed) in
             [1, 2, 3].into_iter().flat_map(|servers| (0..25).map(move |seed| (servers, seed)))
         {
             let mut file = file(&names.join(", "), servers);
-            let original = scenario(&file, seed);
+            let original = plan(&file, seed);
             file.table.remove("faults");
             file.table.insert("schedule".to_owned(), schedule::write(&original).unwrap().into());
             let written = ClusterFile::parse(&file.table.to_string(), Path::new("/")).unwrap();
-            assert_eq!(scenario(&written, seed).faults, original.faults, "{servers} {seed}");
+            assert_eq!(plan(&written, seed).faults, original.faults, "{servers} {seed}");
         }
+    }
+
+    #[test]
+    fn aimed_crashes_respect_max_down() {
+        let (mut file, mut aimed) = (file("'crash', 'pause', 'stop'", 3), 0);
+        file.max_down = Some(1);
+        for seed in (0..400).step_by(4) {
+            let faults = plan(&file, seed).faults;
+            aimed +=
+                faults.iter().filter(|fault| matches!(fault.effect, Some(Effect::AimedCrash { .. }))).count();
+            for at in faults.iter().map(|fault| fault.scheduled.at) {
+                let active = faults
+                    .iter()
+                    .map(|fault| &fault.scheduled)
+                    .filter(|other| other.at <= at && Some(at) < other.until);
+                let down: BTreeSet<NodeId> = active.flat_map(|other| other.fault.nodes()).collect();
+                assert!(down.len() <= 1, "seed {seed} at {at}");
+            }
+        }
+        assert!(aimed > 50, "{aimed}");
     }
 }

@@ -4,12 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use anachron_scenario::{ScenarioError, ScheduledFault, nearest, parse_duration};
+use anachron_cluster::{Effect, ServerState};
+use anachron_scenario::{ScenarioError, nearest, parse_duration};
 use anachron_vocabulary::VirtualDuration;
 use serde::Deserialize;
 use toml::{Spanned, Table};
 
+use super::actions::{self, RawAction};
 use super::faults::{self, FaultType};
+use super::plan::PlannedFault;
 use super::schedule;
 use crate::check::{IsolationLevel, Model, Value};
 
@@ -36,6 +39,9 @@ struct RawFile {
     max_down: Option<u16>,
     #[serde(default)]
     schedule: Vec<Spanned<Table>>,
+    #[serde(default)]
+    actions: BTreeMap<Spanned<String>, RawAction>,
+    journal: Option<Spanned<String>>,
     #[serde(default)]
     env: BTreeMap<Spanned<String>, Spanned<toml::Value>>,
     #[serde(default)]
@@ -113,7 +119,10 @@ pub(super) struct ClusterFile {
     pub(super) clock_skew: VirtualDuration,
     pub(super) faults: Vec<FaultType>,
     pub(super) max_down: Option<u16>,
-    pub(super) schedule: Vec<ScheduledFault>,
+    /// The actions that are listed among the fault types.
+    pub(super) actions: Vec<Effect>,
+    pub(super) schedule: Vec<PlannedFault>,
+    pub(super) has_writeback_journal: bool,
     pub(super) variables: BTreeMap<String, String>,
     pub(super) servers: Vec<Server>,
     pub(super) client: ClientProgram,
@@ -146,7 +155,7 @@ impl Diagnostics<'_> {
     }
 
     /// Converts a value, or records why it cannot be converted.
-    fn convert<T, U>(
+    pub(super) fn convert<T, U>(
         &mut self,
         value: Option<&Spanned<T>>,
         convert: impl FnOnce(&T) -> Result<U, String>,
@@ -168,10 +177,10 @@ impl Diagnostics<'_> {
 }
 
 /// Returns the choice called `name`, or a message that lists the choices.
-fn choose<T>(
+pub(super) fn choose<'a, T>(
     kind: &str,
     name: &str,
-    choices: impl IntoIterator<Item = (&'static str, T)>,
+    choices: impl IntoIterator<Item = (&'a str, T)>,
 ) -> Result<T, String> {
     let (names, values): (Vec<&str>, Vec<T>) = choices.into_iter().unzip();
     let found = names.iter().zip(values).find(|(choice, _)| **choice == name);
@@ -187,6 +196,17 @@ fn choose<T>(
 }
 
 impl ClusterFile {
+    pub(super) fn has_random_faults(&self) -> bool {
+        !self.faults.is_empty() || !self.actions.is_empty()
+    }
+
+    /// Returns the actions that run at random times, and during which the server has `state`.
+    pub(super) fn random_actions(&self, state: ServerState) -> impl Iterator<Item = &Effect> {
+        self.actions
+            .iter()
+            .filter(move |action| matches!(action, Effect::Action { server, .. } if *server == state))
+    }
+
     /// Parses the text of a cluster file. `directory` is the absolute path of the directory that contains the file.
     pub(super) fn parse(text: &str, directory: &Path) -> Result<Self, Vec<ScenarioError>> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
@@ -233,14 +253,9 @@ impl ClusterFile {
         let duration =
             errors.duration(raw.duration.as_ref(), millisecond).unwrap_or(VirtualDuration::secs(20));
         let servers = resolve_servers(&raw.servers, errors);
-        let fault_type = |name: &String| choose("fault", name, FaultType::ALL);
-        let faults = raw
-            .faults
-            .iter()
-            .filter_map(|name| errors.convert(Some(name), fault_type))
-            .flatten()
-            .copied()
-            .collect();
+        let defined_actions = actions::resolve(&raw.actions, errors);
+        let (faults, actions) = actions::resolve_fault_names(&raw.faults, &defined_actions, errors);
+        let journal = |name: &String| choose("journal mode", name, [("ordered", false), ("writeback", true)]);
         if let Some(fault) = raw.faults.first().filter(|_| servers.is_empty()) {
             errors.add(
                 fault.span(),
@@ -285,7 +300,9 @@ impl ClusterFile {
             clock_skew: errors.duration(raw.clock_skew.as_ref(), VirtualDuration::ZERO).unwrap_or_default(),
             faults,
             max_down: raw.max_down,
-            schedule: schedule::parse(&raw.schedule, &servers, duration, errors),
+            actions,
+            schedule: schedule::parse(&raw.schedule, &servers, &defined_actions, duration, errors),
+            has_writeback_journal: errors.convert(raw.journal.as_ref(), journal).unwrap_or(false),
             variables: raw
                 .env
                 .iter()
@@ -418,7 +435,11 @@ mod tests {
     fn rejects_scheduled_faults_that_a_cluster_cannot_have() {
         for (fault, expected) in [
             ("crash = 'client'", "only network faults"),
-            ("pause = 'leader'", "leader"),
+            ("stop = 'client'", "only network faults"),
+            ("pause = 'a', on = 'sync'", "only to a `crash`"),
+            ("crash = 'a', on = 'fsync'", "did you mean `sync`?"),
+            ("crash = 'a', on = 'sync', nth = 0", "positive"),
+            ("action = 'compact', host = 'a'", "`[actions.compact]`"),
             ("isolate = 'clients'", "`client`"),
             ("rot = 'a'", "not available"),
             ("pause = 'b'", "`b`"),

@@ -15,8 +15,8 @@ use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
-use super::run::{Finding, log_lines};
-use super::{ClusterRun, faults};
+use super::ClusterRun;
+use super::run::{Finding, StartedFault, log_lines};
 use crate::check::{Model, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
@@ -78,7 +78,7 @@ pub(super) fn merged_log<'a>(
     outcome: &'a Outcome,
 ) -> impl Iterator<Item = String> + 'a {
     let width = scenario.cluster.nodes.iter().map(String::len).max().unwrap_or(0);
-    let label = |fault: usize| faults::label(&scenario.faults[fault], &scenario.cluster.nodes);
+    let label = |fault: usize| &scenario.faults[fault].label;
     let start = outcome.start.unwrap_or(VirtualTime::ZERO).0.cast_signed();
     outcome.events.iter().filter_map(move |event| {
         let (source, text) = match &event.what {
@@ -92,7 +92,7 @@ pub(super) fn merged_log<'a>(
 }
 
 /// Formats nanoseconds as seconds, with milliseconds.
-fn seconds(nanoseconds: i64) -> String {
+pub(super) fn seconds(nanoseconds: i64) -> String {
     let millis = nanoseconds.unsigned_abs() / 1_000_000;
     format!("{}{}.{:03} s", if nanoseconds < 0 { "-" } else { "" }, millis / 1_000, millis % 1_000)
 }
@@ -136,16 +136,11 @@ impl ClusterRun {
 
     /// Returns the faults that have started, each with its start, its end and its label.
     fn injected_faults(&self) -> Vec<(u64, Option<u64>, String)> {
-        let started = self.scenario.faults.iter().filter(|fault| self.start.0 + fault.at.0 <= self.end().0);
-        started
-            .map(|fault| {
-                (
-                    fault.at.0,
-                    fault.until.map(|until| until.0),
-                    faults::label(fault, &self.scenario.cluster.nodes),
-                )
-            })
-            .collect()
+        let planned_end = |index: usize| self.scenario.faults[index].until.map(|until| until.0);
+        let to_row = |StartedFault { index, at, until, label }| {
+            (at.0, until.map(|until| until.0).or(planned_end(index)).map(|until| until.max(at.0)), label)
+        };
+        self.started_faults().into_iter().map(to_row).collect()
     }
 
     fn is_pass_without_writes(&self) -> bool {
@@ -222,6 +217,7 @@ impl ClusterRun {
         let mut remarks: Vec<String> =
             self.report.notes().iter().map(|note| format!("note: {note}")).collect();
         remarks.extend(unsupported_note(&self.outcome));
+        remarks.extend(self.ineffective_faults());
         if !self.outcome.outside_writes.is_empty() {
             let paths: Vec<String> = self
                 .outcome

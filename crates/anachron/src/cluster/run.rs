@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_cluster::{Command, Outcome, START_LIMIT, Termination, simulate};
+use anachron_cluster::{Command, Inspector, Outcome, START_LIMIT, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Kind};
 use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::watch::InvariantViolation;
@@ -16,7 +16,8 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
 use super::output::{log_excerpt, merged_log, unsupported_note};
-use super::{Cluster, Error, RunOptions, faults, history};
+use super::plan::Plan;
+use super::{Cluster, Error, RunOptions, history};
 use crate::artefact::sha256;
 use crate::check::{Report, Verdict};
 use crate::output::display_path;
@@ -62,6 +63,8 @@ impl Breakage {
 #[derive(Debug)]
 pub struct ClusterRun {
     pub(super) cluster: Cluster,
+    pub(super) plan: Plan,
+    /// The hosts and the faults, with their labels and the targets that they had in this run.
     pub(super) scenario: Scenario,
     pub(super) seed: u64,
     pub(super) outcome: Outcome,
@@ -73,20 +76,42 @@ pub struct ClusterRun {
     pub(super) until: Option<VirtualDuration>,
 }
 
+/// A fault that has started. Its times are relative to the start of the workload.
+pub(super) struct StartedFault {
+    /// Its index in the plan.
+    pub(super) index: usize,
+    pub(super) at: VirtualDuration,
+    /// `None` if it is instantaneous, or had not ended when the run did.
+    pub(super) until: Option<VirtualDuration>,
+    pub(super) label: String,
+}
+
 impl ClusterRun {
     pub(super) fn new(
         cluster: &Cluster,
-        scenario: Scenario,
+        plan: Plan,
         seed: u64,
         options: &RunOptions,
         interrupted: &AtomicBool,
     ) -> Result<Self, Error> {
+        Self::with_inspector(cluster, plan, seed, options, None, interrupted)
+    }
+
+    pub(super) fn with_inspector(
+        cluster: &Cluster,
+        plan: Plan,
+        seed: u64,
+        options: &RunOptions,
+        inspector: Option<Inspector>,
+        interrupted: &AtomicBool,
+    ) -> Result<Self, Error> {
+        let scenario = plan.labelled_scenario();
         let limit = scenario.duration + FINISH_LIMIT;
         let until = options
             .until
             .map(|until| VirtualDuration(u64::try_from(until.as_nanos()).unwrap_or(u64::MAX)))
             .filter(|until| *until < limit);
-        let mut environment = Environment {
+        let environment = Environment {
             seed,
             clients: Vec::new(),
             duration: until.unwrap_or(limit),
@@ -94,9 +119,9 @@ impl ClusterRun {
             afterwards: None,
             ..scenario.environment(&scenario.variants[0])
         };
-        for scheduled in &mut environment.faults {
-            scheduled.label = faults::label(scheduled, &scenario.cluster.nodes);
-        }
+        let mut extras = anachron_cluster::Options::default();
+        (extras.effects, extras.inspector) = (plan.effects(), inspector);
+        (extras.captures_packets, extras.traces_calls) = (options.captures_packets, options.traces_calls);
         let temporary = options
             .data
             .is_none()
@@ -106,8 +131,15 @@ impl ClusterRun {
             (Some(path), _) => prepare_directory(path)?,
             (None, temporary) => temporary.as_ref().expect("created above").path().canonicalize()?,
         };
-        let outcome = simulate(&cluster.hosts(&scenario, seed), &environment, &directory, interrupted)?
-            .ok_or(Error::Interrupted)?;
+        let mut outcome =
+            simulate_with(&cluster.hosts(&scenario, seed), &environment, extras, &directory, interrupted)?
+                .ok_or(Error::Interrupted)?;
+        let scenario = plan.resolve(&outcome).labelled_scenario();
+        for event in &mut outcome.events {
+            if let EventKind::FaultBegins { fault, label, .. } = &mut event.what {
+                label.clone_from(&scenario.faults[*fault].label);
+            }
+        }
         let (start, finding) = classify(&scenario, &outcome, until.is_some())
             .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
         let check = |text| history::check(&cluster.file, text, start, cluster.limits);
@@ -124,7 +156,7 @@ impl ClusterRun {
             Error::Invalid(format!("cannot check the history that the client printed: {error}\nhint: the client must print only its history to standard output"))
         })?;
         let report = report.named(cluster.name());
-        Ok(Self { cluster: cluster.clone(), scenario, seed, outcome, start, report, finding, until })
+        Ok(Self { cluster: cluster.clone(), plan, scenario, seed, outcome, start, report, finding, until })
     }
 
     /// Returns the seed.
@@ -165,7 +197,7 @@ impl ClusterRun {
             until: self.until.map(|until| Duration::from_nanos(until.0)),
             ..RunOptions::default()
         };
-        let second = Self::new(&self.cluster, self.scenario.clone(), self.seed, &options, interrupted)?;
+        let second = Self::new(&self.cluster, self.plan.clone(), self.seed, &options, interrupted)?;
         Ok((second.fingerprint() != self.fingerprint()).then_some(second))
     }
 
@@ -235,6 +267,25 @@ impl ClusterRun {
         // The faults of one seed may block every write, which is counted but does not end the search.
         entry.cause.take_if(|_| self.status() == Status::Empty);
         entry
+    }
+
+    /// Returns the faults that have started, in order. An aimed crash starts only if it is triggered.
+    pub(super) fn started_faults(&self) -> Vec<StartedFault> {
+        let mut faults: Vec<StartedFault> = Vec::new();
+        for event in &self.outcome.events {
+            let time = event.time.since(self.start);
+            match &event.what {
+                EventKind::FaultBegins { fault, label, .. } => {
+                    faults.push(StartedFault { index: *fault, at: time, until: None, label: label.clone() });
+                }
+                EventKind::FaultEnds { fault } if self.scenario.faults[*fault].until.is_some() => {
+                    let open = faults.iter_mut().find(|other| other.index == *fault && other.until.is_none());
+                    open.into_iter().for_each(|open| open.until = Some(time));
+                }
+                _ => {}
+            }
+        }
+        faults
     }
 
     /// Returns the time at which the run ended.

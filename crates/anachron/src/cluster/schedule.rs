@@ -1,14 +1,24 @@
 //! Parses and writes a cluster file's `schedule`, whose entries are those of a scenario's `faults`, written in TOML.
+//!
+//! An entry with an [`Effect`] is converted to a crash or a pause, so that the scenario parser reads its times and targets.
 
-use anachron_scenario::{Scenario, ScheduledFault};
-use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration};
+use std::collections::BTreeMap;
+
+use anachron_cluster::Effect;
+use anachron_scenario::{Scenario, parse_duration};
+use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Fault;
 use serde_json::{Value as Json, json};
 use toml::{Spanned, Table};
 
-use super::file::{CLIENT_HOST, Diagnostics, Server};
+use super::aim::first_alternative;
+use super::file::{CLIENT_HOST, Diagnostics, Server, choose};
+use super::plan::{CRASH_POINTS, Plan, PlannedFault};
 
 const CRASH_PARAMETERS: [&str; 3] = ["restart", "unsynced", "wipe"];
+
+/// The limit of a stall that does not specify one.
+const DEFAULT_STALL: VirtualDuration = VirtualDuration::millis(2);
 
 /// Builds a scenario from a cluster's hosts and the given faults, using the scenario parser to validate them.
 pub(super) fn parse_scenario(
@@ -33,28 +43,110 @@ pub(super) fn parse_scenario(
 pub(super) fn parse(
     entries: &[Spanned<Table>],
     servers: &[Server],
+    actions: &BTreeMap<String, Effect>,
     duration: VirtualDuration,
     errors: &mut Diagnostics<'_>,
-) -> Vec<ScheduledFault> {
-    let (mut schedule, client) = (Vec::new(), NodeId::from_index(servers.len()));
-    for entry in entries {
-        let faults =
-            parse_scenario(servers, duration, &[json!(nest_crash_parameters(entry.get_ref().clone()))])
-                .map(|scenario| scenario.faults);
-        for message in faults.as_ref().err().into_iter().flatten() {
-            errors.add(entry.span(), message);
-        }
-        for mut scheduled in faults.unwrap_or_default() {
-            if let Err(message) = validate(&scheduled.fault, client) {
-                errors.add(entry.span(), message);
-            }
+) -> Vec<PlannedFault> {
+    let parse_entry = |entry: &Table| {
+        let mut entry = entry.clone();
+        let effect = take_effect(&mut entry, actions).map_err(|message| vec![message])?;
+        let mut faults = Vec::new();
+        for mut scheduled in parse_scenario(servers, duration, &[json!(nest_crash_parameters(entry))])?.faults
+        {
+            validate(&scheduled.fault, effect.as_ref(), NodeId::from_index(servers.len()))
+                .map_err(|message| vec![message])?;
             scheduled.until =
-                scheduled.until.or((!scheduled.fault.is_instantaneous())
-                    .then_some(anachron_vocabulary::VirtualTime(duration.0)));
-            schedule.push(scheduled);
+                scheduled.until.or((!scheduled.fault.is_instantaneous()).then_some(VirtualTime(duration.0)));
+            faults.push(PlannedFault { scheduled, effect: effect.clone() });
+        }
+        Ok::<_, Vec<String>>(faults)
+    };
+    let mut schedule = Vec::new();
+    for entry in entries {
+        match parse_entry(entry.get_ref()) {
+            Ok(faults) => schedule.extend(faults),
+            Err(messages) => messages.into_iter().for_each(|message| errors.add(entry.span(), message)),
         }
     }
     schedule
+}
+
+/// Removes the fields that describe an effect from an entry, and returns the effect.
+fn take_effect(entry: &mut Table, actions: &BTreeMap<String, Effect>) -> Result<Option<Effect>, String> {
+    let take_text = |entry: &mut Table, name: &str| match entry.remove(name) {
+        Some(toml::Value::String(text)) => Ok(Some(text)),
+        Some(_) => Err(format!("`{name}` must be a string")),
+        None => Ok(None),
+    };
+    let take_duration =
+        |entry: &mut Table, name| take_text(entry, name)?.map(|text| parse_duration(&text)).transpose();
+    let (targets, effect) = if let Some(name) = take_text(entry, "action")? {
+        if actions.is_empty() {
+            return Err(format!("unknown action `{name}`\nhint: define it in an `[actions.{name}]` table"));
+        } else if entry.contains_key("until") || entry.contains_key("lasting") {
+            return Err(
+                "an action lasts until its command exits\nhint: remove `until` or `lasting`".to_owned()
+            );
+        }
+        let action = choose("action", &name, actions.iter().map(|(name, action)| (&**name, action)))?;
+        entry.insert("lasting".to_owned(), format_duration(PlannedFault::ACTION_LENGTH).into());
+        let targets = entry.remove("host").ok_or("an action needs a `host` to run on")?;
+        (targets, action.clone())
+    } else if let Some(targets) = entry.remove("stall") {
+        (targets, Effect::Stall(take_duration(entry, "up_to")?.unwrap_or(DEFAULT_STALL)))
+    } else if let Some(targets) = entry.remove("short-sends") {
+        (targets, Effect::ShortSends)
+    } else if let Some(targets) = entry.remove("stop") {
+        (targets, Effect::Stop)
+    } else if let Some(name) = take_text(entry, "on")? {
+        let point = choose("crash point", &name, CRASH_POINTS.map(|(name, point, _)| (name, point)))?;
+        let nth = entry
+            .remove("nth")
+            .map_or(Some(1), |nth| u32::try_from(nth.as_integer()?).ok().filter(|nth| *nth > 0));
+        let nth = nth.ok_or("`nth` must be a positive integer")?;
+        return Ok(Some(Effect::AimedCrash { point, nth, downtime: take_duration(entry, "down")? }));
+    } else {
+        return Ok(None);
+    };
+    match entry.insert("pause".to_owned(), targets) {
+        Some(_) => Err("an entry can have only one fault".to_owned()),
+        None => Ok(Some(effect)),
+    }
+}
+
+/// The inverse of [`take_effect`].
+fn add_effect(entry: &mut Table, effect: &Effect) {
+    let mut set = |name: &str, value: toml::Value| entry.insert(name.to_owned(), value);
+    let field = match effect {
+        &Effect::AimedCrash { point, nth, downtime } => {
+            let name =
+                CRASH_POINTS.iter().find(|(_, other, _)| *other == point).map_or("call", |(name, ..)| name);
+            set("on", name.into());
+            set("nth", nth.into());
+            entry.extend(downtime.map(|downtime| ("down".to_owned(), format_duration(downtime).into())));
+            return;
+        }
+        Effect::Stall(limit) => {
+            set("up_to", format_duration(*limit).into());
+            "stall"
+        }
+        Effect::ShortSends => "short-sends",
+        Effect::Action { name, .. } => {
+            set("action", name.clone().into());
+            entry.remove("until");
+            "host"
+        }
+        _ => "stop",
+    };
+    let targets = entry.remove("pause");
+    entry.extend(targets.map(|targets| (field.to_owned(), targets)));
+}
+
+pub(super) fn format_duration(VirtualDuration(nanoseconds): VirtualDuration) -> String {
+    let units = [(1_000_000_000, "s"), (1_000_000, "ms")];
+    let (size, unit) =
+        units.into_iter().find(|(size, _)| nanoseconds.is_multiple_of(*size)).unwrap_or((1, "ns"));
+    format!("{}{unit}", nanoseconds / size)
 }
 
 /// Moves the parameters that an entry has beside `crash` into it, where a scenario has them. One that is given in both places
@@ -82,17 +174,20 @@ fn nest_crash_parameters(mut entry: Table) -> Table {
     entry
 }
 
-fn validate(fault: &Fault, client: NodeId) -> Result<(), String> {
+fn validate(fault: &Fault, effect: Option<&Effect>, client: NodeId) -> Result<(), String> {
     match fault {
-        Fault::Together(parts) => parts.iter().try_for_each(|part| validate(part, client)),
-        Fault::AtRandom { fault, .. } => validate(fault, client),
-        Fault::AtLeader(_) => {
-            Err("a fault cannot target the leader of a real cluster\nhint: name a host instead".to_owned())
+        Fault::AtRandom { fault, .. } => validate(fault, effect, client),
+        // The alternatives differ only in the leader, and the last one, for the client's host, is never used.
+        Fault::AtLeader(_) => validate(first_alternative(fault), effect, client),
+        _ if matches!(effect, Some(Effect::AimedCrash { .. })) && !matches!(fault, Fault::Crash { .. }) => {
+            Err("`on` applies only to a `crash` of one host".to_owned())
         }
+        Fault::Together(parts) => parts.iter().try_for_each(|part| validate(part, None, client)),
+        Fault::CrashWriting { .. } | Fault::CrashSyncing { .. } => Err(
+            "this fault is not available for real servers\nhint: use `crash` with `on = \"write\"` or `on = \"sync\"`".to_owned(),
+        ),
         Fault::Acknowledged { .. }
         | Fault::SlowMessages { .. }
-        | Fault::CrashWriting { .. }
-        | Fault::CrashSyncing { .. }
         | Fault::Rot { .. }
         | Fault::ClientCrash { .. }
         | Fault::SessionExpiry { .. } => Err("this fault is not available for real servers".to_owned()),
@@ -107,10 +202,17 @@ fn validate(fault: &Fault, client: NodeId) -> Result<(), String> {
     }
 }
 
-/// Returns the faults of a scenario as the entries of a `schedule`.
-pub(super) fn write(scenario: &Scenario) -> Result<Vec<toml::Value>, String> {
-    let text = scenario.to_json().map_err(|error| error.to_string())?;
-    let file: Json = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-    let entries = file["faults"].as_array().into_iter().flatten();
-    entries.map(|entry| toml::Value::try_from(entry).map_err(|error| error.to_string())).collect()
+/// Returns the faults of a plan as the entries of a `schedule`.
+pub(super) fn write(plan: &Plan) -> Result<Vec<toml::Value>, String> {
+    let write_entry = |PlannedFault { scheduled, effect }: &PlannedFault| {
+        let scenario = Scenario { faults: vec![scheduled.clone()], ..plan.scenario.clone() };
+        let text = scenario.to_json().map_err(|error| error.to_string())?;
+        let file: Json = serde_json::from_str(&text).map_err(|error| error.to_string())?;
+        let mut entry = Table::try_from(&file["faults"][0]).map_err(|error| error.to_string())?;
+        if let Some(effect) = effect {
+            add_effect(&mut entry, effect);
+        }
+        Ok(entry.into())
+    };
+    plan.faults.iter().map(write_entry).collect()
 }

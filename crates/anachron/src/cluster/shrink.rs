@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::shrink::{Settings, shrink_schedule};
-use anachron_scenario::Scenario;
+use anachron_scenario::{Scenario, ScheduledFault};
 
+use super::plan::{Plan, PlannedFault};
 use super::{ClusterRun, Error, RunOptions, schedule};
 
 /// The maximum number of runs for shrinking. It is low because each run takes seconds.
@@ -45,31 +46,50 @@ impl ClusterRun {
         }
         let (mut cluster, limits) = (self.cluster.clone(), self.cluster.limits);
         cluster.limits = limits.per_thread();
+        // Faults that did not start have had no effect. The search sees each of the others with its index as its label.
+        let (resolved, started) = (self.plan.resolve(&self.outcome), self.started_faults());
+        let numbered = resolved
+            .faults
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| started.iter().any(|fault| fault.index == *index));
+        let numbered = numbered
+            .map(|(index, fault)| ScheduledFault { label: index.to_string(), ..fault.scheduled.clone() });
+        let first = Scenario { faults: numbered.collect(), ..resolved.scenario.clone() };
+        let to_plan = |scenario: &Scenario| {
+            let restore = |kept: &ScheduledFault| {
+                let mut fault: PlannedFault =
+                    resolved.faults[kept.label.parse::<usize>().expect("an index")].clone();
+                fault.scheduled.until = kept.until;
+                fault
+            };
+            Plan {
+                faults: scenario.faults.iter().map(restore).collect(),
+                scenario: Scenario { faults: Vec::new(), ..scenario.clone() },
+            }
+        };
         let run = |scenario: &Scenario, seed| {
-            // The clocks depend on the seed.
-            let scenario = Scenario { cluster: cluster.scenario(seed).cluster, ..scenario.clone() };
-            Some(Self::new(&cluster, scenario, seed, &RunOptions::default(), interrupted).ok()?.assess())
+            Some(
+                Self::new(&cluster, to_plan(scenario), seed, &RunOptions::default(), interrupted)
+                    .ok()?
+                    .assess(),
+            )
         };
         let settings = Settings { threads: limits.threads, limits, most_runs: MAX_RUNS };
         let (smallest, runs) =
-            shrink_schedule(&self.scenario, &original, &run, settings, interrupted, &|runs, size| {
+            shrink_schedule(&first, &original, &run, settings, interrupted, &|runs, size| {
                 on_progress(runs, size.faults);
             });
         let file = self
-            .explicit_file(&smallest, path)
+            .explicit_file(&to_plan(&smallest), path)
             .map_err(|error| Error::Invalid(format!("cannot write the cluster file: {error}")))?;
-        Ok(Shrunk {
-            file,
-            faults_before: self.scenario.faults.len(),
-            faults_after: smallest.faults.len(),
-            runs,
-        })
+        Ok(Shrunk { file, faults_before: first.faults.len(), faults_after: smallest.faults.len(), runs })
     }
 
-    /// Returns the cluster file with the seed, duration and faults of `scenario`, and the environment variables of this
+    /// Returns the cluster file with the seed, duration and faults of `plan`, and the environment variables of this
     /// run. Its `directory` is adjusted for a file saved at `path`.
-    fn explicit_file(&self, scenario: &Scenario, path: &Path) -> Result<String, String> {
-        let file = &self.cluster.file;
+    fn explicit_file(&self, plan: &Plan, path: &Path) -> Result<String, String> {
+        let (file, scenario) = (&self.cluster.file, &plan.scenario);
         let seed = i64::try_from(scenario.variants[0].seed).map_err(|_| "the seed is too large for TOML")?;
         let mut head = toml::Table::new();
         let target = std::path::absolute(path).ok().and_then(|path| path.parent()?.canonicalize().ok());
@@ -79,7 +99,7 @@ impl ClusterRun {
             head.insert("directory".to_owned(), directory.to_string_lossy().into_owned().into());
         }
         head.insert("seed".to_owned(), seed.into());
-        head.insert("duration".to_owned(), format_duration(scenario.duration.0).into());
+        head.insert("duration".to_owned(), schedule::format_duration(scenario.duration).into());
         let mut rest = file.table.clone();
         rest.retain(|key, _| {
             !["directory", "seed", "duration", "faults", "max_down", "schedule"].contains(&key)
@@ -88,9 +108,8 @@ impl ClusterRun {
             rest.insert("env".to_owned(), file.variables.clone().into());
         }
         // One fault per line is easier to read than an array of tables.
-        let faults = schedule::write(scenario)?
-            .iter()
-            .fold(String::new(), |lines, entry| format!("{lines}  {entry},\n"));
+        let faults =
+            schedule::write(plan)?.iter().fold(String::new(), |lines, entry| format!("{lines}  {entry},\n"));
         Ok(format!("{head}schedule = [\n{faults}]\n\n{rest}"))
     }
 }
@@ -106,11 +125,4 @@ fn relative_path(from: &Path, to: &Path) -> PathBuf {
         .map(|_| std::path::Component::ParentDir)
         .chain(to.components().skip(shared))
         .collect()
-}
-
-fn format_duration(nanoseconds: u64) -> String {
-    let units = [(1_000_000_000, "s"), (1_000_000, "ms")];
-    let (size, unit) =
-        units.into_iter().find(|(size, _)| nanoseconds.is_multiple_of(*size)).unwrap_or((1, "ns"));
-    format!("{}{unit}", nanoseconds / size)
 }

@@ -16,6 +16,7 @@ Examples:
   anachron cluster etcd.toml --seed 17 --report run.html
   anachron cluster etcd.toml --seed 17 --shrink smallest.toml
   anachron cluster etcd.toml --seed 17 --until 8s --data disks
+  anachron cluster etcd.toml --seed 17 --attach etcd2@8s
 
 Exit codes: 0 passed, 1 violation, 2 invalid input or setup error, 3 undecided,
 4 the binaries differ or a failing seed passes when rerun, 5 no successful
@@ -54,6 +55,20 @@ pub(crate) struct ClusterArgs {
     /// Write all host logs and fault events, ordered by virtual time
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub log: Option<PathBuf>,
+    /// Write the system calls of all hosts, ordered by virtual time
+    #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
+    pub strace: Option<PathBuf>,
+    /// Write the packets between hosts in the pcap format, for Wireshark
+    #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
+    pub pcap: Option<PathBuf>,
+    /// Attach a debugger to a host's server at a time, such as etcd2@8s
+    ///
+    /// The debugger sees a separate replay that ends at that time, so it cannot change the run that is reported.
+    #[arg(long, value_name = "HOST@TIME", value_parser = parse_attachment, conflicts_with_all = SEARCH_IDS, help_heading = "Inspect a run")]
+    pub attach: Option<(String, Duration)>,
+    /// Shell command for --attach, with the process ID in $PID [default: gdb -p $PID]
+    #[arg(long, value_name = "COMMAND", requires = "attach", help_heading = "Inspect a run")]
+    pub debugger: Option<String>,
     /// Minimize the faults of a failing run, and write a cluster file that replays it
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub shrink: Option<PathBuf>,
@@ -70,6 +85,11 @@ pub(crate) struct ClusterArgs {
     /// Time, memory and thread limits.
     #[command(flatten)]
     pub budget: Budget,
+}
+
+fn parse_attachment(text: &str) -> Result<(String, Duration), String> {
+    let (host, time) = text.split_once('@').ok_or("expected HOST@TIME, such as etcd2@8s")?;
+    Ok((host.to_owned(), parse_time(time)?))
 }
 
 fn parse_variable(text: &str) -> Result<(String, String), String> {

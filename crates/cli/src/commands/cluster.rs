@@ -3,7 +3,8 @@
 use std::io::Write as _;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::process::Command;
+use std::time::{Duration, Instant};
 
 use anachron::cluster::{Cluster, ClusterRun, Error, RunOptions};
 use anachron::runs::Status;
@@ -25,6 +26,8 @@ use crate::source;
 /// The directory for the hosts' disks, if `--until` is given without `--data`.
 const DEFAULT_DATA: &str = "cluster-data";
 
+const DEFAULT_DEBUGGER: &str = "gdb -p $PID";
+
 /// Runs one seed and reports on it. With `--seeds`, runs a sweep and then reports on its first failing seed, if any.
 pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, CliError> {
     let mut cluster = exit_on_signal(|| Cluster::load(&args.file)).map_err(|error| match error {
@@ -38,6 +41,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let mut open = |path: &Option<PathBuf>| path.as_deref().map(|path| outputs.open(path)).transpose();
     let (history, log, html, shrunk) =
         (open(&args.history)?, open(&args.log)?, open(&args.report)?, open(&args.shrink)?);
+    let (calls, capture) = (open(&args.strace)?, open(&args.pcap)?);
 
     let search = args.search.options_if_requested(args.seeds)?;
     let sweep_result = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
@@ -45,13 +49,17 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         None => (args.seed.unwrap_or(cluster.default_seed()), None),
         Some((_, Some((seed, fingerprint)))) => (*seed, Some(fingerprint.clone())),
         Some((exit, None)) => {
-            if history.is_some() || log.is_some() || html.is_some() || shrunk.is_some() {
+            if [&history, &log, &html, &shrunk, &calls, &capture].iter().any(|target| target.is_some()) {
                 note("warning: there is no failing run to write files for\nhint: select a run with `--seed`");
             }
             return Ok(*exit);
         }
     };
+    if let Some((host, time)) = &args.attach {
+        attach(&cluster, seed, host, *time, args.debugger.as_deref())?;
+    }
     let mut options = RunOptions::default();
+    (options.traces_calls, options.captures_packets) = (calls.is_some(), capture.is_some());
     (options.until, options.data) =
         (args.until, args.data.clone().or(args.until.map(|_| DEFAULT_DATA.into())));
     let (start, style) = (Instant::now(), output.style);
@@ -104,6 +112,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
 
     history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
     log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
+    calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
+    capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
     html.map(|target| target.write(|file| run.write_html(command.as_deref().unwrap_or_default(), file)))
         .transpose()?;
     if let Some((path, target)) = args.shrink.as_deref().zip(shrunk) {
@@ -127,6 +137,28 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     }
 }
 
+/// Replays a seed up to `time`, and runs a debugger on the main process of `host`.
+fn attach(
+    cluster: &Cluster,
+    seed: u64,
+    host: &str,
+    time: Duration,
+    debugger: Option<&str>,
+) -> Result<(), CliError> {
+    let script = debugger.unwrap_or(DEFAULT_DEBUGGER).to_owned();
+    let run_debugger = move |processes: &[u32]| {
+        let ids: Vec<String> = processes.iter().map(u32::to_string).collect();
+        let first = ids.first().cloned().unwrap_or_default();
+        Command::new("/bin/sh").args(["-c", &script]).env("PID", first).env("PIDS", ids.join(" ")).status()
+    };
+    match cluster.inspect(seed, host, time, &INTERRUPTED, run_debugger)? {
+        Ok(status) if status.success() => Ok(()),
+        Ok(status) => Err(CliError::usage(format!("the debugger failed ({status})"))
+            .with_hint("install gdb, or choose another command with `--debugger`")),
+        Err(error) => Err(CliError::usage(format!("cannot run the debugger: {error}"))),
+    }
+}
+
 /// Runs many seeds. Returns the exit code and, if the sweep completed and found a failure, the seed and fingerprint of
 /// the first one.
 fn sweep(
@@ -135,7 +167,10 @@ fn sweep(
     args: &ClusterArgs,
     output: &mut Output,
 ) -> Result<(Exit, Option<(u64, String)>), CliError> {
-    ensure_distinct(args.search.file(), [&args.history, &args.log, &args.report, &args.shrink])?;
+    ensure_distinct(
+        args.search.file(),
+        [&args.history, &args.log, &args.report, &args.shrink, &args.strace, &args.pcap],
+    )?;
     options.limits = args.budget.limits();
     // For this command, `--out` continues an unfinished file too.
     if let Storage::Create(path) = options.storage {

@@ -6,8 +6,12 @@
 //! program: sleeps for 100 ms    → cx.set_timer(100 ms)
 //! ```
 //!
-//! A machine lasts from a boot to a power loss. The host's disk outlives it.
+//! A machine lasts from a boot to a power loss at a fixed time, and implements aimed power losses itself. The host's disk
+//! outlives it.
 
+mod operator;
+
+use std::hash::{Hash, Hasher};
 use std::io;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process;
@@ -19,8 +23,11 @@ use anachron_cell::{
 use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
-use super::{Cluster, FIRST_ADDRESS, address};
-use crate::{Command, EPOCH, Termination, UPTIME};
+use super::{Cluster, FIRST_ADDRESS, TICK, address};
+use crate::{Command, EPOCH, PacketRecord, Termination, UPTIME};
+
+/// The start of the line with which the client names the leader in its log.
+const LEADER_PREFIX: &str = "anachron: leader ";
 
 /// The longest time between a boot and the start of the program. The delay is random, because servers that
 /// start together would split the vote.
@@ -39,12 +46,41 @@ pub(super) enum Timer {
     Program,
     /// A retransmission or a loopback packet is due.
     Network,
+    /// The downtime of the aimed crash with this index ends.
+    Recover(usize),
+    /// A server that was asked to stop has taken too long.
+    StopLimit,
+    /// One of the timeouts of an action's command expires.
+    Action,
+    /// An action has taken too long.
+    ActionLimit,
+    /// An action that waits for another host's tries again.
+    ActionRetry,
+}
+
+/// A packet and its index in the run's traffic, which is not part of its hash.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Message(Packet, usize);
+
+impl Hash for Message {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.0.hash(state);
+    }
 }
 
 pub(super) struct Machine {
     cluster: Rc<Cluster>,
+    node: NodeId,
     host: Host,
+    /// False during an aimed power loss.
+    has_power: bool,
     program: Option<(Supervisor, Command)>,
+    /// Whether `program` has been asked to stop.
+    is_stopping: bool,
+    /// The command of the host's current action.
+    action: Option<Supervisor>,
+    /// The [revision](super::faults::HostFaults::revision) of the faults that this machine has applied.
+    revision: u64,
     /// The number of injected process kills that this machine has already applied.
     kills: u32,
     /// The deadline of [`Timer::Network`].
@@ -76,6 +112,27 @@ fn set_deadline(timer: Timer, deadline: Option<u64>, cx: Cx<'_, '_>) {
     }
 }
 
+/// Returns the exit code, unless the program was killed, and a description of its end. Returns `None` if it is still running.
+fn describe_exit(status: RunStatus, has_daemonized: bool) -> Option<(Option<i32>, String)> {
+    Some(match status {
+        RunStatus::Quiet => return None,
+        RunStatus::Ended(status) => match status.code() {
+            Some(0) if has_daemonized => (Some(0), "exited and left processes in the background".to_owned()),
+            Some(code) => (Some(code), format!("exited with code {code}")),
+            None => (None, format!("was terminated by signal {}", status.signal().unwrap_or_default())),
+        },
+        RunStatus::Restless(KillReason::Stuck) => {
+            (None, "was killed after a minute in a system call that is not simulated".to_owned())
+        }
+        RunStatus::Restless(KillReason::Writes) => {
+            (None, "was killed after printing 64 MiB without blocking".to_owned())
+        }
+        RunStatus::Restless(KillReason::Computes | KillReason::Calls) => {
+            (None, "was killed because it ran without ever blocking".to_owned())
+        }
+    })
+}
+
 impl Machine {
     fn is_client(cx: &Context<'_, Self>) -> bool {
         cx.me().index() + 1 == cx.nodes()
@@ -93,30 +150,58 @@ impl Machine {
         if self.cluster.faults.borrow_mut().apply_power_loss(index, &self.host, cx.random().bits())? {
             self.cluster.progress.borrow_mut().starts[index] = 0;
         }
-        self.host.boot(cx.random().bits())?;
-        self.apply_faults(cx);
-        Ok(())
+        (self.has_power, self.network_deadline) = (true, None);
+        self.host.boot(cx.random().bits())
     }
 
-    /// Applies the active disk faults and any new kill, then schedules a start if the program is not running.
+    /// Applies the active faults and any new kill, then schedules a start if the program is not running.
     fn apply_faults(&mut self, cx: Cx<'_, '_>) {
-        let (node, faults) = (cx.me(), self.cluster.faults.borrow());
-        self.host.set_disk_faults(faults.disk_faults(node, cx.random()));
-        if std::mem::replace(&mut self.kills, faults.kills(node)) != self.kills {
-            self.program = None;
+        if !self.has_power && !self.cluster.faults.borrow().is_down(self.node) {
+            let result = self.power_on(cx);
+            self.record_error(result);
+        }
+        let faults = self.cluster.faults.borrow();
+        faults.configure(self.node, &self.host, cx.random());
+        self.revision = faults.revision(self.node);
+        if std::mem::replace(&mut self.kills, faults.kills(self.node)) != self.kills {
+            (self.program, self.action) = (None, None);
             self.host.advance(clocks(cx));
         }
+        drop(faults);
         if self.program.is_none() {
             let delay = cx.random().between(VirtualDuration::ZERO, MAX_START_DELAY);
             cx.set_timer(Timer::Start, delay);
         }
+        self.operate(cx);
+    }
+
+    /// Applies the faults if they have changed. Otherwise, a fault on another host would affect this one's random choices.
+    fn apply_new_faults(&mut self, cx: Cx<'_, '_>) {
+        if self.revision != self.cluster.faults.borrow().revision(self.node) {
+            self.apply_faults(cx);
+        }
+    }
+
+    /// Crashes the host if a program has triggered an aimed crash. Returns whether it did.
+    fn crash_if_triggered(&mut self, cx: Cx<'_, '_>) -> bool {
+        let Some(index) = self.host.take_crash() else { return false };
+        self.send_packets(cx);
+        let (is_power_loss, downtime) = self.cluster.faults.borrow_mut().trigger(index, self.node);
+        (self.program, self.action, self.has_power) = (None, None, !is_power_loss);
+        if self.has_power {
+            self.host.advance(clocks(cx));
+        }
+        if let Some(downtime) = downtime {
+            cx.set_timer(Timer::Recover(index), downtime);
+        }
+        true
     }
 
     /// Starts the setup command or, if there is none or it is complete, the `run` command. Does nothing if a
     /// program is already running or a fault keeps the node down.
     fn start(&mut self, is_set_up: bool, cx: Cx<'_, '_>) -> io::Result<()> {
         let index = cx.me().index();
-        if self.program.is_some() || self.cluster.faults.borrow().is_down(cx.me()) {
+        if self.program.is_some() || !self.cluster.faults.borrow().may_run(self.node) {
             return Ok(());
         }
         let (spec, starts) = (&self.cluster.specs[index], self.cluster.progress.borrow().starts[index]);
@@ -133,26 +218,38 @@ impl Machine {
         };
         self.host.take_disk_error();
         self.host.set_write_through(kind == Command::Setup || Self::is_client(cx));
+        self.program = Some((self.spawn(script, cx)?, kind));
+        self.is_stopping = false;
+        self.operate(cx);
+        self.run(cx);
+        Ok(())
+    }
+
+    fn spawn(&self, script: &str, cx: Cx<'_, '_>) -> io::Result<Supervisor> {
+        let spec = &self.cluster.specs[self.node.index()];
         let mut command = process::Command::new("/bin/sh");
         command.arg("-c").arg(script).env_clear();
         command.envs(["DATA", "HOME", "PWD", "TMPDIR"].map(|name| (name, DATA_DIRECTORY)));
         command
             .env("HOST", &spec.name)
-            .env("IP", address(index).to_string())
+            .env("IP", address(self.node.index()).to_string())
             .envs(spec.environment.iter().cloned());
-        let supervisor = Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx));
-        self.program = Some((supervisor.map_err(io::Error::other)?, kind));
-        self.run(cx);
-        Ok(())
+        Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx)).map_err(io::Error::other)
     }
 
-    /// Runs the program until it is idle or exits, and handles its output and its exit.
+    /// Runs the program and the current action until both are idle.
     fn run(&mut self, cx: Cx<'_, '_>) {
         // When a paused node resumes, its queued timers and packets arrive before the operator command that
         // reports a kill, so the kill may not have been applied yet.
-        if self.kills != self.cluster.faults.borrow().kills(cx.me()) {
-            self.apply_faults(cx);
+        self.apply_new_faults(cx);
+        self.run_program(cx);
+        while !self.crash_if_triggered(cx) && self.run_action(cx) {
+            self.run_program(cx);
         }
+    }
+
+    /// Runs the program until it is idle or exits, and handles its output and its exit.
+    fn run_program(&mut self, cx: Cx<'_, '_>) {
         let (Some((supervisor, command)), now) = (&mut self.program, clocks(cx)) else { return };
         let (status, command) = (supervisor.run(now), *command);
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
@@ -166,29 +263,16 @@ impl Machine {
             }
         }
         for line in log.into_iter().chain(supervisor.take_stderr()) {
+            if let Some(name) = line.strip_prefix(LEADER_PREFIX).filter(|_| Self::is_client(cx)) {
+                let index =
+                    self.cluster.specs[..cx.nodes() - 1].iter().position(|spec| spec.name == name.trim());
+                self.cluster.faults.borrow_mut().set_leader(index.map(NodeId::from_index));
+            }
             cx.note(|| remove_padding(line));
         }
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);
-        let (code, description) = match status {
-            RunStatus::Quiet => return,
-            RunStatus::Ended(status) => match status.code() {
-                Some(0) if has_daemonized => {
-                    (Some(0), "exited and left processes in the background".to_owned())
-                }
-                Some(code) => (Some(code), format!("exited with code {code}")),
-                None => (None, format!("was terminated by signal {}", status.signal().unwrap_or_default())),
-            },
-            RunStatus::Restless(KillReason::Stuck) => {
-                (None, "was killed after a minute in a system call that is not simulated".to_owned())
-            }
-            RunStatus::Restless(KillReason::Writes) => {
-                (None, "was killed after printing 64 MiB without blocking".to_owned())
-            }
-            RunStatus::Restless(KillReason::Computes | KillReason::Calls) => {
-                (None, "was killed because it ran without ever blocking".to_owned())
-            }
-        };
+        let Some((code, description)) = describe_exit(status, has_daemonized) else { return };
         let exceeded_limit = matches!(status, RunStatus::Restless(_));
         self.program = None;
         self.host.advance(now);
@@ -211,7 +295,10 @@ impl Machine {
         let disk_error = self.host.take_disk_error();
         let follows_disk_error =
             disk_error.is_some_and(|time| clocks(cx).monotonic < time + DISK_ERROR_GRACE.0);
-        if is_setup && exit.code == Some(0) {
+        if !exit.exceeded_limit && (self.is_stopping || self.cluster.faults.borrow().has_left(self.node)) {
+            cx.note(|| format!("[the server {}]", exit.description));
+            self.apply_faults(cx);
+        } else if is_setup && exit.code == Some(0) {
             let result = self.start(true, cx);
             self.record_error(result);
         } else if Self::is_client(cx) && exit.code == Some(0) {
@@ -228,35 +315,76 @@ impl Machine {
         }
     }
 
+    fn send_packets(&self, cx: Cx<'_, '_>) {
+        let progress = &mut *self.cluster.progress.borrow_mut();
+        for packet in self.host.take_packets() {
+            let to = NodeId::from_index((packet.destination().to_bits() - FIRST_ADDRESS.to_bits()) as usize);
+            cx.send(to, Message(packet.clone(), progress.traffic.len()));
+            progress.traffic.push(PacketRecord {
+                sent: VirtualTime::ZERO,
+                hosts: [self.node, to],
+                ports: packet.ports(),
+                length: packet.payload_len(),
+                is_delivered: false,
+            });
+            progress.new_packets.push(packet);
+        }
+    }
+
     /// Runs the program if its sockets have changed, sends the host's packets and updates the network timer.
     fn finish_step(&mut self, cx: Cx<'_, '_>) {
-        if self.host.has_events() {
+        if self.has_power && self.host.has_events() {
             self.run(cx);
         }
-        for packet in self.host.take_packets() {
-            let index = packet.destination().to_bits() - FIRST_ADDRESS.to_bits();
-            cx.send(NodeId::from_index(index as usize), packet);
+        if self.has_power {
+            self.send_packets(cx);
         }
-        let deadline = self.host.wakes_at();
+        let (calls, mut progress) = (self.host.take_traced_calls(), self.cluster.progress.borrow_mut());
+        if !calls.is_empty() || !progress.new_packets.is_empty() || self.cluster.faults.borrow().has_events()
+        {
+            progress.new_calls.extend(calls);
+            cx.note(|| TICK.to_owned());
+        }
+        let deadline = self.host.wakes_at().filter(|_| self.has_power);
         if std::mem::replace(&mut self.network_deadline, deadline) != deadline {
             set_deadline(Timer::Network, deadline, cx);
         }
     }
 }
 
+impl Drop for Machine {
+    /// Shows the program to the inspector, unless a power loss is the reason for the drop.
+    fn drop(&mut self) {
+        if let (Some(inspect), Some((supervisor, _))) = (&self.cluster.inspector, &self.program)
+            && !self.cluster.faults.borrow().is_down(self.node)
+        {
+            inspect(self.node, &supervisor.main_processes());
+        }
+    }
+}
+
 impl Replica for Machine {
     type Config = Rc<Cluster>;
-    type Message = Packet;
+    type Message = Message;
     type Timer = Timer;
     /// A line of the history, which is appended so that the fingerprint covers it.
     type Record = String;
 
     fn boot(cluster: &Rc<Cluster>, _: Disk<'_, String>, cx: Cx<'_, '_>) -> Self {
-        let host = cluster.hosts[cx.me().index()].clone();
-        let mut machine =
-            Self { cluster: Rc::clone(cluster), host, program: None, kills: 0, network_deadline: None };
-        let result = machine.power_on(cx);
-        machine.record_error(result);
+        let mut machine = Self {
+            cluster: Rc::clone(cluster),
+            node: cx.me(),
+            host: cluster.hosts[cx.me().index()].clone(),
+            has_power: false,
+            program: None,
+            is_stopping: false,
+            action: None,
+            revision: 0,
+            kills: 0,
+            network_deadline: None,
+        };
+        machine.apply_faults(cx);
+        machine.finish_step(cx);
         machine
     }
 
@@ -264,9 +392,12 @@ impl Replica for Machine {
         cx.refuse(request.id, Refusal::Unsupported);
     }
 
-    fn on_message(&mut self, _: NodeId, packet: Packet, cx: Cx<'_, '_>) {
-        self.host.receive(packet, clocks(cx));
-        self.finish_step(cx);
+    fn on_message(&mut self, _: NodeId, Message(packet, index): Message, cx: Cx<'_, '_>) {
+        if self.has_power {
+            self.cluster.progress.borrow_mut().traffic[index].is_delivered = true;
+            self.host.receive(packet, clocks(cx));
+            self.finish_step(cx);
+        }
     }
 
     fn on_timer(&mut self, timer: Timer, cx: Cx<'_, '_>) {
@@ -275,7 +406,14 @@ impl Replica for Machine {
                 let result = self.start(false, cx);
                 self.record_error(result);
             }
-            Timer::Program => self.run(cx),
+            Timer::Program | Timer::Action => self.run(cx),
+            Timer::Recover(index) => {
+                self.cluster.faults.borrow_mut().end(index);
+                self.apply_new_faults(cx);
+            }
+            Timer::StopLimit => self.on_stop_limit(cx),
+            Timer::ActionLimit => self.on_action_limit(cx),
+            Timer::ActionRetry => self.operate(cx),
             Timer::Network => {
                 self.network_deadline = None;
                 self.host.advance(clocks(cx));
@@ -285,12 +423,13 @@ impl Replica for Machine {
     }
 
     fn on_operator(&mut self, _: OperatorCommand, cx: Cx<'_, '_>) {
-        self.apply_faults(cx);
+        self.apply_new_faults(cx);
         self.finish_step(cx);
     }
 
     fn view(&self) -> View {
-        View::default()
+        let is_leader = self.cluster.faults.borrow().leader() == Some(self.node);
+        View { role: if is_leader { "leader" } else { "" }, ..View::default() }
     }
 
     fn contents(&self) -> Vec<(Key, Value)> {

@@ -1,0 +1,105 @@
+//! The fault plan of one run: a scenario, and the effects that replace some of its faults.
+
+use anachron_cluster::{CrashPoint, Effect, Outcome};
+use anachron_scenario::{Scenario, ScheduledFault};
+use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
+use anachron_world::{Fault, UnsyncedTail};
+
+/// The names of the points at which a crash can be aimed, and their descriptions in labels.
+pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
+    ("call", CrashPoint::Call, "after a system call"),
+    ("write", CrashPoint::Write, "before a write"),
+    ("sync", CrashPoint::Sync, "during a sync"),
+    ("rename", CrashPoint::Rename, "after changing a directory"),
+    ("send", CrashPoint::Send, "after a send"),
+    ("unsynced-send", CrashPoint::UnsyncedSend, "after a send with unsynced data"),
+];
+
+/// A fault of a cluster. If it has an effect other than an aimed crash, `scheduled` is a pause that supplies only the times and
+/// the targets.
+#[derive(Clone, PartialEq, Debug)]
+pub(super) struct PlannedFault {
+    pub(super) scheduled: ScheduledFault,
+    pub(super) effect: Option<Effect>,
+}
+
+impl PlannedFault {
+    /// The nominal length of an action, which lasts until its command exits.
+    pub(super) const ACTION_LENGTH: VirtualDuration = VirtualDuration(1);
+
+    pub(super) fn new(effect: Effect, nodes: &[NodeId], [at, until]: [VirtualTime; 2]) -> Self {
+        let fault = Fault::together(nodes.iter().map(|&node| Fault::Pause { node }));
+        Self {
+            scheduled: ScheduledFault { at, until: Some(until), fault, label: String::new() },
+            effect: Some(effect),
+        }
+    }
+
+    /// Returns the label. For a crash, it distinguishes a kill, a power loss and a lost disk.
+    fn label(&self, hosts: &[String]) -> String {
+        let ScheduledFault { fault, label, .. } = &self.scheduled;
+        let names = || fault.nodes().iter().map(|node| &*hosts[node.index()]).collect::<Vec<_>>().join(" ");
+        let describe_crash = |part: &Fault| match *part {
+            Fault::Crash { node, wipe: true, .. } => Some(format!("{} loses its disk", hosts[node.index()])),
+            Fault::Crash { node, tail: UnsyncedTail::Keep, .. } => {
+                Some(format!("{} killed", hosts[node.index()]))
+            }
+            Fault::Crash { node, .. } => Some(format!("{} loses power", hosts[node.index()])),
+            _ => None,
+        };
+        let crashes = fault
+            .parts()
+            .iter()
+            .map(describe_crash)
+            .collect::<Option<Vec<_>>>()
+            .map(|crashes| crashes.join(", "));
+        match (&self.effect, crashes) {
+            (Some(Effect::AimedCrash { point, .. }), Some(crash)) => {
+                let (.., description) =
+                    CRASH_POINTS.iter().find(|(_, other, _)| other == point).unwrap_or(&CRASH_POINTS[0]);
+                format!("{crash} {description}")
+            }
+            (Some(Effect::Stall(limit)), _) => format!("threads of {} stall for up to {limit}", names()),
+            (Some(Effect::ShortSends), _) => format!("short sends on {}", names()),
+            (Some(Effect::Stop), _) => format!("{} stopped", names()),
+            (Some(Effect::Action { name, .. }), _) => format!("{name} on {}", names()),
+            (_, crashes) => crashes.unwrap_or_else(|| label.clone()),
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Plan {
+    /// The hosts, their links and clocks, and the duration. It has no faults. The last node is the client's host.
+    pub(super) scenario: Scenario,
+    /// The faults in the order of their starts. All have fixed times.
+    pub(super) faults: Vec<PlannedFault>,
+}
+
+impl Plan {
+    /// Returns the scenario with the faults and their labels.
+    pub(super) fn labelled_scenario(&self) -> Scenario {
+        let label = |fault: &PlannedFault| ScheduledFault {
+            label: fault.label(&self.scenario.cluster.nodes),
+            ..fault.scheduled.clone()
+        };
+        Scenario { faults: self.faults.iter().map(label).collect(), ..self.scenario.clone() }
+    }
+
+    pub(super) fn effects(&self) -> Vec<Option<Effect>> {
+        self.faults.iter().map(|fault| fault.effect.clone()).collect()
+    }
+
+    /// Returns this plan with each fault that targets the leader replaced by what it did in a run. One that found no leader has
+    /// no parts.
+    pub(super) fn resolve(&self, outcome: &Outcome) -> Self {
+        let mut resolved = self.clone();
+        for (PlannedFault { scheduled, .. }, fault) in resolved.faults.iter_mut().zip(&outcome.faults) {
+            if scheduled.fault != *fault {
+                scheduled.label = fault.label(&|endpoint| self.scenario.endpoint_name(endpoint).to_owned());
+                scheduled.fault = fault.clone();
+            }
+        }
+        resolved
+    }
+}

@@ -1,0 +1,65 @@
+//! The faults that only a host can implement, and the tools for debugging a run.
+
+use anachron_vocabulary::{NodeId, VirtualDuration};
+
+use crate::CrashPoint;
+
+/// What a host does in place of a scheduled fault, which then supplies only its times and its targets.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Effect {
+    /// Delays a crash of one host until a system call. If the fault ends first, nothing happens.
+    AimedCrash {
+        /// The calls to count.
+        point: CrashPoint,
+        /// The number of the call, counting from 1 at the start of the fault.
+        nth: u32,
+        /// The time after which the host restarts, if that is before the end of the fault.
+        downtime: Option<VirtualDuration>,
+    },
+    /// Suspends single threads before some of their I/O calls, for at most this long.
+    Stall(VirtualDuration),
+    /// Makes non-blocking sends accept only a part of their data.
+    ShortSends,
+    /// Stops the server with `SIGTERM`, and starts it again when the fault ends.
+    Stop,
+    /// Runs a shell command on the host. A command that a crash interrupts is run again.
+    Action {
+        /// The name of the action.
+        name: String,
+        /// The command.
+        command: String,
+        /// What happens to the host's server.
+        server: ServerState,
+    },
+}
+
+/// The state of a server while an action runs on its host.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum ServerState {
+    /// It keeps running.
+    #[default]
+    Running,
+    /// It is stopped gracefully before the command, and started after it. Only one host at a time runs such an action.
+    Stopped,
+    /// It leaves the cluster: from the start of the command, it may exit and is never started again.
+    Removed,
+}
+
+/// Receives a host and the real IDs of its main processes.
+pub type Inspector = Box<dyn Fn(NodeId, &[u32])>;
+
+/// The options of [`simulate_with`](crate::simulate_with). Only `effects` affects the run.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The effect, if any, of each fault of the environment, by index.
+    pub effects: Vec<Option<Effect>>,
+    /// Whether to fill [`Outcome::capture`](crate::Outcome::capture).
+    pub captures_packets: bool,
+    /// Whether to fill [`Outcome::calls`](crate::Outcome::calls).
+    pub traces_calls: bool,
+    /// Called at the end of the run for each host whose program is running, before that is killed.
+    pub inspector: Option<Inspector>,
+}
