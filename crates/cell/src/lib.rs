@@ -120,7 +120,7 @@ pub enum CrashPoint {
     Sync,
     /// After a file or directory is created, renamed or removed.
     Rename,
-    /// After a send on a TCP or UDP socket.
+    /// After a send to another host.
     Send,
     /// After such a send, while a recent change to the disk is not durable.
     UnsyncedSend,

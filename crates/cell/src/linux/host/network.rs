@@ -146,7 +146,7 @@ impl Network {
         self.active.iter().map(|&id| &self.sockets[id]).filter(|socket| socket.channel.is_some())
     }
 
-    fn is_local(&self, address: Ipv4Addr) -> bool {
+    pub(super) fn is_local(&self, address: Ipv4Addr) -> bool {
         address.is_loopback() || address.is_unspecified() || address == self.address
     }
 

@@ -3,6 +3,7 @@
 use rand_core::Rng as _;
 
 use super::dispatch::Context;
+use super::network::SocketId;
 use super::{Host, HostState};
 use crate::linux::kernel::Syscall;
 use crate::{CrashPoint, Supervisor};
@@ -13,8 +14,8 @@ const RECENT_CHANGE_NS: u64 = 100_000_000;
 /// The payload of one TCP segment on Ethernet. Even under memory pressure, Linux accepts this much of a send.
 const MIN_SHORT_SEND_BYTES: u64 = 1_448;
 
-/// The mean delay that stalls add to a call stays below this, so longer stalls are rarer.
-const MEAN_STALL_NS: u64 = 1_000_000;
+/// The time constant of the estimate of how often a host makes calls that can be stalled.
+const RATE_WINDOW_NS: u64 = 1_000_000_000;
 
 /// The calls before which a thread may be stalled. They can block on Linux, so programs do not hold spin locks across them.
 const STALLED_CALLS: [i64; 14] = [
@@ -47,6 +48,10 @@ pub(super) struct ProcessFaults {
     /// The ID of the crash that has been triggered. No program on the host runs until the caller has taken it.
     triggered: Option<usize>,
     max_stall_ns: u64,
+    /// Roughly the number of calls that could have been stalled in the last [`RATE_WINDOW_NS`].
+    recent_calls: u64,
+    /// The monotonic time at which `recent_calls` was last halved.
+    last_decay: u64,
     has_short_sends: bool,
 }
 
@@ -98,9 +103,10 @@ impl Host {
 }
 
 impl HostState {
-    /// Counts a send of data to a socket.
-    pub(super) fn count_send(&mut self) {
-        if !self.process_faults.armed.is_empty() {
+    /// Counts a send on a socket, unless it is connected to this host. No other host could see that data before a crash.
+    pub(super) fn count_send(&mut self, id: SocketId) {
+        let is_local = self.network.sockets[id].remote.is_some_and(|peer| self.network.is_local(*peer.ip()));
+        if !is_local && !self.process_faults.armed.is_empty() {
             self.process_faults.reach(CrashPoint::Send);
             if self.disk.has_unsynced_change_within(RECENT_CHANGE_NS) {
                 self.process_faults.reach(CrashPoint::UnsyncedSend);
@@ -126,11 +132,17 @@ impl Supervisor {
         self.host.as_ref().is_some_and(|host| host.lock().process_faults.triggered.is_some())
     }
 
-    /// Decides whether to stall a thread on a host before `call`, and for how long.
+    /// Decides whether to stall a thread on a host before `call`, and for how long. The odds adapt to the rate of calls, so that
+    /// the stalls of all threads add up to less than the elapsed time, and even a busy server makes progress.
     pub(crate) fn choose_host_stall(&mut self, call: &Syscall) -> Option<u64> {
-        let host = self.host.as_ref().filter(|_| STALLED_CALLS.contains(&call.number))?;
-        let limit = Some(host.lock().process_faults.max_stall_ns).filter(|limit| *limit > 0)?;
-        let odds = 2 + limit / (2 * MEAN_STALL_NS);
+        let mut host = self.host.as_ref().filter(|_| STALLED_CALLS.contains(&call.number))?.lock();
+        let (faults, now) = (&mut host.process_faults, self.clock.now().monotonic);
+        let limit = Some(faults.max_stall_ns).filter(|limit| *limit > 0)?;
+        if now >= faults.last_decay + RATE_WINDOW_NS / 2 {
+            (faults.recent_calls, faults.last_decay) = (faults.recent_calls / 2, now);
+        }
+        faults.recent_calls += 1;
+        let odds = 2 + faults.recent_calls.saturating_mul(limit) / RATE_WINDOW_NS;
         self.random.next_u64().is_multiple_of(odds).then(|| self.random.next_u64() % limit)
     }
 }

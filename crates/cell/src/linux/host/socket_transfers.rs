@@ -31,7 +31,7 @@ impl Context<'_> {
         if message_flags(&self.call) & libc::MSG_OOB != 0 {
             return Err(self.host.unsupported("urgent data", Errno::EOPNOTSUPP));
         }
-        self.host.count_send();
+        self.host.count_send(id);
         let limit = if self.may_block(&file) { u64::MAX } else { self.send_limit(source.len()) };
         let socket = &mut self.host.network.sockets[id];
         if socket.is_udp() {
