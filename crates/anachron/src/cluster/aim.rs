@@ -21,12 +21,8 @@ const POINTS: [CrashPoint; 10] = {
 const RECOVERY_POINTS: [CrashPoint; 3] = [CrashPoint::Write, CrashPoint::Sync, CrashPoint::Rename];
 
 /// The limits of a stall. Short stalls are frequent and reorder adjacent calls, whereas long ones let whole requests overtake.
-const STALL_LIMITS: [VirtualDuration; 4] = [
-    VirtualDuration::millis(1),
-    VirtualDuration::millis(4),
-    VirtualDuration::millis(20),
-    VirtualDuration::millis(100),
-];
+const STALL_LIMITS: [VirtualDuration; 3] =
+    [VirtualDuration::millis(2), VirtualDuration::millis(20), VirtualDuration::millis(100)];
 
 /// The maximum number of times that one action runs, per minute of a run.
 const MAX_ACTIONS_PER_MINUTE: u64 = 24;

@@ -150,8 +150,16 @@ pub(super) fn format_duration(VirtualDuration(nanoseconds): VirtualDuration) -> 
 }
 
 /// Moves the parameters that an entry has beside `crash` into it, where a scenario has them. One that is given in both places
-/// stays, so that it is reported.
+/// stays, so that it is reported. `until` is another name for `restart`, because an aimed crash may restart earlier.
 fn nest_crash_parameters(mut entry: Table) -> Table {
+    let has_restart = entry.contains_key("restart")
+        || entry.get("crash").is_some_and(|crash| crash.get("restart").is_some());
+    if entry.contains_key("crash")
+        && !has_restart
+        && let Some(until) = entry.remove("until")
+    {
+        entry.insert("restart".to_owned(), until);
+    }
     let mut crash = match entry.remove("crash") {
         None => return entry,
         Some(toml::Value::Table(table)) if table.contains_key("nodes") => table,

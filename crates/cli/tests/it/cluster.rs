@@ -3,7 +3,9 @@
 //! Most expectations are *cases* in those Python scripts: functions that assert what Linux does, and that run on a
 //! simulated host. The tests here supply the hosts and the faults.
 
+mod debugging;
 mod disk;
+mod faults;
 mod findings;
 mod isolation;
 mod network;
