@@ -33,7 +33,8 @@ pub(crate) struct CampaignArgs {
     pub all: bool,
     /// Inject a known bug, to see whether the campaign finds it
     ///
-    /// `anachron list --strategies <NAME>` lists a strategy's bugs.
+    /// Unless modes are given, every mode whose strategy has the bug is tested. `anachron list --strategies <NAME>` lists a
+    /// strategy's bugs.
     #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG", conflicts_with = "report")]
     pub bug: Option<String>,
     /// The seeds.

@@ -19,7 +19,8 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
     let mut modes = study::evaluator().modes_named(&args.mode)?;
     if modes.is_empty() {
         modes = study::evaluator().modes();
-        modes.retain(|(_, mode)| args.all || mode.promise.is_checkable());
+        // Some bugs show only in a mode whose histories cannot be checked.
+        modes.retain(|(_, mode)| args.all || args.bug.is_some() || mode.promise.is_checkable());
     }
     let mut options = CampaignOptions::default();
     let search = args.search.options(args.seeds.selected())?;
