@@ -14,7 +14,7 @@ use anachron_scenario::{Claims, ExpectedVerdict, Variant};
 use anachron_trace::{NoopObserver, Trace};
 use anachron_vocabulary::VirtualTime;
 
-use super::{Error, REDUCED_SUFFIX, Runner};
+use super::{Error, Runner};
 use crate::Run;
 use crate::check::analysis::{
     Deadline, Isolation, IsolationOptions, Levels, Verification, Wording, check_levels, verify_objects,
@@ -143,10 +143,10 @@ impl<'a> Report<'a> {
         &self.runner.experiment
     }
 
-    /// Returns the overall result for a history that should be linearizable. A shrunk failure of a campaign needs to satisfy
-    /// only the guarantee of its mode.
+    /// Returns the overall result for a history that should be linearizable. A scenario of the full generator, or a shrunk
+    /// failure of any campaign, needs to satisfy only the guarantee of its mode.
     pub fn status(&self) -> Status {
-        if self.experiment().requirements.is_some() && self.source().scenario.id.ends_with(REDUCED_SUFFIX) {
+        if self.experiment().requirements.is_some_and(|requirements| !requirements.rejects_weak_histories) {
             return Status::new(self.assessment.severity());
         }
         self.status_expecting(VerdictKind::Linearizable, None)

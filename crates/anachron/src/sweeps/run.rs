@@ -9,7 +9,7 @@ use std::time::Duration;
 use anachron_experiment::Experiment;
 use anachron_experiment::assess::SeedSearch;
 use anachron_experiment::metrics::{Metrics, statistic_names};
-use anachron_experiment::sweep::run_seed;
+use anachron_experiment::sweep::{Outcome, run_seed};
 
 use super::file::{StoredSweep, SweepFile};
 use super::header::{Case, Header};
@@ -223,10 +223,19 @@ impl Sweep {
             return Ok(results);
         }
         let (experiments, limits) = (std::mem::take(&mut self.experiments), self.limits.per_thread());
-        let names = self.results.header.metrics.clone();
+        let (names, has_expectation) = (self.results.header.metrics.clone(), self.expectation.is_some());
         let work = |row: usize, seed| {
             let (_, experiment) = &experiments[row];
-            let (outcome, result, assessment) = run_seed(experiment, seed, limits, interrupted)?;
+            let (mut outcome, result, assessment) = run_seed(experiment, seed, limits, interrupted)?;
+            let has_weaker_guarantee = experiment.requirements.is_some_and(|requirements| {
+                !requirements.rejects_weak_histories && !requirements.mode.is_linearizable()
+            });
+            // An expected verdict always refers to linearizability.
+            if has_weaker_guarantee && !has_expectation {
+                let Outcome { decision, kind, core, .. } =
+                    Outcome::from_assessment(seed, outcome.fingerprint, &assessment);
+                outcome = Outcome { decision, kind, core, ..outcome };
+            }
             let mut metrics = Metrics::default();
             if !names.is_empty() {
                 metrics = Metrics::with_groups(experiment, &result, &names);

@@ -51,6 +51,40 @@ fn a_campaign_failure_recurs_until_its_bug_is_removed() {
 }
 
 #[test]
+fn a_weaker_mode_is_held_to_its_own_guarantee_by_every_command() {
+    let dir = TestDir::new();
+    // This history is not linearizable with or without the bug, which violates an invariant.
+    let (mode, seed, bug) = ("leaderless-siblings", 56, "vv-actor-reuse");
+    let campaign =
+        |flags: &str| dir.anachron(&format!("campaign {mode} --seed {seed} --output jsonl {flags}")).run();
+    assert_eq!(record(&campaign("").assert_code(0), "campaign")["violations"], 1);
+    let failed = record(&campaign(&format!("--inject-bug {bug} --cases .")).assert_code(1), "campaign");
+    let file = failed["causes"][0]["shrunk"]["file"].as_str().unwrap();
+    for command in ["run", "sweep"] {
+        let run = |scenario: &str| dir.anachron(&format!("{command} {scenario} --width 500")).run();
+        run(&format!("full-{mode}-{seed} --seed {seed}")).assert_code(0);
+        run(&format!("full-{mode}-{seed} --seed {seed} --expect not-linearizable")).assert_code(0);
+        run(&format!("full-{mode}-{seed}+{bug} --seed {seed}"))
+            .assert_code(6)
+            .assert_stdout_has("Version Uniqueness");
+    }
+    dir.anachron(&format!("run {file}")).run().assert_code(6).assert_stdout_has("Version Uniqueness");
+
+    for command in ["run", "sweep"] {
+        let causal = |case: &str| anachron(&format!("{command} {case} --seed 2")).run();
+        causal("full-multi-leader-causal-2").assert_code(0);
+        causal("full-multi-leader-causal-2+lww-wall-clock").assert_code(1);
+        anachron(&format!("{command} swarm-multi-leader-causal-0 --seed 0")).run().assert_code(1);
+    }
+}
+
+#[test]
+fn an_injected_bug_selects_every_mode_that_has_it() {
+    let output = anachron("campaign --inject-bug redlock-delete-without-compare --fail-fast").run();
+    output.assert_code(1).assert_stdout_has("Failures in redlock-empty");
+}
+
+#[test]
 fn a_slow_recovery_is_excused_and_reported_by_every_command() {
     for command in [
         "campaign raft-lease --generator swarm",

@@ -36,6 +36,9 @@ pub struct Requirements {
     pub has_probes: bool,
     /// Whether every client that has had a response must get another after healing.
     pub serves_every_client: bool,
+    /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. Released exit codes
+    /// require this for the scenarios of the swarm and classic generators.
+    pub rejects_weak_histories: bool,
 }
 
 impl Requirements {
@@ -47,6 +50,7 @@ impl Requirements {
             faults_end: None,
             has_probes: true,
             serves_every_client: false,
+            rejects_weak_histories: false,
         }
     }
 }

@@ -188,6 +188,7 @@ impl Requirements {
     /// Returns the requirements of the campaign case that a scenario's ID names, if there is one for the variant's strategy.
     pub fn of_scenario(table: &[StrategyEntry], scenario: &Scenario, variant: &Variant) -> Option<Self> {
         let id = scenario.id.trim_end_matches(REDUCED_SUFFIX);
+        let is_reduced = scenario.id.ends_with(REDUCED_SUFFIX);
         let mut modes = modes_in(table).filter(|(entry, _)| entry.name == variant.strategy.name);
         let generated = Generator::NAMED.into_iter().find_map(|(name, generator)| {
             let (mode, seed) = id.strip_prefix(name)?.strip_prefix('-')?.rsplit_once('-')?;
@@ -196,7 +197,8 @@ impl Requirements {
         if let Some((generator, name, seed)) = generated {
             let (entry, mode) = modes.find(|(_, mode)| mode.name == name)?;
             let runner = Runner::new(entry, mode, None, generator).ok()?;
-            return Some(runner.requirements(&runner.case(seed)));
+            let rejects_weak_histories = generator != Generator::Full && !is_reduced;
+            return Some(Self { rejects_weak_histories, ..runner.requirements(&runner.case(seed)) });
         }
         let (_, mode) = modes.find(|(entry, mode)| {
             id.contains(mode.name)
@@ -204,7 +206,7 @@ impl Requirements {
                     .iter()
                     .any(|&cluster| scenario::cluster_scenario_id(mode, cluster) == id)
         })?;
-        Some(Self::of_mode(mode))
+        Some(Self { rejects_weak_histories: !is_reduced, ..Self::of_mode(mode) })
     }
 }
 
