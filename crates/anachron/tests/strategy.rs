@@ -281,6 +281,13 @@ fn a_campaign_that_tests_nothing_fails() {
 }
 
 #[test]
+fn an_operation_that_never_succeeds_gets_a_warning() {
+    let text = |bug| campaign::<Central>(bug).nodes(1).seeds(0..30).run().unwrap().to_string();
+    assert!(text(Bug::NeverReply).contains("warning: `write` was not tested, because none of its"));
+    assert!(!text(Bug::None).contains("was not tested"));
+}
+
+#[test]
 fn an_undecided_run_fails() {
     // Many overlapping writes of few values force a search.
     let text = r#"{

@@ -265,7 +265,7 @@ impl Campaign {
                 ControlFlow::Continue(())
             }
         });
-        findings
+        Findings { untested_models: plan.runner.untested_models(), ..findings }
     }
 }
 

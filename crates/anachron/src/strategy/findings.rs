@@ -7,6 +7,8 @@ use anachron_experiment::assess::Kind;
 use anachron_experiment::campaign::{Cause, Coverage, SeedReport};
 use anachron_report::number::{count, thousands};
 
+use super::{Model, operation_coverage};
+
 /// The results of a campaign.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
@@ -22,6 +24,9 @@ pub struct Findings {
     pub coverage: Coverage,
     /// The number of runs for each kind of liveness or convergence failure that did not recur with longer to recover.
     pub excused: BTreeMap<String, u64>,
+    /// The models that no run used, because the strategy accepts their operations but is not linearizable even without
+    /// faults. Pass one to [`Campaign::model`](super::Campaign::model) to test it regardless.
+    pub untested_models: Vec<Model>,
 }
 
 impl Findings {
@@ -56,7 +61,10 @@ impl fmt::Display for Findings {
         f.write_str(&coverage_lines(
             self.coverage.states().map(|(state, runs)| (state, runs, self.coverage.runs())),
         ))?;
-        f.write_str(&super::operation_coverage::text(&self.coverage))?;
+        f.write_str(&operation_coverage::text(&self.coverage))?;
+        for gap in operation_coverage::gaps(&self.coverage, &self.untested_models) {
+            writeln!(f, "warning: {gap}")?;
+        }
         self.coverage.unreached().try_for_each(|state| writeln!(f, "warning: no run reached: {state}"))
     }
 }

@@ -5,7 +5,10 @@ use std::fmt::Write as _;
 use anachron_report::number::{count, thousands};
 use serde_json::{Value as Json, json};
 
-use super::Coverage;
+use super::{Coverage, Model};
+
+/// The number of calls from which it is suspicious that none succeeded. Fewer may all be from one run that its faults blocked.
+const SIGNIFICANT_CALLS: u64 = 100;
 
 /// Lists how often each operation succeeded.
 pub(crate) fn text(coverage: &Coverage) -> String {
@@ -15,6 +18,22 @@ pub(crate) fn text(coverage: &Coverage) -> String {
     }
     let keys = count(coverage.max_keys() as u64, "key");
     if lines.is_empty() { lines } else { format!("Successful operations (up to {keys} per run):\n{lines}") }
+}
+
+/// Describes the operations that a campaign did not test, although the strategy seems to offer them.
+pub(crate) fn gaps(coverage: &Coverage, untested_models: &[Model]) -> Vec<String> {
+    let failed =
+        coverage.operations().filter(|&(_, called, succeeded)| called >= SIGNIFICANT_CALLS && succeeded == 0);
+    let failed = failed.map(|(name, called, _)| {
+        format!("`{name}` was not tested, because none of its {} calls succeeded", thousands(called))
+    });
+    let skipped = untested_models.iter().map(|model| {
+        format!(
+            "the `{model}` model was not tested, because the strategy accepts its operations but is not linearizable even \
+             without faults; select that model to see the violation"
+        )
+    });
+    failed.chain(skipped).collect()
 }
 
 /// Maps the name of each operation to its numbers of calls and of successes.

@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use anachron_experiment::ENGINE;
 use anachron_experiment::assess::Kind;
 use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedReport, SeedResult, Tally};
-use anachron_experiment::shrink::{Settings, Shrunk, Size};
+use anachron_experiment::shrink::{Settings, ShrinkError, Shrunk, Size};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
+use anachron_scenario::Model;
 use anachron_trace::Fingerprint;
 
 use super::{Error, Evaluator, Event, Status, StrategyMode, is_custom};
@@ -59,6 +60,8 @@ struct ModeResult {
     excused: Vec<(String, u64)>,
     /// See [`FALLBACKS`].
     fallbacks: u64,
+    /// See [`Findings::untested_models`](crate::strategy::Findings::untested_models).
+    untested_models: Vec<Model>,
     /// The number of seeds that were loaded from a file. The coverage, the anomalies and the digest omit them.
     resumed: u64,
 }
@@ -151,6 +154,7 @@ impl Evaluator<'_> {
             let (totals, tested) = self.test_modes(batch, &runners, options, &search)?;
             remaining_time = remaining_time.map(|time| time.saturating_sub(start.elapsed()));
             for (mut result, runner) in tested.into_iter().zip(&runners) {
+                result.untested_models = runner.untested_models();
                 if options.shrinks {
                     result.failures.iter_mut().for_each(|group| self.shrink_first(runner, group));
                 }
@@ -253,8 +257,11 @@ impl Evaluator<'_> {
         let on_smaller = &|_, size: Size| self.emit(Event::Message(&size.to_string()));
         let case = runner.case(group.first.seed);
         let task = format!("shrinking {}", group.scenario);
-        group.shrunk =
-            self.task(&task, None, || runner.shrink(&case, settings, self.interrupted, on_smaller).ok());
+        match self.task(&task, None, || runner.shrink(&case, settings, self.interrupted, on_smaller)) {
+            Ok(shrunk) => group.shrunk = Some(shrunk),
+            Err(ShrinkError::Interrupted) => {}
+            Err(error) => self.emit(Event::Warning(&format!("warning: {}: {error}", group.scenario))),
+        }
     }
 }
 
@@ -302,6 +309,7 @@ impl ModeResult {
             failures: Vec::new(),
             excused: Vec::new(),
             fallbacks: 0,
+            untested_models: Vec::new(),
             resumed: 0,
         }
     }

@@ -88,7 +88,7 @@ pub(super) struct Cache {
     short_templates: OnceLock<Vec<Scenario>>,
     behavior: OnceLock<Behavior>,
     message_types: OnceLock<Vec<String>>,
-    support: OnceLock<Support>,
+    pub(super) support: OnceLock<Support>,
 }
 
 /// Generates the swarm scenarios of a mode from its classic ones.

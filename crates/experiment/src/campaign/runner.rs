@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::sync::atomic::AtomicBool;
 
-use anachron_scenario::{Scenario, Variant};
+use anachron_scenario::{Model, Scenario, Variant};
 
 use super::check::SeedReport;
 use super::generator::{Cache, Conditions, SwarmScenarios, without_bugs};
@@ -166,6 +166,13 @@ impl<'a> Runner<'a> {
     #[doc(hidden)]
     pub fn is_fallback(&self, case: &Case<'_>) -> bool {
         self.generator != Generator::Classic && matches!(case.prepared, Prepared::Shared(_))
+    }
+
+    /// Returns the models that the cases so far have left out, although the strategy accepts their operations, because its
+    /// trial of them was not linearizable.
+    #[doc(hidden)]
+    pub fn untested_models(&self) -> Vec<Model> {
+        self.cache.support.get().map(|support| support.untested.clone()).unwrap_or_default()
     }
 
     /// Shrinks a failing case to a small scenario that fails with the same cause.

@@ -44,6 +44,9 @@ pub(super) struct Support {
     /// The sets of operations that it supports in addition to those of its mode, or `None` if it rejects
     /// scenarios with several keys.
     pub(super) operations: Option<Vec<Operations>>,
+    /// The models whose operations it accepts, but with results that are not linearizable even without faults. That is either a
+    /// bug or a different meaning of the operations, and only the strategy's author can tell which.
+    pub(super) untested: Vec<Model>,
     pub(super) tolerates_disk_loss: bool,
 }
 
@@ -53,8 +56,14 @@ impl Support {
         // A dot includes the ID of its disk, and gossip refills an empty replica. In the other built-in strategies,
         // such a node could forget a vote, reuse a timestamp, or leave a permanent gap in its updates.
         let tolerates_disk_loss = name == "leaderless" || template.experiment.strategy.tolerates_disk_loss();
+        let mut untested = Vec::new();
         let mut operations = match name {
-            _ if crate::strategy::find(name).is_none() => discover(&template.scenario, prepare),
+            _ if crate::strategy::find(name).is_none() => {
+                discover(&template.scenario, prepare).map(|discovered| {
+                    untested = discovered.untested_models();
+                    discovered.supported
+                })
+            }
             "abd" => Some(Vec::new()),
             "lamport" | "leaderless" | "multi-leader" => Some(vec![Of(Model::KeyValue)]),
             "transactions" => Some(TRANSACTIONS.into()),
@@ -65,17 +74,37 @@ impl Support {
         // The weaker levels are checked for reads and writes of unique values.
         if let (Some(operations), Some(_)) = (&mut operations, mode.promise.checker_level()) {
             operations.clear();
+            untested.clear();
         }
-        Self { operations, tolerates_disk_loss }
+        Self { operations, untested, tolerates_disk_loss }
     }
 }
 
-/// Returns the sets of operations that a custom strategy supports.
+/// The results of a custom strategy's trials.
+#[derive(Default)]
+struct Discovered {
+    supported: Vec<Operations>,
+    /// The sets that it accepts, unlike unknown operations, but whose trials are not linearizable.
+    inconsistent: Vec<Operations>,
+}
+
+impl Discovered {
+    fn untested_models(&self) -> Vec<Model> {
+        // An `append` that suits one of these sets has a meaning that does not suit the other.
+        let appends = [Strings, Of(Model::List)];
+        let has_append = appends.iter().any(|operations| self.supported.contains(operations));
+        let untested =
+            self.inconsistent.iter().filter(|operations| !(has_append && appends.contains(operations)));
+        untested.map(|operations| operations.model()).collect()
+    }
+}
+
+/// Tries a custom strategy with each set of operations.
 ///
 /// Stores differ in what an operation such as `append` means, and some acknowledge operations that they do not
 /// know. A set therefore counts only if its trial is linearizable, or if its operations have only one meaning
 /// and the strategy does reject unknown ones.
-fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Vec<Operations>> {
+fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Discovered> {
     let trial = |operations| {
         let scenario = trial_scenario(template, operations);
         prepare(&scenario, &scenario.variants[0]).ok()
@@ -86,28 +115,36 @@ fn discover(template: &Scenario, prepare: Prepare<'_>) -> Option<Vec<Operations>
             [&SINGLE_VALUE[1..], &[Of(Model::Set)], &TRANSACTIONS].concat()
         }
         Model::Transactions => vec![ListTransactions],
-        _ => return Some(Vec::new()),
+        _ => return Some(Discovered::default()),
     };
     let operation = Operation::AcquirePermits(1);
     control.world.clients[0].workload =
         Workload::Script(vec![ScriptedOperation { at: TRIAL_START, key: Key(0), operation, node: None }]);
     let unknown = run_trial(&control);
-    let is_supported = |&operations: &Operations| {
-        trial(operations).is_some_and(|experiment| {
-            let is_unambiguous =
-                matches!(operations, Of(Model::CasRegister | Model::KeyValue | Model::Transactions))
-                    || operations.model() == template.model;
+    let mut discovered = Discovered::default();
+    for operations in candidates {
+        let Some(experiment) = trial(operations) else { continue };
+        let is_unambiguous =
+            matches!(operations, Of(Model::CasRegister | Model::KeyValue | Model::Transactions))
+                || operations.model() == template.model;
+        let is_linearizable = || {
             let limits = Limits { threads: NonZeroUsize::MIN, ..Limits::default() };
-            let verdict = || experiment.run(0, limits, &AtomicBool::new(false)).verdict_kind();
-            match run_trial(&experiment) {
-                Trial::Accepted if is_unambiguous && unknown != Trial::Accepted => true,
-                Trial::Accepted => matches!(catch_panic(verdict), Ok(VerdictKind::Linearizable)),
-                Trial::Rejected => false,
-                Trial::Broken => is_unambiguous && unknown == Trial::Rejected,
-            }
-        })
-    };
-    Some(candidates.into_iter().filter(is_supported).collect())
+            let verdict = catch_panic(|| experiment.run(0, limits, &AtomicBool::new(false)).verdict_kind());
+            matches!(verdict, Ok(VerdictKind::Linearizable))
+        };
+        let result = run_trial(&experiment);
+        let is_supported = match result {
+            Trial::Accepted => is_unambiguous && unknown != Trial::Accepted || is_linearizable(),
+            Trial::Rejected => false,
+            Trial::Broken => is_unambiguous && unknown == Trial::Rejected,
+        };
+        if is_supported {
+            discovered.supported.push(operations);
+        } else if result == Trial::Accepted && unknown != Trial::Accepted {
+            discovered.inconsistent.push(operations);
+        }
+    }
+    Some(discovered)
 }
 
 /// Returns a scenario without faults in which one client performs `operations` on two keys.

@@ -29,6 +29,8 @@ enum Behavior {
     CasAlwaysSucceeds,
     CasPanics,
     IgnoresDelete,
+    /// Accepts increments too, but does not apply them.
+    IgnoresIncrement,
     RecoversOneKey,
     TrustsRecoveredRecords,
     RetriesFailedSync,
@@ -102,7 +104,8 @@ impl<const T: bool> Replica for Store<T> {
             (Operation::Read | Operation::Write(_), _) => {}
             (_, Behavior::AcknowledgesUnknown) => return cx.reply(request.id, Answer::Ok(Reply::Done)),
             (_, Behavior::PanicsAtUnknown) => panic!("unknown operation"),
-            (Operation::CompareAndSet { .. } | Operation::Delete, _) => {}
+            (Operation::CompareAndSet { .. } | Operation::Delete, _)
+            | (Operation::Increment(_), Behavior::IgnoresIncrement) => {}
             _ => return cx.refuse(request.id, Refusal::Unsupported),
         }
         let reply = self.replies.get(&request.id).cloned().unwrap_or_else(|| {
@@ -227,6 +230,19 @@ fn custom_strategy_gets_only_the_operations_that_it_implements() {
     for behavior in [Behavior::AcknowledgesUnknown, Behavior::PanicsAtUnknown] {
         let coverage = search(&store_runner::<false>(behavior, 1)).unwrap();
         assert_eq!(successful_operations(&coverage), ["read", "write"]);
+    }
+}
+
+#[test]
+fn a_model_whose_trial_is_not_linearizable_is_reported() {
+    for (behavior, expected) in [
+        (Behavior::IgnoresIncrement, &[Model::Counter][..]),
+        (Behavior::Correct, &[]),
+        (Behavior::AcknowledgesUnknown, &[]),
+    ] {
+        let runner = store_runner::<false>(behavior, 1);
+        runner.case(0);
+        assert_eq!(runner.untested_models(), expected, "{behavior:?}");
     }
 }
 

@@ -15,6 +15,7 @@ use serde_json::{Value as Json, json};
 
 use super::{CampaignResults, FailureGroup, ModeResult};
 use crate::strategy::findings::{coverage_lines, percentage};
+use crate::strategy::operation_coverage;
 use crate::studies::{Render, mark};
 
 pub(super) struct RunRecord<'a> {
@@ -57,8 +58,12 @@ impl CampaignResults {
         };
         let mut text =
             coverage_lines(total.states().map(|(state, runs)| (state, runs, applicable_runs(state))));
-        text += &crate::strategy::operation_coverage::text(&total);
-        for (mode, coverage) in self.coverage() {
+        text += &operation_coverage::text(&total);
+        for ModeResult { tally, coverage, untested_models, .. } in &self.modes {
+            let mode = tally.mode.name;
+            for gap in operation_coverage::gaps(coverage, untested_models) {
+                text += &paragraph("warning: ", &format!("{mode}: {gap}"), style);
+            }
             let unreached = coverage.unreached().collect::<Vec<_>>().join("; ");
             if !unreached.is_empty() {
                 text += &paragraph("warning: ", &format!("no run of {mode} reached: {unreached}"), style);
@@ -221,7 +226,8 @@ impl Render for ModeResult {
             "broken": tally.broken, "diverged": tally.diverged, "stuck": tally.stuck,
             "digest": tally.digest().to_string(), "engine": ENGINE, "generator": self.generator.name(),
             "coverage": self.coverage.states().collect::<Json>(),
-            "operation_coverage": crate::strategy::operation_coverage::json(&self.coverage),
+            "operation_coverage": operation_coverage::json(&self.coverage),
+            "untested_models": self.untested_models.iter().map(|model| model.name()).collect::<Json>(),
             "causes": self.failures.iter().map(FailureGroup::to_json).collect::<Json>(),
             "excused": self.excused.iter().cloned().collect::<Json>(), "fallbacks": self.fallbacks, "resumed": self.resumed,
         });
