@@ -25,6 +25,7 @@ const GUARANTEE: &str = "Consistency guarantee";
 
 /// What a campaign requires of one of its scenarios. Any other scenario is held to linearizability and its own expectations.
 #[derive(Clone, Copy, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the requirements are independent
 pub struct Requirements {
     /// The mode, whose consistency and convergence guarantees must hold.
     pub mode: Mode,
