@@ -31,7 +31,7 @@ pub(crate) fn label(history: &History, record: &Record, style: Style) -> String 
     match record.outcome {
         Outcome::Ok(_) => text,
         Outcome::Failed => text + " (failed)",
-        Outcome::Unknown if record.end.is_some() => text + " (timed out)",
+        Outcome::Unknown if record.end.is_some() => text + " (no result)",
         Outcome::Unknown => text + " (pending)",
     }
 }
