@@ -40,6 +40,7 @@ class Operation:
     """The result. Required for operations such as `read`, `cas` and `dequeue`; `None` is recorded as `null`."""
     node: str | None = None
     """The name of the server that responded."""
+    _error: str | None = None
 
 
 class Recorder:
@@ -101,7 +102,7 @@ class Recorder:
         else:
             # Compare by identity, because a fencing token of 0 equals `False`.
             granted = getattr(operation, "ret", True)
-            if f == "acquire" and (granted is None or granted is False):
+            if (f == "acquire" and granted is None) or (f in ("acquire", "transfer") and granted is False):
                 self._complete(record, operation, {"outcome": "fail"})
             else:
                 result = {"ret": to_json(operation.ret, f"{f}, ret")} if hasattr(operation, "ret") else {}
@@ -111,6 +112,9 @@ class Recorder:
         """Records the end of an operation and returns its timestamp."""
         if operation.node is not None:
             fields["node"] = operation.node
+        if operation._error is not None:
+            # The checker takes an `error` such as "lock timeout" to mean that the outcome is unknown.
+            fields["note" if fields.get("outcome") == "fail" else "error"] = operation._error
         record |= fields
         return self._log_event("return", {"client": record["client"], **fields})
 
@@ -179,7 +183,10 @@ class Journal:
         self._lock = threading.Lock()
         self._start: int | None = None
         self._latest = -1
-        self._buffered = b""
+        self._buffered: list[dict[str, Json]] = []
+        self._calls: dict[Json, dict[str, Json]] = {}
+        self.is_jepsen = False
+        """Whether to write Jepsen's events, the only format that has transfers. Set it before the first operation."""
         self._header: dict[str, Json] = {"time_unit": "ns", **(header or {})}
         if isinstance(target, Path):
             # Fail early if the path is not writable, and discard any history from an earlier test.
@@ -195,14 +202,36 @@ class Journal:
                 self._start = now
             # A virtual clock may not advance between events, and equal timestamps would hide their order.
             now = self._latest = max(now - self._start, self._latest + 1)
-            line = json.dumps({"event": event, **fields, time_field: now, **self._header}).encode() + b"\n"
+            self._buffered.append({"event": event, **fields, time_field: now, **self._header})
             self._header = {}
             if isinstance(self._target, Path):
                 if event == "fault":
-                    self._buffered += line
                     return now
                 self._target = self._target.open("wb", buffering=0)
-                line = self._buffered + line
-            self._target.write(line)
+            events = map(self._to_jepsen, self._buffered) if self.is_jepsen else self._buffered
+            self._target.write("".join(json.dumps(line) + "\n" for line in events).encode())
             self._target.flush()
+            self._buffered = []
             return now
+
+    def _to_jepsen(self, event: dict[str, Json]) -> dict[str, Json]:
+        extra = {
+            name: event[name] for name in ("error", "note", "model", "negative_balances") if name in event
+        }
+        if event["event"] == "fault":
+            return {"process": "nemesis", "type": "info", "f": event["name"], "time": event["at"]}
+        if event["event"] == "call":
+            call = self._calls[event["client"]] = event
+            kind = "invoke"
+        else:
+            call = self._calls[event["client"]]
+            kind = {"fail": "fail", "unknown": "info"}.get(event.get("outcome", ""), "ok")
+        value, now = event.get("ret", call["arg"]), event[event["event"]]
+        return {
+            "process": event["client"],
+            "type": kind,
+            "f": call["f"],
+            "value": value,
+            "time": now,
+            **extra,
+        }

@@ -52,7 +52,7 @@ print("from Python")
 os.write(1, b"from C")
 assert not {"asyncio", "subprocess", "anachron._check"} & sys.modules.keys(), "slow imports"
 """
-    process = run(tmp_path, code, "Store", CLIENTS="3")
+    process = run(tmp_path, code, "Store", CLIENTS="3", KEYS="3")
     assert process.returncode == 0, process.stderr
     assert process.stderr == "from Python\nfrom C"
     history = events(process)
@@ -61,7 +61,9 @@ assert not {"asyncio", "subprocess", "anachron._check"} & sys.modules.keys(), "s
     assert times == sorted(set(times))
     for client in range(3):
         calls = [event for event in history if event["client"] == client and event["event"] == "call"]
-        assert [(call["f"], call["key"]) for call in calls[-3:]] == [("read", key) for key in "xyz"]
+        own = "xyz"[client]
+        expected = [("read", "x"), ("read", "y"), ("read", "z"), ("write", own), ("read", own)]
+        assert [(call["f"], call["key"]) for call in calls[-5:]] == expected
     (tmp_path / "history.jsonl").write_text(process.stdout, encoding="utf-8")
     assert an.check(tmp_path / "history.jsonl")
 

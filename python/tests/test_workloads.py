@@ -63,7 +63,7 @@ def test_transactions_continue_after_an_anomaly(lab: an.Lab) -> None:
     database = ListDatabase()
     lab.clients(1, lambda _: database, seconds=1, keys=list("abcde"))
     # Transactions touch at most four keys, so this is the final read, which an early stop skips.
-    assert lab.recorder._operations[-1]["arg"] == [["r", key, None] for key in "abcde"]
+    assert [["r", key, None] for key in "abcde"] in [op["arg"] for op in lab.recorder._operations]
 
 
 class Busy(Exception):
@@ -97,7 +97,61 @@ def test_clients_accept_custom_exception_rules(lab: an.Lab) -> None:
     writes = [op for op in lab.recorder._operations if op["f"] == "write"]
     outcomes = {(op["arg"] % 3, op.get("outcome", "ok")) for op in writes}
     assert outcomes == {(0, "ok"), (1, "fail"), (2, "unknown")}
+    texts = {(op.get("note"), op.get("error")) for op in writes}
+    assert texts == {(None, None), ("Busy:", None), (None, "NoReply:")}
     lab.check()
+
+
+class Bank:
+    """Accounts that may be overdrawn. Each transfer loses `fee`."""
+
+    def __init__(self, fee: int) -> None:
+        self.balances, self.fee = [10] * 5, fee
+
+    def transfer(self, source: int, target: int, amount: int) -> None:
+        self.balances[source] -= amount + self.fee
+        self.balances[target] += amount
+
+    def read(self) -> dict[int, int]:
+        return dict(enumerate(self.balances))
+
+
+@pytest.mark.parametrize("fee", [0, 1])
+def test_bank_keeps_its_total(lab: an.Lab, fee: int) -> None:
+    bank = Bank(fee)
+    lab.at(0, lab.custom("nothing", lambda: None))
+    lab.clients(1, lambda _: bank, seconds=0.1, initial=50)
+    assert bool(lab.verdict()) == (fee == 0)
+
+
+class Feed:
+    """A register whose watch delivers each change `copies` times."""
+
+    def __init__(self, copies: int) -> None:
+        self.copies = copies
+        self.changes: list[tuple[int, int]] = []
+
+    def read(self, key: str) -> int | None:
+        return self.changes[-1][0] if self.changes else None
+
+    def write(self, key: str, value: int) -> int:
+        self.changes += [(value, len(self.changes) + 1)]
+        return len(self.changes)
+
+    def watch(self, key: str, revision: int | None) -> None:
+        self.position = len(self.changes) if revision is None else revision - 1
+
+    def poll(self) -> list[tuple[int, int]]:
+        events = self.changes[self.position :]
+        self.position += len(events)
+        return events * self.copies
+
+
+@pytest.mark.parametrize("copies", [1, 2])
+def test_watch_delivers_each_change_once(lab: an.Lab, copies: int) -> None:
+    feed = Feed(copies)
+    lab.clients(1, lambda _: feed, seconds=0.1, keys=1)
+    assert bool(lab.verdict()) == (copies == 1)
 
 
 def test_client_class_declares_exception_rules(lab: an.Lab) -> None:

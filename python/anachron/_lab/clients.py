@@ -6,22 +6,16 @@ import random
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import partial
 
 from .._outcomes import Classifier
 from .._recorder import Recorder
 from .connection import ClientFactory, Connection
-from .workload import HAS_RESULT, Request, RequestGenerator, Workload, normalize_result
-
-RETRY_DELAY = 0.1
-"""Seconds to wait before retrying a failed connection or read."""
-
-MAX_RETRY_DELAY = 1.0
+from .final_phase import RETRY_DELAY, FinalPhase, retry_delays
+from .workload import HAS_RESULT, Request, RequestGenerator, Workload, normalize_result, to_events
 
 FINAL_READ_TIMEOUT = 15.0
-"""Seconds that the database may take to recover before clients give up on the final reads."""
+"""Seconds that the database may take to recover before clients give up on the final phase."""
 
 JITTER_EXPONENT = 4
 """Skews jitter towards zero, so that operations overlap or follow each other closely even at a low rate."""
@@ -53,10 +47,10 @@ class ClientPool:
         self._workload, self._recorder, self._factory = workload, recorder, factory
         self._interval = count / rate
         self._max_jitter = self._interval if jitter else 0.0
-        self._final_read_timeout = FINAL_READ_TIMEOUT if final_read_timeout is None else final_read_timeout
+        timeout = FINAL_READ_TIMEOUT if final_read_timeout is None else final_read_timeout
+        self.final_phase = FinalPhase(workload, count, timeout)
         self._ready: threading.Barrier | None = None
         self._stop = threading.Event()
-        self._skip_final_reads = threading.Event()
         self._threads = [
             threading.Thread(target=self._run, args=(index,), daemon=True) for index in range(count)
         ]
@@ -87,28 +81,33 @@ class ClientPool:
         return not self._stop.wait(seconds)
 
     def finish(self, *, final_reads: bool) -> None:
-        """Stops the workload. With `final_reads`, each client first reads every key, which exposes lost writes."""
+        """Stops the workload. With `final_reads`, the clients first run the final phase, which exposes lost writes."""
         if not final_reads:
-            self._skip_final_reads.set()
+            self.final_phase.abort()
         self._stop.set()
         for thread in self._threads:
             thread.join()
+
+    def fail(self, error: BaseException) -> None:
+        """Stops all clients because of an unclassified exception."""
+        self.fatal_error = self.fatal_error or error
+        self.final_phase.abort()
+        self._stop.set()
+        if self._ready is not None:
+            self._ready.abort()
 
     def _run(self, index: int) -> None:
         worker = _Worker(self, index)
         try:
             if self._ready is not None:
-                self._retry(worker.is_ready, deadline=float("inf"))
+                delays = retry_delays()
+                while not worker.is_ready() and not self._stop.wait(next(delays)):
+                    pass
                 self._ready.wait()
             self._run_workload(worker, random.Random(f"{self._workload.seed} jitter {index}"))
-            if not self._skip_final_reads.is_set():
-                self._run_final_reads(worker)
+            self.final_phase.run(worker)
         except BaseException as error:
-            self.fatal_error = self.fatal_error or error
-            self._skip_final_reads.set()
-            self._stop.set()
-            if self._ready is not None:
-                self._ready.abort()
+            self.fail(error)
         finally:
             worker.close()
 
@@ -120,24 +119,15 @@ class ClientPool:
             next_call_at = max(next_call_at + self._interval, now - self._interval)
             worker.idle(next_call_at + self._max_jitter * rng.random() ** JITTER_EXPONENT - now)
 
-    def _run_final_reads(self, worker: _Worker) -> None:
-        deadline = time.monotonic() + self._final_read_timeout
-        for request in worker.generator.final_reads():
-            self._retry(partial(worker.execute, request), deadline)
-
-    def _retry(self, attempt: Callable[[], bool], deadline: float) -> None:
-        """Repeats `attempt` until it succeeds, the deadline passes or the workload is aborted."""
-        delays = retry_delays()
-        while not attempt():
-            if time.monotonic() >= deadline or self._skip_final_reads.wait(next(delays)):
-                return
-
 
 class _Worker:
     """The connection and request generator of one client."""
 
     def __init__(self, pool: ClientPool, index: int) -> None:
-        self._pool, self._index = pool, index
+        self._pool, self.index = pool, index
+        self._id = index
+        self.result: object = None
+        self.has_failed = False
         self.generator: RequestGenerator = pool._workload.generator_for(index)
         self._connection: Connection | None = None
 
@@ -146,7 +136,7 @@ class _Worker:
         if (connection := self._connect()) is None:
             return False
         try:
-            for request in self.generator.final_reads()[:1]:
+            for request in self._pool._workload.reads(self._pool._workload.keys[:1]):
                 connection.call(request.f, *request.arguments)
         except Exception as error:
             if self._pool._classifier.classify(error) is None:
@@ -157,27 +147,41 @@ class _Worker:
 
     def execute(self, request: Request) -> bool:
         """Executes and records one operation. Returns `False` if the client cannot connect or the call raises."""
+        self.has_failed = False
         if (connection := self._connect()) is None:
             return False
-        responded = False
+        workload, responded = self._pool._workload, False
+        workload.ledger.on_call(request)
+        f = "watch-next" if request.f == "poll" else request.f
         with self._pool._recorder._record(
-            request.f, request.key, request.arg, self._index, self._pool._classifier
+            f, request.key, request.arg, self._id, self._pool._classifier
         ) as operation:
             try:
                 result = normalize_result(connection.call(request.f, *request.arguments))
             except BaseException as error:
-                self.generator.on_error(request)
+                operation._error = format_error(error)
+                self.has_failed = self._pool._classifier.classify(error) == "fail"
+                self.generator.on_error(request, has_failed=self.has_failed)
                 self._on_error(error)
                 raise
             finally:
                 operation.node = connection.node_name()
+            if request.f in ("watch", "poll"):
+                result = to_events(result)
             if request.f in HAS_RESULT:
                 operation.ret = bool(result) if request.f in ("cas", "contains") else result
+            elif request.f == "transfer" and result is False:
+                operation.ret = False
+            elif request.f == "write" and workload.model == "watch" and type(result) is int:
+                operation.ret = {"revision": result}
             responded = True
         if responded:
+            self.result = result
             self.generator.on_result(request, result)
         else:
             self._pool.unanswered += 1
+            if workload.has_sessions:
+                self._id += len(self._pool._threads)
         return responded
 
     def idle(self, seconds: float) -> None:
@@ -191,10 +195,11 @@ class _Worker:
         """Returns the connection, opening one if necessary, or `None` if the database is unavailable."""
         if self._connection is None:
             try:
-                self._connection = Connection(self._pool._factory, self._index)
+                self._connection = Connection(self._pool._factory, self.index)
             except Exception as error:
                 if self._pool._classifier.classify(error) is None:
                     raise
+                self.generator.on_error(None)
                 self._on_error(error)
                 time.sleep(RETRY_DELAY)
                 return None
@@ -211,14 +216,6 @@ class _Worker:
         if self._connection is not None:
             self._connection.close()
             self._connection = None
-
-
-def retry_delays() -> Iterator[float]:
-    """Yields the delays of an exponential backoff, in seconds."""
-    delay = RETRY_DELAY
-    while True:
-        yield delay
-        delay = min(2 * delay, MAX_RETRY_DELAY)
 
 
 def format_error(error: BaseException) -> str:

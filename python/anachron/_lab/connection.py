@@ -6,7 +6,7 @@ import warnings
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .._outcomes import Classifier, ExceptionTypes
 from .workload import WEIGHTS
@@ -99,14 +99,31 @@ class Connection:
                 return
 
 
-def inspect_client(factory: ClientFactory, classifier: Classifier) -> tuple[frozenset[str], Classifier]:
-    """Returns a client's operations, and `classifier` extended with the exception types that it declares.
+class ClientTraits(NamedTuple):
+    """What a client's class declares."""
+
+    operations: frozenset[str]
+    classifier: Classifier
+    has_leader: bool
+    """Whether it has a `leader` method."""
+    negative_balances: bool
+    """Whether a bank's accounts may be overdrawn."""
+
+
+def inspect_client(factory: ClientFactory, classifier: Classifier) -> ClientTraits:
+    """Returns a client's traits, with `classifier` extended by the exception types that it declares.
 
     Creates and closes one client, because `factory` can be any callable and does not reveal the client's class.
     """
     connection = Connection(factory, 0)
     try:
-        return connection.operations(), with_declared_types(classifier, factory, type(connection.client))
+        client = connection.client
+        return ClientTraits(
+            connection.operations(),
+            with_declared_types(classifier, factory, type(client)),
+            has_leader="leader" in dir(client) and callable(client.leader),
+            negative_balances=getattr(client, "negative_balances", True) is not False,
+        )
     finally:
         connection.close()
 

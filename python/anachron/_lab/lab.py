@@ -9,6 +9,7 @@ import shutil
 import tempfile
 import threading
 import time
+import warnings
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -29,7 +30,7 @@ from .injector import Duration, Injector
 from .process_groups import is_simulated
 from .servers import Node, SupervisorHandle
 from .streaming_checker import StreamingChecker
-from .workload import DEFAULT_KEYS, Workload
+from .workload import DEFAULT_KEYS, DERIVED_MODELS, Workload
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -70,7 +71,7 @@ class Lab(Injector):
         """The random seed for faults and workloads."""
         self.history = self.directory / "history.jsonl"
         """The history file. `anachron check` can read it while a workload is running."""
-        journal = Journal(self.history)
+        journal = self._journal = Journal(self.history)
         self.recorder = Recorder(file=journal)
         """Records custom operations: `with lab.recorder.operation("write", key="x", arg=1): ...`"""
         super().__init__(SupervisorHandle(namespaces=namespaces), FaultLog(journal))
@@ -78,6 +79,7 @@ class Lab(Injector):
         self._unanswered = 0
         self._model: str | None = None
         self._initial: object = None
+        self._options: list[str] = []
         # Shared by all workloads: they append to one history, in which each value must be written once.
         self._values = itertools.count(1)
 
@@ -114,7 +116,7 @@ class Lab(Injector):
         *,
         seconds: Duration = 10,
         rate: float = 500,
-        keys: Sequence[str] = DEFAULT_KEYS,
+        keys: Sequence[str] | int | None = DEFAULT_KEYS,
         model: str | None = None,
         initial: object = None,
         unknown: ExceptionTypes = (),
@@ -128,23 +130,29 @@ class Lab(Injector):
         inferred from these methods unless `model` is given. To find them, one extra client with index 0 is
         created and closed first. The factory and the methods may be `async`.
 
-        `rate` is the total number of operations per second. `initial` is the initial value of each key, or
+        `rate` is the total number of operations per second. `keys` is a list of names, their number, or `None` to
+        let the seed choose the number. `initial` is the initial value of each key, or
         `an.ANY` if it is unknown. `unknown` and `failed` classify additional exception types, as in
         `Recorder`. The client's class can also declare them in attributes with those names.
 
         With `stop_early`, the workload ends at the first linearizability violation. This is the default for
-        all models except transactions.
+        all models except transactions. Banks and watches are checked only at the end.
         """
         __tracebackhide__ = True  # Hide this frame in pytest's tracebacks.
         # An `async` client needs a thread without a running event loop, and a notebook's main thread has one.
         with ThreadPoolExecutor(1) as thread:
-            operations, classifier = thread.submit(
-                inspect_client, factory, Classifier(unknown, failed)
-            ).result()
-        workload = Workload(operations, list(keys), self.seed, self._values, model)
-        self._model, self._initial = workload.model, initial
-        pool = ClientPool(workload, self.recorder, factory, count, rate, classifier, jitter=is_simulated())
-        if stop_early is None:
+            traits = thread.submit(inspect_client, factory, Classifier(unknown, failed)).result()
+        workload = Workload(traits.operations, keys, self.seed, self._values, model)
+        self._model, self._initial = None if workload.model in DERIVED_MODELS else workload.model, initial
+        if workload.model == "bank":
+            self._journal.is_jepsen = True
+            self._options = ["--negative-balances"] if traits.negative_balances else []
+        pool = ClientPool(
+            workload, self.recorder, factory, count, rate, traits.classifier, jitter=is_simulated()
+        )
+        if workload.model in DERIVED_MODELS:
+            stop_early = False
+        elif stop_early is None:
             # With transactions, the first anomaly may be one that the isolation level under test allows.
             stop_early = workload.model != "transactions"
         runner = PlanRunner(generate_plan(self.seed, self._periodic, self._one_shot, to_seconds(seconds)))
@@ -168,6 +176,9 @@ class Lab(Injector):
             raise pool.fatal_error
         if runner.errors:
             raise runner.errors[0]
+        if pool.final_phase.pending and not violated.is_set():
+            problem = min(pool.final_phase.pending.values())
+            warnings.warn(f"the database did not recover after the faults: {problem}", stacklevel=3)
 
     def verdict(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()
@@ -176,7 +187,9 @@ class Lab(Injector):
         if len(self.recorder) == 0:
             raise AnachronError("no operations have been recorded\nhint: call `lab.clients(...)` first")
         initial = self._initial if initial is None else initial
-        return check(self.history, model=model or self._model, initial=initial, options=options)
+        return check(
+            self.history, model=model or self._model, initial=initial, options=[*self._options, *options]
+        )
 
     def check(
         self, *, model: str | None = None, initial: object = None, options: Sequence[str] = ()

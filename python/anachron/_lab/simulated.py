@@ -6,8 +6,9 @@ It reads its configuration from the `ANACHRON_*` environment variables, waits fo
 workload as `Lab.clients` and prints the history on standard output. The first event has a `model` field, and
 times are relative to that event. Anything that the client prints goes to standard error.
 
-The exit code is 0 after the final reads, 75 if the cluster never became available or did not recover, 2 for
-invalid input and 1 for an unclassified exception.
+The exit code is 0 after the final phase, 75 if the cluster never became available or did not recover, 2 for
+invalid input and 1 for an unclassified exception. A failed `assert` is also reported to the simulator, as a line on
+standard error.
 
 This program starts once per seed, so it and the modules that it imports avoid slow imports.
 """
@@ -30,9 +31,11 @@ from typing import BinaryIO, NoReturn, TypeVar
 from .._errors import AnachronError, InputError
 from .._outcomes import Classifier
 from .._recorder import Journal, Recorder
-from .clients import ClientPool, format_error, list_errors, retry_delays
-from .connection import ClientFactory, inspect_client, with_declared_types
-from .workload import DEFAULT_KEYS, Workload
+from .clients import ClientPool, format_error, list_errors
+from .connection import ClientFactory, ClientTraits, inspect_client, with_declared_types
+from .final_phase import retry_delays
+from .leader import report_leaders
+from .workload import Workload
 
 AVAILABILITY_TIMEOUT = 60.0
 """Seconds that the cluster may take to start, and to recover after the faults have healed."""
@@ -62,21 +65,30 @@ def _run(factory: ClientFactory, history: BinaryIO) -> NoReturn:
     count = _setting("ANACHRON_CLIENTS", int, minimum=1)
     rate = _setting("ANACHRON_RATE", float, minimum=1e-6)
     model = os.environ.get("ANACHRON_MODEL") or None
+    keys = _setting("ANACHRON_KEYS", int, minimum=1) if "ANACHRON_KEYS" in os.environ else None
 
     errors: Counter[str] = Counter()
-    with _deadline("the cluster did not become available", errors):
-        operations, classifier = _inspect_when_available(factory, errors)
-        workload = Workload(operations, list(DEFAULT_KEYS), seed, itertools.count(1), model)
-        recorder = Recorder(file=Journal(history, header={"model": workload.model}))
+    with _deadline(errors):
+        traits = _inspect_when_available(factory, errors)
+        workload = Workload(traits.operations, keys, seed, itertools.count(1), model)
+        if level := os.environ.get("ANACHRON_EXPECT"):
+            workload.expect(level, os.environ.get("ANACHRON_EXPECT_MODELS", "").split())
+        is_bank = workload.model == "bank"
+        bank = {"negative_balances": traits.negative_balances} if is_bank else {}
+        journal = Journal(history, header={"model": workload.model, **bank})
+        journal.is_jepsen = is_bank
+        recorder, classifier = Recorder(file=journal), traits.classifier
         pool = ClientPool(
             workload, recorder, factory, count, rate, classifier, jitter=True, final_read_timeout=math.inf
         )
         pool.errors = errors
+        if traits.has_leader:
+            threading.Thread(target=_report_leaders, args=(factory, count, classifier), daemon=True).start()
         pool.start_when_ready()
     errors.clear()
 
     if pool.wait(duration):
-        with _deadline("the cluster did not recover: the final reads did not succeed", errors, pool):
+        with _deadline(errors, pool):
             pool.finish(final_reads=True)
     if pool.fatal_error is not None:
         raise pool.fatal_error
@@ -124,9 +136,14 @@ def _setting(name: str, parse: Callable[[str], Number], *, minimum: Number) -> N
     raise InputError(f"invalid {name} `{text}`: expected a number of at least {minimum}")
 
 
-def _inspect_when_available(
-    factory: ClientFactory, errors: Counter[str]
-) -> tuple[frozenset[str], Classifier]:
+def _report_leaders(factory: ClientFactory, count: int, classifier: Classifier) -> None:
+    try:
+        report_leaders(factory, count, classifier)
+    except BaseException as error:
+        _exit_with_traceback(error)
+
+
+def _inspect_when_available(factory: ClientFactory, errors: Counter[str]) -> ClientTraits:
     """Retries `inspect_client` until a client connects."""
     classifier, delays = with_declared_types(Classifier(), factory), retry_delays()
     while True:
@@ -140,20 +157,33 @@ def _inspect_when_available(
 
 
 @contextmanager
-def _deadline(problem: str, errors: Counter[str], pool: ClientPool | None = None) -> Iterator[None]:
-    """Exits the process if the block takes longer than `AVAILABILITY_TIMEOUT`, even if a client is blocked."""
+def _deadline(errors: Counter[str], pool: ClientPool | None = None) -> Iterator[None]:
+    """Exits the process, even if a client is blocked, if the block makes no progress for `AVAILABILITY_TIMEOUT`.
 
-    def expire() -> None:
-        if pool is not None and pool.fatal_error is not None:
-            _exit_with_traceback(pool.fatal_error)
+    The block runs the final phase of `pool`, or else waits for the cluster to start.
+    """
+    done = threading.Event()
+
+    def watch() -> None:
+        remaining = AVAILABILITY_TIMEOUT
+        while remaining > 0:
+            if done.wait(remaining):
+                return
+            progressed_at = -math.inf if pool is None else pool.final_phase.progressed_at
+            remaining = progressed_at + AVAILABILITY_TIMEOUT - time.monotonic()
+        problem = "the cluster did not become available"
+        if pool is not None:
+            if pool.fatal_error is not None:
+                _exit_with_traceback(pool.fatal_error)
+            pending = min(pool.final_phase.pending.copy().values(), default="an operation did not return")
+            problem = f"the cluster did not recover: {pending}"
         _exit(UNAVAILABLE, f"{_error_summary(errors)}{problem} within {AVAILABILITY_TIMEOUT:g} s\n")
 
-    timer = threading.Timer(AVAILABILITY_TIMEOUT, expire)
-    timer.start()
+    threading.Thread(target=watch, daemon=True).start()
     try:
         yield
     finally:
-        timer.cancel()
+        done.set()
 
 
 def _error_summary(errors: Counter[str]) -> str:
@@ -164,7 +194,16 @@ def _error_summary(errors: Counter[str]) -> str:
 def _exit_with_traceback(error: BaseException) -> NoReturn:
     import traceback
 
-    _exit(CLIENT_BUG, "".join(traceback.format_exception(error)))
+    text = "".join(traceback.format_exception(error))
+    # An assertion inside a library says nothing about the database, and is a bug in the test.
+    frame = traceback.extract_tb(error.__traceback__)[-1]
+    directory = Path(getattr(sys.modules.get("__client__"), "__file__", None) or "/").resolve().parent
+    file = Path(frame.filename).resolve()
+    is_own = file.is_relative_to(directory) and not {"site-packages", "dist-packages"} & set(file.parts)
+    if isinstance(error, AssertionError) and is_own:
+        details = " ".join((str(error) or frame.line or "").split())
+        text = f"\n{text}anachron: assertion failed: {file.name}:{frame.lineno}: {details}\n"
+    _exit(CLIENT_BUG, text)
 
 
 def _exit(code: int, message: str) -> NoReturn:
