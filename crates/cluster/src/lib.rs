@@ -50,7 +50,8 @@ pub struct HostSpec {
     pub run: String,
     /// Whether the `run` command is started again if it exits.
     pub restarts: bool,
-    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD` and `TMPDIR` are added.
+    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD`, `TMPDIR` and the
+    /// variables of the Antithesis SDKs are added.
     pub environment: Vec<(OsString, OsString)>,
     /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
     /// erased, which happens before `setup` runs and in a crash that wipes the disk.
@@ -85,6 +86,8 @@ pub enum Command {
     FirstStart,
     /// A later start of [`HostSpec::run`].
     Restart,
+    /// A process that [`HostSpec::run`] has started.
+    Child,
 }
 
 /// The result of one run. Times are measured from the boot of the hosts.
@@ -95,7 +98,8 @@ pub struct Outcome {
     pub fingerprint: Fingerprint,
     /// The client's standard output.
     pub history: String,
-    /// The faults, boots, crashes and pauses, and a note for each line of a log.
+    /// The faults, boots, crashes and pauses, and a note for each line of a log. The `lost_records` of a power loss is the
+    /// number of changes that were not durable yet.
     pub events: Vec<Event>,
     /// The time of the client's first line, if it printed one.
     pub start: Option<VirtualTime>,

@@ -150,6 +150,11 @@ fn create_hosts(specs: &[HostSpec], directory: &Path) -> io::Result<Vec<Host>> {
     specs.iter().enumerate().map(create).collect()
 }
 
+/// Returns whether a log line is addressed to the simulator, as a failed assertion is.
+fn is_report(line: &str) -> bool {
+    line.starts_with("anachron: ") || line.contains("\"antithesis_assert\"")
+}
+
 /// Keeps the events that a report shows, and tracks which faults are active.
 struct Recorder<'a> {
     cluster: &'a Cluster,
@@ -162,6 +167,9 @@ impl Observer for Recorder<'_> {
     }
 
     fn observe(&mut self, mut event: Event) {
+        if let EventKind::Crashed { node, lost_records } = &mut event.what {
+            *lost_records = self.cluster.hosts[node.index()].count_unsynced_changes() as u64;
+        }
         let implied = self.cluster.faults.borrow_mut().observe(&mut event.what);
         let (time, step) = (event.time, event.step);
         match event.what {
@@ -170,7 +178,7 @@ impl Observer for Recorder<'_> {
                     termination.time = time;
                 }
             }
-            EventKind::Note { .. } if self.events.len() >= MAX_EVENTS => {}
+            EventKind::Note { ref text, .. } if self.events.len() >= MAX_EVENTS && !is_report(text) => {}
             EventKind::FaultBegins { .. }
             | EventKind::FaultEnds { .. }
             | EventKind::Booted { .. }

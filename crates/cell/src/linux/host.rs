@@ -13,6 +13,7 @@
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
+//! | SDK output and crashed child processes | `reports.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
 mod addresses;
@@ -34,6 +35,7 @@ mod network;
 mod paths;
 mod processes;
 mod real_files;
+mod reports;
 mod shared_memory;
 mod signal_calls;
 mod socket;
@@ -67,6 +69,7 @@ pub(crate) use go::prepare_go_program;
 pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
 use network::Network;
 pub use network::Packet;
+pub use reports::{ChildCrash, SDK_OUTPUT};
 pub(crate) use sync_calls::PendingSync;
 pub(crate) use table::{CALL_LIMIT, Class, classify};
 use unix_sockets::UnixNames;
@@ -119,6 +122,7 @@ pub(crate) struct HostState {
     listing_salt: Option<u64>,
     /// Whether a program has created a symbolic link, after which paths take longer to resolve.
     has_symlinks: bool,
+    reports: reports::Reports,
     pub(crate) usage: Usage,
 }
 
@@ -150,6 +154,7 @@ impl Host {
                 anonymous_inodes: BTreeMap::new(),
                 listing_salt: None,
                 has_symlinks: false,
+                reports: reports::Reports::default(),
                 usage: Usage::default(),
             })),
         })

@@ -8,13 +8,15 @@
 //!
 //! A machine lasts from a boot to a power loss. The host's disk outlives it.
 
+mod reports;
+
 use std::io;
 use std::os::unix::process::ExitStatusExt as _;
 use std::process;
 use std::rc::Rc;
 
 use anachron_cell::{
-    Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, Supervisor,
+    Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, SDK_OUTPUT, Supervisor,
 };
 use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
@@ -140,6 +142,8 @@ impl Machine {
             .env("HOST", &spec.name)
             .env("IP", address(index).to_string())
             .envs(spec.environment.iter().cloned());
+        // These override the cluster file, because a failed assertion that went to another file would be missed.
+        command.envs([("ANTITHESIS_SDK_LOCAL_OUTPUT", SDK_OUTPUT), ("ANTITHESIS_OUTPUT_DIR", "/dev/shm")]);
         let supervisor = Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx));
         self.program = Some((supervisor.map_err(io::Error::other)?, kind));
         self.run(cx);
@@ -156,7 +160,7 @@ impl Machine {
         let (Some((supervisor, command)), now) = (&mut self.program, clocks(cx)) else { return };
         let (status, command) = (supervisor.run(now), *command);
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
-        let mut log = supervisor.take_stdout();
+        let mut log = reports::without_banner(supervisor.take_stdout());
         if Self::is_client(cx) {
             let progress = &mut *self.cluster.progress.borrow_mut();
             for line in log.drain(..) {
@@ -170,6 +174,7 @@ impl Machine {
         }
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);
+        self.collect_reports(command, cx);
         let (code, description) = match status {
             RunStatus::Quiet => return,
             RunStatus::Ended(status) => match status.code() {

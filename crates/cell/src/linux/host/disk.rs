@@ -344,6 +344,12 @@ impl Disk {
         });
     }
 
+    pub(super) fn count_unsynced_changes(&mut self) -> usize {
+        self.confirm();
+        self.record_all_mapped_writes();
+        self.log.len() + self.unsynced.values().map(UnsyncedFile::change_count).sum::<usize>()
+    }
+
     /// Undoes the unsynced changes that do not survive. No program may be running.
     pub(super) fn lose_power(&mut self, mode: PowerLossMode, seed: u64) -> io::Result<()> {
         self.confirm();

@@ -40,6 +40,14 @@ impl Context<'_> {
         let last =
             if is_exclusive || flags.contains(OFlag::O_NOFOLLOW) { LastLink::Keep } else { LastLink::Follow };
         let name = name.read_path()?;
+        if name == Path::new(super::SDK_OUTPUT) {
+            let real = self.host.reports.sdk_path()?;
+            return self.open_on_behalf(
+                &real,
+                flags & (OFlag::O_ACCMODE | OFlag::O_CLOEXEC) | OFlag::O_APPEND,
+                mode,
+            );
+        }
         let Location { path, place, is_redirected } = if flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC) {
             self.locate_for_change(base, &name, last)?
         } else {

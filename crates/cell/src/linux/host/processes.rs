@@ -79,7 +79,11 @@ impl Supervisor {
 
     /// Reaps a process of a host that has exited, other than the first, and notifies its relatives.
     pub(crate) fn record_exit(&mut self, process: &Process) {
+        let name = super::reports::process_name(process.id);
         let (guest, status) = (&mut self.guest, process.reap());
+        if let Some(host) = &self.host {
+            host.lock().record_child_status(name, status);
+        }
         guest
             .child_events
             .retain(|event| event.parent != process.id && event.virtual_pid != process.virtual_pid);

@@ -77,6 +77,10 @@ impl UnsyncedFile {
         Ok(self.file.metadata()?.len() == 0)
     }
 
+    pub(super) fn change_count(&self) -> usize {
+        self.changes.len()
+    }
+
     /// Saves what a write to a file of `size` bytes is about to replace.
     pub(super) fn prepare_write(
         &mut self,

@@ -1,0 +1,104 @@
+//! Collects what a host's programs report outside their logs: the output of the Antithesis SDKs, and crashes of child
+//! processes.
+//!
+//! An SDK needs a regular file, which some truncate after opening it. All processes therefore append to one memory file that
+//! belongs to the host, and its contents are moved out before each opening. No restart or power loss can erase them.
+
+use std::fs::{self, File};
+use std::io::{self, Read as _, Seek as _};
+use std::path::PathBuf;
+
+use nix::errno::Errno;
+use nix::sys::signal::Signal;
+use rustix::fs::{MemfdFlags, memfd_create};
+
+use super::real_files::{proc_fd_path, to_errno};
+use super::{Host, HostState};
+
+/// The path of the file whose lines [`Host::take_sdk_output`] returns.
+pub const SDK_OUTPUT: &str = "/dev/shm/sdk.jsonl";
+
+/// The signals that mean a bug in the process. Others, such as `SIGTERM` and `SIGKILL`, are how servers stop their workers.
+const CRASH_SIGNALS: [Signal; 7] = {
+    use Signal::{SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP};
+    [SIGABRT, SIGBUS, SIGFPE, SIGILL, SIGSEGV, SIGSYS, SIGTRAP]
+};
+
+/// The crash of a process other than a program's first.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ChildCrash {
+    /// The name of the process.
+    pub name: String,
+    /// The name of the signal that terminated it, such as `SIGSEGV`.
+    pub signal: &'static str,
+    /// The monotonic time at which a disk fault had last made a system call fail.
+    pub last_disk_error: Option<u64>,
+}
+
+#[derive(Default)]
+pub(super) struct Reports {
+    sdk_file: Option<File>,
+    sdk_output: Vec<u8>,
+    crashes: Vec<ChildCrash>,
+}
+
+impl Reports {
+    fn drain_sdk_file(&mut self) -> io::Result<()> {
+        let Some(file) = &mut self.sdk_file else { return Ok(()) };
+        if file.read_to_end(&mut self.sdk_output)? > 0 {
+            file.set_len(0)?;
+            file.rewind()?;
+        }
+        Ok(())
+    }
+
+    /// Returns the real path to open, for appending, in place of [`SDK_OUTPUT`].
+    pub(super) fn sdk_path(&mut self) -> Result<PathBuf, Errno> {
+        self.drain_sdk_file().map_err(to_errno)?;
+        let file = match self.sdk_file.take() {
+            Some(file) => file,
+            None => memfd_create("sdk", MemfdFlags::CLOEXEC).map_err(|_| Errno::EMFILE)?.into(),
+        };
+        Ok(proc_fd_path(self.sdk_file.insert(file)).into())
+    }
+}
+
+/// Returns the name of a process that has not been reaped yet.
+pub(super) fn process_name(id: u32) -> String {
+    fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default().trim_end().to_owned()
+}
+
+impl HostState {
+    /// Records the end of a child process, if its wait status is that of a crash.
+    pub(super) fn record_child_status(&mut self, name: String, status: i32) {
+        if let Some(signal) = CRASH_SIGNALS.into_iter().find(|&signal| signal as i32 == status & 0x7f) {
+            let crash = ChildCrash { name, signal: signal.as_str(), last_disk_error: self.disk.last_error };
+            self.reports.crashes.push(crash);
+        }
+    }
+}
+
+impl Host {
+    /// Returns the complete lines that programs have written to [`SDK_OUTPUT`] since the last call.
+    ///
+    /// # Errors
+    /// Fails if the real file cannot be read.
+    pub fn take_sdk_output(&self) -> io::Result<Vec<String>> {
+        let reports = &mut self.lock().reports;
+        reports.drain_sdk_file()?;
+        let end = reports.sdk_output.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
+        let complete: Vec<u8> = reports.sdk_output.drain(..end).collect();
+        Ok(String::from_utf8_lossy(&complete).lines().map(str::to_owned).collect())
+    }
+
+    /// Returns the child processes that have crashed since the last call.
+    pub fn take_child_crashes(&self) -> Vec<ChildCrash> {
+        std::mem::take(&mut self.lock().reports.crashes)
+    }
+
+    /// Returns the number of changes to files and directories that a power loss could undo. It must be followed by one.
+    pub fn count_unsynced_changes(&self) -> usize {
+        self.lock().disk.count_unsynced_changes()
+    }
+}

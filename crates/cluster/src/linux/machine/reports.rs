@@ -1,0 +1,53 @@
+//! Passes on what a host's programs report outside their logs: SDK output and crashed child processes.
+
+use anachron_vocabulary::VirtualTime;
+
+use super::{Cx, DISK_ERROR_GRACE, Machine, clocks};
+use crate::{Command, Termination};
+
+/// The start of a message that Antithesis's Python SDK prints to standard output, followed by an empty line.
+const SDK_BANNER: &str = "Assertion output will be sent to: ";
+
+/// Removes the SDK's banner from a program's output, where it would start the workload and corrupt the history.
+pub(super) fn without_banner(mut lines: Vec<String>) -> Vec<String> {
+    let mut follows_banner = false;
+    lines.retain(|line| {
+        let is_banner = line.starts_with(SDK_BANNER);
+        !(std::mem::replace(&mut follows_banner, is_banner) && line.is_empty() || is_banner)
+    });
+    lines
+}
+
+impl Machine {
+    /// Adds the SDK's output to the log, and ends the run if a child process of a server has crashed.
+    pub(super) fn collect_reports(&self, command: Command, cx: Cx<'_, '_>) {
+        let mut lines = Vec::new();
+        self.record_error(self.host.take_sdk_output().map(|output| lines = output));
+        for line in lines {
+            if Self::is_client(cx) && line.starts_with(r#"{"antithesis_setup""#) {
+                self.cluster.progress.borrow_mut().start.get_or_insert(cx.now());
+            }
+            cx.note(|| line);
+        }
+        for crash in self.host.take_child_crashes() {
+            let description = format!("lost its child process `{}` to {}", crash.name, crash.signal);
+            // The same exceptions apply as for the server itself. Other commands have an exit code to speak for them.
+            let is_allowed = self.cluster.specs[cx.me().index()].restarts
+                || crash.last_disk_error.is_some_and(|time| clocks(cx).monotonic < time + DISK_ERROR_GRACE.0)
+                || !matches!(command, Command::FirstStart | Command::Restart)
+                || Self::is_client(cx);
+            cx.note(|| format!("[the host {description}]"));
+            if !is_allowed {
+                cx.report_violation("no process crashes", description.clone());
+                self.cluster.progress.borrow_mut().termination.get_or_insert(Termination {
+                    node: cx.me(),
+                    command: Command::Child,
+                    time: VirtualTime::ZERO,
+                    code: None,
+                    exceeded_limit: false,
+                    description,
+                });
+            }
+        }
+    }
+}
