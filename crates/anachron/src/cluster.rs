@@ -16,14 +16,18 @@
 //! A cluster file contains shell commands, so load only files that you would run as a script. Simulating a cluster requires
 //! Linux on x86-64.
 
+mod assertions;
+mod coverage;
 mod faults;
 mod file;
+mod guarantee;
 mod history;
 mod hosts;
 mod output;
 mod run;
 mod schedule;
 mod shrink;
+mod workload;
 
 use std::fs;
 use std::io;
@@ -35,6 +39,7 @@ use std::time::Duration;
 use anachron_cluster::HostSpec;
 use anachron_scenario::{Scenario, ScenarioError};
 
+pub use coverage::Coverage;
 pub use run::ClusterRun;
 pub use shrink::Shrunk;
 

@@ -55,3 +55,5 @@ pub use records::RunRecord;
 pub use results::{Results, Row};
 pub use run::Sweep;
 pub(crate) use tally::Entry;
+#[cfg(feature = "clusters")]
+pub(crate) use tally::intern;

@@ -11,7 +11,8 @@ use toml::{Spanned, Table};
 
 use super::faults::{self, FaultType};
 use super::schedule;
-use crate::check::{IsolationLevel, Model, Value};
+use super::workload::Workload;
+use crate::check::Value;
 
 /// The name of the host that runs the client program.
 pub(super) const CLIENT_HOST: &str = "client";
@@ -55,14 +56,16 @@ struct RawServer {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct RawClients {
-    python: Option<Spanned<String>>,
+pub(super) struct RawClients {
+    pub(super) python: Option<Spanned<String>>,
     run: Option<String>,
     count: Option<Spanned<u16>>,
     rate: Option<Spanned<f64>>,
-    model: Option<Spanned<String>>,
-    initial: Option<Spanned<toml::Value>>,
-    expect: Option<Spanned<String>>,
+    pub(super) model: Option<Spanned<String>>,
+    pub(super) initial: Option<Spanned<toml::Value>>,
+    pub(super) expect: Option<Spanned<String>>,
+    pub(super) keys: Option<Spanned<u32>>,
+    pub(super) history: Option<Spanned<bool>>,
 }
 
 /// One server host.
@@ -121,9 +124,8 @@ pub(super) struct ClusterFile {
     pub(super) clients: u16,
     /// The total number of operations per second.
     pub(super) rate: f64,
-    pub(super) model: Option<Model>,
+    pub(super) workload: Workload,
     pub(super) initial: Option<Initial>,
-    pub(super) level: Option<IsolationLevel>,
 }
 
 /// Collects the errors in a file.
@@ -146,7 +148,7 @@ impl Diagnostics<'_> {
     }
 
     /// Converts a value, or records why it cannot be converted.
-    fn convert<T, U>(
+    pub(super) fn convert<T, U>(
         &mut self,
         value: Option<&Spanned<T>>,
         convert: impl FnOnce(&T) -> Result<U, String>,
@@ -168,7 +170,7 @@ impl Diagnostics<'_> {
 }
 
 /// Returns the choice called `name`, or a message that lists the choices.
-fn choose<T>(
+pub(super) fn choose<T>(
     kind: &str,
     name: &str,
     choices: impl IntoIterator<Item = (&'static str, T)>,
@@ -269,12 +271,6 @@ impl ClusterFile {
         let rate = |&rate: &f64| {
             (rate > 0.0 && rate.is_finite()).then_some(rate).ok_or("the rate must be positive".to_owned())
         };
-        let models = Model::ALL.iter().map(|&model| (model.name(), model));
-        let level = |name: &String| {
-            let levels = IsolationLevel::STANDARD.iter().map(|&level| (level.name(), Some(level)));
-            let choose = || choose("isolation level", name, levels.chain([("linearizable", None)]));
-            IsolationLevel::from_name(name).map_or_else(choose, |level| Ok(Some(level)))
-        };
         Self {
             seed: raw.seed,
             duration,
@@ -294,9 +290,8 @@ impl ClusterFile {
             client: client.unwrap_or(ClientProgram::Shell(String::new())),
             clients: errors.convert(clients.count.as_ref(), count).unwrap_or(5),
             rate: errors.convert(clients.rate.as_ref(), rate).unwrap_or(50.0),
-            model: errors.convert(clients.model.as_ref(), |name| choose("model", name, models)),
+            workload: Workload::resolve(clients, errors),
             initial: errors.convert(clients.initial.as_ref(), resolve_initial),
-            level: errors.convert(clients.expect.as_ref(), level).flatten(),
             servers,
             table,
             directory,

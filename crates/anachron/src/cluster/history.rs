@@ -1,54 +1,107 @@
 //! Parses and checks the history that the client has printed.
 
+use std::sync::atomic::AtomicBool;
+
 use anachron_cluster::{EPOCH, UPTIME};
 use anachron_history::format::Note;
+use anachron_history::format::raw::RawModel;
 use anachron_history::{History, TimeUnit, Timestamp};
 use anachron_vocabulary::VirtualTime;
-use serde_json::Value as Json;
+use serde::Deserialize;
 
 use super::file::{ClusterFile, Initial};
-use crate::check::{Checker, Detail, Error, Input, Limits, Model, ReadOptions, Report};
+use super::guarantee::{self, Guarantee};
+use super::workload::ClientModel;
+use crate::check::{Checker, Detail, Input, Limits, Model, ReadOptions, Report, Verdict};
 
-/// Checks the history of a client that printed its first line at `start`.
+/// The fields that the Python client adds to the first line.
+#[derive(Default, Deserialize)]
+struct Header {
+    model: Option<String>,
+    #[serde(default)]
+    negative_balances: bool,
+}
+
+/// Checks the history of a client that printed its first line at `start`. Also returns the result for the expected guarantee,
+/// unless the report has it.
 pub(super) fn check(
     file: &ClusterFile,
     text: &str,
     start: VirtualTime,
     limits: Limits,
-) -> Result<Report, Error> {
-    let mut input = match text.trim_start() {
-        "" => Input::new(History::default())?,
-        text => Input::parse(text.as_bytes(), &ReadOptions::default())?,
+    interrupted: &AtomicBool,
+) -> Result<(Report, Option<Guarantee>), String> {
+    let invalid = |error| {
+        format!(
+            "cannot check the history that the client printed: {error}\nhint: the client must print only its history to standard output"
+        )
     };
+    let text = if file.workload.has_history { text.trim_start() } else { "" };
+    let header: Header =
+        text.lines().next().and_then(|line| serde_json::from_str(line).ok()).unwrap_or_default();
+    let mut options = ReadOptions::default();
+    options.negative_balances = header.negative_balances;
+    let input = if text.is_empty() {
+        Input::new(History::default())
+    } else {
+        Input::parse(text.as_bytes(), &options)
+    };
+    let mut input = input.map_err(invalid)?;
     align_timestamps(&mut input, start);
-    let mut checker = Checker::new().limits(limits).certify(true).detail(Detail::Verdict);
-    let declared = declared_model(text);
+    let declared = header.model.as_deref().and_then(ClientModel::from_name);
     if declared.is_some() {
-        input.0.notes.retain(|note| !matches!(note, Note::NotRead(fields) if *fields == ["model"]));
+        input.0.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
     }
-    if let Some(model) = file.model.or(declared) {
+    let mut checker = Checker::new().limits(limits).certify(true).detail(Detail::Verdict);
+    let model = file.workload.model.or(declared);
+    if let Some(ClientModel::Object(model)) = model {
         checker = checker.model(model);
     }
-    if let Some(level) = file.level {
-        checker = checker.level(level);
-    }
-    match &file.initial {
+    checker = match &file.initial {
         Some(Initial::Value(value)) => checker.initial(value.clone()),
         Some(Initial::Any) => checker.any_initial(),
         None => checker,
+    };
+    let expectation = file.workload.expectation.as_ref().filter(|_| !input.history().is_vacuous());
+    let Some(expectation) = expectation else {
+        return Ok((checker.check_input(input).map_err(invalid)?, None));
+    };
+    let model = match model {
+        Some(model) => model,
+        None if input.0.notes.contains(&Note::Bank) => ClientModel::Bank,
+        None if RawModel::of(input.history()) == Some(RawModel::Watch) => ClientModel::Watch,
+        None => ClientModel::Object(checker.resolve_model(&input.0).map_err(invalid)?),
+    };
+    expectation.validate(model)?;
+    if let Some(level) = expectation.isolation.filter(|_| model == ClientModel::Object(Model::Transactions)) {
+        return Ok((checker.level(level).check_input(input).map_err(invalid)?, None));
     }
-    .check_input(input)
+    let report = checker.check_input(input).map_err(invalid)?;
+    let guarantee = match expectation.consistency {
+        _ if report.verdict() == Verdict::Empty => None,
+        Some(level) => Some(guarantee::check_level(&report, level, limits, interrupted)?),
+        None => Some(guarantee::check_at_least_once(report.history())),
+    };
+    Ok((report, guarantee))
+}
+
+/// Returns the numbers of attempted and of successful transfers among JSON events. A parsed bank history has only its reads.
+pub(super) fn count_transfers(text: &str) -> (u64, u64) {
+    #[derive(Deserialize)]
+    struct Event<'a> {
+        f: &'a str,
+        r#type: &'a str,
+    }
+    let lines = text.lines().filter(|line| line.contains("transfer"));
+    let events = lines.filter_map(|line| serde_json::from_str::<Event<'_>>(line).ok());
+    events.filter(|event| event.f == "transfer").fold((0, 0), |(attempted, successful), event| {
+        (attempted + u64::from(event.r#type == "invoke"), successful + u64::from(event.r#type == "ok"))
+    })
 }
 
 /// Returns `text` without a last line that has no line feed, which a client that was cut short may not have finished.
 pub(super) fn complete_lines(text: &str) -> &str {
     &text[..text.rfind('\n').map_or(0, |end| end + 1)]
-}
-
-/// Returns the model in the first line's `model` field, which the Python client sets.
-fn declared_model(text: &str) -> Option<Model> {
-    let first: Json = serde_json::from_str(text.trim_start().lines().next()?).ok()?;
-    Model::from_name(first["model"].as_str()?)
 }
 
 /// Shifts the history's timestamps so that they are relative to `start`, as the times of the faults are. Does nothing unless

@@ -107,7 +107,7 @@ pub(super) fn specs(
         variable("ANACHRON_RATE", &file.rate.to_string()),
         variable("ANACHRON_SERVERS", &names.join(" ")),
     ];
-    client_variables.extend(file.model.map(|model| variable("ANACHRON_MODEL", &model.name())));
+    client_variables.extend(file.workload.variables().map(|(name, value)| variable(name, &value)));
     specs.push(match &file.client {
         ClientProgram::Shell(command) => host(CLIENT_HOST, command, &client_variables),
         ClientProgram::Python(class) => {

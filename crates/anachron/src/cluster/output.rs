@@ -15,8 +15,10 @@ use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
+use super::assertions::{FailedAssertion, is_sdk_record};
+use super::guarantee::Guarantee;
 use super::run::{Finding, log_lines};
-use super::{ClusterRun, faults};
+use super::{ClusterRun, faults, history};
 use crate::check::{Model, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
@@ -43,8 +45,10 @@ fn printable(line: &str) -> String {
 
 /// Returns the last lines that a host has logged, under a heading.
 pub(super) fn log_excerpt(outcome: &Outcome, host: NodeId, name: &str) -> String {
-    let lines: Vec<&str> =
-        log_lines(outcome).filter(|(_, node, _)| *node == host).map(|(.., line)| line).collect();
+    let lines: Vec<&str> = log_lines(outcome)
+        .filter(|(_, node, line)| *node == host && !is_sdk_record(line))
+        .map(|(.., line)| line)
+        .collect();
     if lines.is_empty() {
         return format!("{name} logged nothing.\n");
     }
@@ -97,6 +101,18 @@ fn seconds(nanoseconds: i64) -> String {
     format!("{}{}.{:03} s", if nanoseconds < 0 { "-" } else { "" }, millis / 1_000, millis % 1_000)
 }
 
+fn guarantee_text(Guarantee { title, verdict, evidence, .. }: &Guarantee, style: Style) -> String {
+    let heading = match verdict {
+        Verdict::Pass => format!("{} HOLDS: {title}\n", style.verdict(true)),
+        Verdict::Violation => format!("{} VIOLATED: {title}\n", style.verdict(false)),
+        _ => format!("? UNDECIDED: {title}\n"),
+    };
+    let lines = evidence.iter().map(|line| truncate(&sanitize(line, style), 2 * EXCERPT_COLUMNS, style));
+    lines
+        .take(2 * EXCERPT_LINES)
+        .fold(heading, |text, line| text + &paragraph("  ", line.trim_start(), style))
+}
+
 impl ClusterRun {
     fn host(&self, node: NodeId) -> &str {
         self.scenario.node_name(node)
@@ -107,7 +123,22 @@ impl ClusterRun {
         seconds(time.0.cast_signed() - self.start.0.cast_signed())
     }
 
+    pub(super) fn assertion_headline(&self, failed: &FailedAssertion) -> String {
+        let FailedAssertion { name, details, node, time } = failed;
+        let (host, time, colon) =
+            (self.host(*node), self.format_time(*time), if details.is_empty() { "" } else { ": " });
+        let text = printable(&format!("assertion `{name}` failed on {host} at {time}{colon}{details}"));
+        truncate(&text, 2 * EXCERPT_COLUMNS, Style::default())
+    }
+
+    /// Describes the failures that the history does not show.
     pub(super) fn finding_headline(&self) -> Option<String> {
+        let assertions =
+            self.assertions.failed.iter().take(EXCERPT_LINES).map(|failed| self.assertion_headline(failed));
+        assertions.chain(self.ending_headline()).reduce(|text, next| format!("{text}; {next}"))
+    }
+
+    fn ending_headline(&self) -> Option<String> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => "the cluster did not recover after all faults had healed".to_owned(),
             Finding::Broken(breakage) => breakage.problem.clone(),
@@ -129,7 +160,7 @@ impl ClusterRun {
             Some(Finding::Exit(exit)) => vec![exit.node],
             Some(Finding::NoRecovery) => self.scenario.node_ids().collect(),
             Some(Finding::Broken(breakage)) => return format!("{}\n", breakage.details.trim_end()),
-            None => Vec::new(),
+            None => self.assertions.failed.first().map(|failed| failed.node).into_iter().collect(),
         };
         nodes.into_iter().map(|node| log_excerpt(&self.outcome, node, self.host(node))).collect()
     }
@@ -149,7 +180,19 @@ impl ClusterRun {
     }
 
     fn is_pass_without_writes(&self) -> bool {
-        self.status() == Status::Empty && self.report.verdict() == Verdict::Pass
+        self.status() == Status::Empty && self.verdict() == Verdict::Pass
+    }
+
+    /// Returns the verdict that a report shows in place of the one on linearizability, if the cluster file expects another.
+    fn guarantee_verdict(&self) -> Option<PropertyVerdict> {
+        let Guarantee { title, verdict, evidence, .. } = self.guarantee.as_ref()?;
+        let (is_right, word) = match verdict {
+            Verdict::Pass => (Some(true), "Holds"),
+            Verdict::Violation => (Some(false), "Violated"),
+            _ => (None, "Undecided"),
+        };
+        let headline = format!("{word}: {title}");
+        Some(PropertyVerdict { is_right, headline, sentences: evidence.clone(), operations: Vec::new() })
     }
 
     /// Renders the checker's result. For a pass, omits the linearization, which is too long to be useful.
@@ -159,23 +202,36 @@ impl ClusterRun {
             let excerpt = log_excerpt(&self.outcome, client, self.host(client));
             return format!("? INCONCLUSIVE: {NO_WRITES}\n\n{excerpt}\n");
         }
-        let text = self.report.text(style);
-        if self.report.verdict() != Verdict::Pass || self.report.model() == Model::Transactions {
+        if self.needs_no_history() {
+            let is_pass = self.status() == Status::Pass;
+            return if is_pass {
+                format!("{} PASSED: no assertion failed\n\n", style.verdict(true))
+            } else {
+                String::new()
+            };
+        }
+        let text = self
+            .guarantee
+            .as_ref()
+            .map_or_else(|| self.report.text(style), |guarantee| guarantee_text(guarantee, style));
+        if self.verdict() != Verdict::Pass || self.report.model() == Model::Transactions {
             return text + "\n";
         }
         let records = &self.report.history().records;
         let unknown =
             records.iter().filter(|record| record.outcome == anachron_vocabulary::Outcome::Unknown).count();
+        let is_bank = history::count_transfers(&self.outcome.history).0 > 0;
         let details = [
             self.cluster.name(),
-            format!("model {}", self.report.model()),
+            format!("model {}", if is_bank { "bank" } else { self.report.model_name() }),
             count(records.len() as u64, "operation"),
             format!("{} with an unknown outcome", thousands(unknown as u64)),
         ];
         format!("{}\n\n{}", text.lines().next().unwrap_or_default(), footer(&details, style))
     }
 
-    /// Renders the verdict, any failure outside the history, and a summary of the run. Unless the run passed, also lists the faults.
+    /// Renders the verdict, any failure outside the history, and a summary of the run. Also lists what a passing run has covered,
+    /// or the faults of any other.
     pub fn text(&self, style: Style) -> String {
         let finding = self.finding_headline().map(|headline| {
             paragraph(if style.ascii { "X " } else { "✗ " }, &format!("FAILED: {headline}"), style)
@@ -213,7 +269,11 @@ impl ClusterRun {
             format!("{} of virtual time", seconds(self.end().0.cast_signed())),
             format!("fingerprint {:.8}", self.fingerprint().to_string()),
         ];
-        out + &footer(&details, style)
+        out += &footer(&details, style);
+        if self.status() == Status::Pass {
+            out = format!("{out}\n{}\n", self.coverage().text(style));
+        }
+        out
     }
 
     /// Returns the checker's notes, followed by notes and warnings on what the simulation does not cover. Each starts with `note:`
@@ -264,6 +324,10 @@ impl ClusterRun {
             "faults": faults.collect::<Vec<_>>(),
             "unsupported": self.outcome.unsupported,
             "replay": replay,
+            "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
+            "evidence": self.guarantee.as_ref().map(|guarantee| &guarantee.evidence),
+            "failed_assertions": self.assertions.failed.iter().map(|failed| &failed.name).collect::<Vec<_>>(),
+            "coverage": self.coverage().to_json(),
             "cause": self.assess().cause().map(anachron_experiment::assess::Finding::label),
             "outside_writes": self.outcome.outside_writes.iter().map(|path| path.to_string_lossy()).collect::<Vec<_>>(),
         });
@@ -310,14 +374,14 @@ impl ClusterRun {
             ..event.clone()
         };
         let events: Vec<Event> = self.outcome.events.iter().map(shift).collect();
-        let property_verdict = self
-            .finding_headline()
-            .filter(|_| self.report.verdict() != Verdict::Violation)
-            .map(|headline| PropertyVerdict {
-                is_right: Some(false),
-                headline: format!("Failed: {headline}"),
-                sentences: self.finding_logs().lines().map(|line| line.trim().to_owned()).collect(),
-                operations: Vec::new(),
+        let property_verdict =
+            self.finding_headline().filter(|_| self.verdict() != Verdict::Violation).map(|headline| {
+                PropertyVerdict {
+                    is_right: Some(false),
+                    headline: format!("Failed: {headline}"),
+                    sentences: self.finding_logs().lines().map(|line| line.trim().to_owned()).collect(),
+                    operations: Vec::new(),
+                }
             });
         let property_verdict = property_verdict.or_else(|| {
             self.is_pass_without_writes().then(|| PropertyVerdict {
@@ -327,6 +391,7 @@ impl ClusterRun {
                 operations: Vec::new(),
             })
         });
+        let property_verdict = property_verdict.or_else(|| self.guarantee_verdict());
         let (name, no_verdict) = (self.cluster.name(), HistoryVerdict { parts: Vec::new() });
         let input = self.report.report_input(&no_verdict);
         let summary = format!(

@@ -15,6 +15,8 @@ use anachron_trace::{EventKind, Fingerprint, FingerprintHasher};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
+use super::assertions::Assertions;
+use super::guarantee::Guarantee;
 use super::output::{log_excerpt, merged_log, unsupported_note};
 use super::{Cluster, Error, RunOptions, faults, history};
 use crate::artefact::sha256;
@@ -32,7 +34,7 @@ const UNAVAILABLE: i32 = 75;
 /// A failure that the history does not show.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Finding {
-    /// A server has exited, although no disk fault had affected it.
+    /// A server has exited or one of its processes has crashed, although no disk fault had affected it.
     Exit(Termination),
     /// The client reported that the cluster was unavailable, or did not exit within [`FINISH_LIMIT`].
     NoRecovery,
@@ -68,6 +70,9 @@ pub struct ClusterRun {
     /// The start of the workload, when the client printed its first line. Displayed times are relative to it.
     pub(super) start: VirtualTime,
     pub(super) report: Report,
+    /// The result for the expected guarantee, if `report` does not have it.
+    pub(super) guarantee: Option<Guarantee>,
+    pub(super) assertions: Assertions,
     pub(super) finding: Option<Finding>,
     /// The time after `start` at which the caller asked for the run to be stopped, if any.
     pub(super) until: Option<VirtualDuration>,
@@ -108,23 +113,39 @@ impl ClusterRun {
         };
         let outcome = simulate(&cluster.hosts(&scenario, seed), &environment, &directory, interrupted)?
             .ok_or(Error::Interrupted)?;
-        let (start, finding) = classify(&scenario, &outcome, until.is_some())
+        let (start, mut finding) = classify(&scenario, &outcome, until.is_some())
             .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
-        let check = |text| history::check(&cluster.file, text, start, cluster.limits);
-        let report = check(&outcome.history).or_else(|error| match finding {
-            Some(_) => check(history::complete_lines(&outcome.history)),
-            None => Err(error),
-        });
+        let assertions = Assertions::find(&outcome);
+        let has_failed_assertion = !assertions.failed.is_empty();
+        // A program may stop at a failed assertion, which does not make the test a broken one.
+        finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
+        let check = |text| history::check(&cluster.file, text, start, cluster.limits, interrupted);
+        let mut checked = check(&outcome.history);
+        if checked.is_err() && (finding.is_some() || has_failed_assertion) {
+            checked = check(history::complete_lines(&outcome.history));
+        }
+        if checked.is_err() && has_failed_assertion {
+            checked = check("");
+        }
         if let Some(Finding::Broken(breakage)) = &finding
-            && !report.as_ref().is_ok_and(|report| !report.history().records.is_empty())
+            && !checked.as_ref().is_ok_and(|(report, _)| !report.history().records.is_empty())
         {
             return Err(breakage.to_error(&scenario, &outcome));
         }
-        let report = report.map_err(|error| {
-            Error::Invalid(format!("cannot check the history that the client printed: {error}\nhint: the client must print only its history to standard output"))
-        })?;
+        let (report, guarantee) = checked.map_err(Error::Invalid)?;
         let report = report.named(cluster.name());
-        Ok(Self { cluster: cluster.clone(), scenario, seed, outcome, start, report, finding, until })
+        Ok(Self {
+            cluster: cluster.clone(),
+            scenario,
+            seed,
+            outcome,
+            start,
+            report,
+            guarantee,
+            assertions,
+            finding,
+            until,
+        })
     }
 
     /// Returns the seed.
@@ -137,12 +158,13 @@ impl ClusterRun {
         self.outcome.fingerprint
     }
 
-    /// Returns the result of checking the history.
+    /// Returns the result of checking the history for linearizability or its isolation level. If the cluster file expects less of
+    /// registers or queues, only [`status`](Self::status) takes that into account.
     pub fn report(&self) -> &Report {
         &self.report
     }
 
-    /// Returns the overall result. Unless the history has a violation, a server that exits, a cluster that does not recover or
+    /// Returns the overall result. Unless the history has a violation, a failed assertion, a server that exits, a cluster that does not recover or
     /// a [`test_error`](Self::test_error) gives [`Status::Failure`].
     /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`].
     pub fn status(&self) -> Status {
@@ -171,25 +193,57 @@ impl ClusterRun {
 
     /// Returns the findings of every check.
     pub(super) fn assess(&self) -> Assessment {
-        let of_history = match self.report.verdict() {
-            Verdict::Violation => Some(assess::Finding {
-                anomaly: self.report.anomaly(),
-                ..assess::Finding::new(Kind::Consistency, "Consistency", "the history is not consistent")
-            }),
+        let of_history = match self.verdict() {
+            Verdict::Violation => {
+                let (rule, anomaly) = match &self.guarantee {
+                    Some(guarantee) => (guarantee.title, guarantee.anomaly),
+                    None => ("Consistency", self.report.anomaly()),
+                };
+                let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
+                Some(assess::Finding { anomaly, ..finding })
+            }
+            Verdict::Empty if self.needs_no_history() => None,
             Verdict::Undecided => Some(assess::Finding::undecided("Consistency")),
             Verdict::Empty => Some(assess::Finding::empty()),
             Verdict::Pass => {
-                (self.finding.is_none() && self.all_writes_failed()).then(assess::Finding::empty)
+                (self.run_failures().is_empty() && self.all_writes_failed()).then(assess::Finding::empty)
             }
         };
-        self.run_failure().iter().map(assess::Finding::from).chain(of_history).collect()
+        self.run_failures().iter().map(assess::Finding::from).chain(of_history).collect()
+    }
+
+    /// Returns whether the history has the expected guarantee.
+    pub(super) fn verdict(&self) -> Verdict {
+        self.guarantee.as_ref().map_or(self.report.verdict(), |guarantee| guarantee.verdict)
+    }
+
+    /// Returns whether the test relies on assertions alone, or one has failed before any operation succeeded.
+    pub(super) fn needs_no_history(&self) -> bool {
+        !self.cluster.file.workload.has_history
+            || self.report.verdict() == Verdict::Empty && !self.assertions.failed.is_empty()
+            || self.outcome.history.trim().is_empty()
+                && self.assertions.reached.values().any(|&reached| reached)
+    }
+
+    /// Returns the failures that the history does not show.
+    fn run_failures(&self) -> Vec<RunFailure> {
+        let assertions = self.assertions.failed.iter().map(|failed| {
+            let finding = assess::Finding::new(Kind::Invariant, "assertion", self.assertion_headline(failed));
+            let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
+            RunFailure::Other(assess::Finding { detail: failed.name.clone(), at, ..finding }.into())
+        });
+        assertions.chain(self.run_failure()).collect()
     }
 
     fn run_failure(&self) -> Option<RunFailure> {
         Some(match self.finding.as_ref()? {
             Finding::NoRecovery => RunFailure::Stuck,
-            Finding::Exit(_) => RunFailure::Broken(InvariantViolation {
-                invariant: "Server Uptime",
+            Finding::Exit(exit) => RunFailure::Broken(InvariantViolation {
+                invariant: if exit.command == Command::Child {
+                    "Child Process Uptime"
+                } else {
+                    "Server Uptime"
+                },
                 at: VirtualTime::ZERO + self.end().since(self.start),
                 text: self.finding_headline()?,
                 times: 1,
@@ -202,8 +256,10 @@ impl ClusterRun {
     pub(super) fn all_writes_failed(&self) -> bool {
         let records = self.report.history().records.iter();
         let mut writes = records.filter(|record| !record.operation.is_read()).peekable();
+        let (attempted_transfers, transfers) = history::count_transfers(&self.outcome.history);
         self.until.is_none()
-            && writes.peek().is_some()
+            && (writes.peek().is_some() || attempted_transfers > 0)
+            && transfers == 0
             && !writes.any(|record| matches!(record.outcome, anachron_vocabulary::Outcome::Ok(_)))
     }
 
@@ -228,10 +284,15 @@ impl ClusterRun {
     /// Returns the run's entry in a sweep.
     pub(super) fn sweep_entry(&self) -> Entry {
         let mut entry = Entry::new(self.seed, self.fingerprint(), &self.assess());
-        let counterexample = self.report.counterexample().filter(|_| self.status() == Status::Violation);
+        let counterexample = self
+            .report
+            .counterexample()
+            .filter(|_| self.status() == Status::Violation && self.guarantee.is_none());
         entry.outcome.core = counterexample.map_or(0, |operations| operations.len());
         entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
-        entry.outcome.troubles = self.run_failure().into_iter().collect();
+        entry.outcome.troubles = self.run_failures();
+        entry.outcome.troubles.dedup_by_key(|failure| failure.name());
+        entry.counts = self.coverage().into_counts();
         // The faults of one seed may block every write, which is counted but does not end the search.
         entry.cause.take_if(|_| self.status() == Status::Empty);
         entry
@@ -310,7 +371,12 @@ fn classify(
             "hint: check the client's errors above; a server must listen on `$IP` or 0.0.0.0, not on localhost",
         ),
         (_, Some(exit)) if exit.node == client => {
-            error(format!("the client {}", exit.description), &[client], "")
+            let hint = "hint: if the client has found a bug, it should log `anachron: assertion failed: NAME: DETAILS`";
+            error(
+                format!("the client {}", exit.description),
+                &[client],
+                if outcome.start.is_some() { hint } else { "" },
+            )
         }
         (_, Some(exit)) if exit.command == Command::Setup => {
             error(format!("the setup of {} {}", hosts[exit.node.index()], exit.description), &[exit.node], "")

@@ -219,6 +219,12 @@ impl<'a> Row<'a> {
         self.tally().excused.iter().map(|(label, &runs)| (&**label, runs))
     }
 
+    /// Returns the sums of the [`counts`](super::Entry::counts) of the runs.
+    #[cfg(feature = "clusters")]
+    pub(crate) fn counts(self) -> &'a std::collections::BTreeMap<String, u64> {
+        &self.tally().counts
+    }
+
     /// Returns the sum of one of the [`counts`](super::Entry::counts) of the runs.
     pub(crate) fn count(self, name: &str) -> u64 {
         self.tally().counts.get(name).copied().unwrap_or(0)

@@ -296,7 +296,7 @@ impl TryFrom<StoredTally> for Tally {
 }
 
 /// Leaks each distinct name once, because [`Summary`] requires the names of run failures to be `'static`.
-fn intern(name: String) -> &'static str {
+pub(crate) fn intern(name: String) -> &'static str {
     static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
     let name = names.get(name.as_str()).copied().unwrap_or_else(|| name.leak());

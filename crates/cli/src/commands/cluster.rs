@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use anachron::cluster::{Cluster, ClusterRun, Error, RunOptions};
+use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, RunOptions};
 use anachron::runs::Status;
 use anachron::scenarios::quote;
 use anachron::sweeps::{Options, Row, Storage};
@@ -162,8 +162,11 @@ fn sweep(
     printed?;
     let summary = format!("{} in {}", count(results.runs(), "run"), format_elapsed(start.elapsed()));
     let failure = results.rows().find_map(Row::first_failure).filter(|_| !results.is_interrupted());
+    let coverage = Coverage::of_sweep(&results);
+    output.json_line(|| coverage.json_line())?;
     if failure.is_none() {
         print_results(&results, output)?;
+        output.text(&format!("\n{}", coverage.text(output.style)))?;
     } else if options.stop_at.is_none() {
         let style = output.style;
         print_causes(&results, &|seed| Some(replay_command(args, seed, None, style)), output)?;

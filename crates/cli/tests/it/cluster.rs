@@ -3,6 +3,7 @@
 //! Most expectations are *cases* in those Python scripts: functions that assert what Linux does, and that run on a
 //! simulated host. The tests here supply the hosts and the faults.
 
+mod assertions;
 mod disk;
 mod findings;
 mod isolation;
@@ -10,6 +11,7 @@ mod network;
 mod options;
 mod replay;
 mod system_calls;
+mod workloads;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,0 +1,151 @@
+//! Counts what one run or a sweep has exercised, which is what gives a pass its meaning.
+
+use std::collections::BTreeMap;
+
+use anachron_history::format::raw::RawOperation;
+use anachron_report::number::thousands;
+use anachron_report::text::{paragraph, sanitize};
+use anachron_report::{Style, jsonl};
+use anachron_trace::EventKind;
+use anachron_vocabulary::Outcome;
+use anachron_world::{Fault, UnsyncedTail};
+use serde_json::{Value as Json, json};
+
+use super::{ClusterRun, history};
+use crate::sweeps::{Results, intern};
+
+// The prefixes of the counts' names, which are stored in sweep files.
+const FAULT: &str = "fault:";
+const OPERATION: &str = "operation:";
+const ASSERTION: &str = "assertion:";
+const REACHED: &str = "reached:";
+const POWER_LOSSES: &str = "power-losses";
+const UNSYNCED: &str = "unsynced-crashes";
+
+/// The maximum number of assertions that the text names.
+const MAX_LISTED_ASSERTIONS: usize = 10;
+
+/// The faults, operations and assertions that one run, or all runs of a sweep, have exercised.
+#[derive(Clone, Debug, Default)]
+pub struct Coverage(BTreeMap<String, u64>);
+
+/// Returns the name by which a cluster file asks for a fault.
+fn fault_name(fault: &Fault) -> Option<&'static str> {
+    match fault {
+        Fault::Crash { tail: UnsyncedTail::Keep, wipe: false, .. } => Some("kill"),
+        Fault::Crash { .. } => Some("power-loss"),
+        _ => Some(fault.details()?.kind),
+    }
+}
+
+impl ClusterRun {
+    /// Returns what the run has exercised.
+    pub fn coverage(&self) -> Coverage {
+        let mut counts = BTreeMap::new();
+        let mut add = |prefix: &str, name: &str, number: u64| {
+            if number > 0 {
+                *counts.entry(format!("{prefix}{name}")).or_default() += number;
+            }
+        };
+        for event in &self.outcome.events {
+            match event.what {
+                EventKind::FaultBegins { fault, .. } => {
+                    let parts = self.scenario.faults.get(fault).map(|fault| fault.fault.parts());
+                    for name in parts.into_iter().flatten().filter_map(fault_name) {
+                        add(FAULT, name, 1);
+                        add(POWER_LOSSES, "", (name == "power-loss").into());
+                    }
+                }
+                EventKind::Crashed { lost_records: 1.., .. } => add(UNSYNCED, "", 1),
+                _ => {}
+            }
+        }
+        let records = self.report.history().records.iter();
+        for record in records.filter(|record| matches!(record.outcome, Outcome::Ok(_))) {
+            add(
+                OPERATION,
+                RawOperation::unpack(&record.operation).map_or(record.operation.name(), |raw| raw.f),
+                1,
+            );
+        }
+        add(OPERATION, "transfer", history::count_transfers(&self.outcome.history).1);
+        for (name, &is_reached) in &self.assertions.reached {
+            add(ASSERTION, name, 1);
+            add(REACHED, name, is_reached.into());
+        }
+        Coverage(counts)
+    }
+}
+
+impl Coverage {
+    /// Returns the sum over the runs of a sweep of a cluster, including those that it has loaded from its file.
+    pub fn of_sweep(results: &Results) -> Self {
+        Self(results.rows().flat_map(|row| row.counts().clone()).collect())
+    }
+
+    pub(super) fn into_counts(self) -> Vec<(&'static str, u64)> {
+        self.0.into_iter().map(|(name, count)| (intern(name), count)).collect()
+    }
+
+    fn group(&self, prefix: &str) -> BTreeMap<&str, u64> {
+        self.0.iter().filter_map(|(name, &count)| Some((name.strip_prefix(prefix)?, count))).collect()
+    }
+
+    fn count(&self, name: &str) -> u64 {
+        self.0.get(name).copied().unwrap_or(0)
+    }
+
+    fn unreached(&self) -> Vec<&str> {
+        let reached = self.group(REACHED);
+        self.group(ASSERTION).into_keys().filter(|name| !reached.contains_key(name)).collect()
+    }
+
+    /// Renders a heading, and a line each for the faults, the power losses, the operations and the assertions.
+    pub fn text(&self, style: Style) -> String {
+        let list = |prefix| {
+            let items: Vec<_> = self
+                .group(prefix)
+                .iter()
+                .map(|(name, &count)| format!("{} {name}", thousands(count)))
+                .collect();
+            if items.is_empty() { "none".to_owned() } else { items.join(", ") }
+        };
+        let mut lines = vec![format!("Faults: {}", list(FAULT))];
+        if let losses @ 1.. = self.count(POWER_LOSSES) {
+            lines.push(format!(
+                "Power losses with unsynced data: {} of {}",
+                thousands(self.count(UNSYNCED)),
+                thousands(losses)
+            ));
+        }
+        lines.push(format!("Successful operations: {}", list(OPERATION)));
+        if let total @ 1.. = self.group(ASSERTION).len() {
+            let unreached = self.unreached();
+            lines.push(format!("Assertions reached: {} of {total}", total - unreached.len()));
+            lines.extend(
+                unreached.iter().take(MAX_LISTED_ASSERTIONS).map(|name| format!("Never reached: {name}")),
+            );
+            if let omitted @ 1.. = unreached.len().saturating_sub(MAX_LISTED_ASSERTIONS) {
+                lines.push(format!("Never reached: {omitted} more (see `--output jsonl`)"));
+            }
+        }
+        lines.iter().fold("Covered:\n".to_owned(), |text, line| {
+            text + &paragraph("  ", &sanitize(line, style), style)
+        })
+    }
+
+    pub(super) fn to_json(&self) -> Json {
+        json!({
+            "faults": self.group(FAULT),
+            "crashes_with_unsynced_data": self.count(UNSYNCED),
+            "operations": self.group(OPERATION),
+            "assertions_reached": self.group(REACHED),
+            "assertions_never_reached": self.unreached(),
+        })
+    }
+
+    /// Returns a JSON Lines record of kind `coverage`.
+    pub fn json_line(&self) -> String {
+        jsonl::line("coverage", self.to_json())
+    }
+}
