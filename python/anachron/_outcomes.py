@@ -57,12 +57,15 @@ POSTGRESQL_DRIVERS = {"asyncpg": "sqlstate", "psycopg": "sqlstate", "psycopg2": 
 """The attribute in which each driver reports the SQLSTATE. None of them resends a request after a lost connection."""
 
 POSTGRESQL_ROLLBACKS = ("40001", "40P01")
-"""`serialization_failure` and `deadlock_detected`, the only errors that are definite failures by default.
+"""`serialization_failure` and `deadlock_detected`, which are definite failures by default.
 
 The server has rolled the transaction back, and the application may run it again from the start (PostgreSQL
 manual, section 13.5, "Serialization Failure Handling"). The rest of class 40 is not safe to include: 40003
 is `statement_completion_unknown`.
 """
+
+MYSQL_DEADLOCK = 1213
+"""`ER_LOCK_DEADLOCK`, after which the whole transaction has been rolled back. PyMySQL never resends a request."""
 
 
 class Classifier(NamedTuple):
@@ -88,7 +91,7 @@ class Classifier(NamedTuple):
 def default_outcome(error: BaseException) -> Outcome | None:
     """Returns the outcome that `error` implies, or `None` if it looks like a bug in the test."""
     # Any other error in the chain may come from an earlier attempt that committed.
-    if all(_is_postgresql_rollback(link) for link in _exception_chain(error)):
+    if all(_is_postgresql_rollback(link) or _is_mysql_deadlock(link) for link in _exception_chain(error)):
         return "fail"
     if (
         isinstance(error, (OSError, EOFError))
@@ -110,6 +113,10 @@ def _is_postgresql_rollback(error: BaseException) -> bool:
     # Only the driver's own classes count. A subclass belongs to a wrapper, which may retry.
     attribute = POSTGRESQL_DRIVERS.get(_package(type(error)))
     return attribute is not None and getattr(error, attribute, None) in POSTGRESQL_ROLLBACKS
+
+
+def _is_mysql_deadlock(error: BaseException) -> bool:
+    return _package(type(error)) == "pymysql" and error.args[:1] == (MYSQL_DEADLOCK,)
 
 
 def _exception_chain(error: BaseException) -> list[BaseException]:

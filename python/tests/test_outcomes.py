@@ -184,3 +184,9 @@ def test_unreachable_server_does_not_abort_the_test(library: str) -> None:
         with recorder.operation("write", arg=1):
             WRITES[library](module, reserved.getsockname()[1])
     assert recorder._operations[0]["outcome"] == "unknown"
+
+
+@pytest.mark.parametrize(("code", "outcome"), [(1213, "fail"), (1205, "unknown"), (2013, "unknown")])
+def test_only_a_deadlock_is_a_failure_in_pymysql(code: int, outcome: str) -> None:
+    error = type("OperationalError", (Exception,), {"__module__": "pymysql.err"})
+    assert default_outcome(error(code, "message")) == outcome
