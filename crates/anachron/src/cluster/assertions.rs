@@ -85,7 +85,7 @@ impl Assertions {
 
     /// Reads a log line. Returns the name and the details of the assertion that it reports as failed, if any.
     fn read(&mut self, line: &str) -> Option<(String, String)> {
-        if let Some(report) = line.strip_prefix(FAILURE_PREFIX) {
+        if let Some(report) = line.strip_prefix("[action] ").unwrap_or(line).strip_prefix(FAILURE_PREFIX) {
             let (name, details) = report.split_once(": ").unwrap_or((report, ""));
             return Some((name.to_owned(), details.to_owned()));
         }

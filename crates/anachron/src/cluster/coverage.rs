@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anachron_cluster::Effect;
 use anachron_history::format::raw::RawOperation;
 use anachron_report::number::thousands;
 use anachron_report::text::{paragraph, sanitize};
@@ -19,8 +20,9 @@ const FAULT: &str = "fault:";
 const OPERATION: &str = "operation:";
 const ASSERTION: &str = "assertion:";
 const REACHED: &str = "reached:";
-const POWER_LOSSES: &str = "power-losses";
 const UNSYNCED: &str = "unsynced-crashes";
+
+const POWER_LOSS: &str = "power-loss";
 
 /// The maximum number of assertions that the text names.
 const MAX_LISTED_ASSERTIONS: usize = 10;
@@ -30,10 +32,14 @@ const MAX_LISTED_ASSERTIONS: usize = 10;
 pub struct Coverage(BTreeMap<String, u64>);
 
 /// Returns the name by which a cluster file asks for a fault.
-fn fault_name(fault: &Fault) -> Option<&'static str> {
-    match fault {
-        Fault::Crash { tail: UnsyncedTail::Keep, wipe: false, .. } => Some("kill"),
-        Fault::Crash { .. } => Some("power-loss"),
+fn fault_name<'a>(fault: &Fault, effect: Option<&'a Effect>) -> Option<&'a str> {
+    match (fault, effect) {
+        (_, Some(Effect::Stall(_))) => Some("stall"),
+        (_, Some(Effect::ShortSends)) => Some("short-sends"),
+        (_, Some(Effect::Stop)) => Some("stop"),
+        (_, Some(Effect::Action { name, .. })) => Some(name),
+        (Fault::Crash { tail: UnsyncedTail::Keep, wipe: false, .. }, _) => Some("kill"),
+        (Fault::Crash { .. }, _) => Some(POWER_LOSS),
         _ => Some(fault.details()?.kind),
     }
 }
@@ -50,11 +56,9 @@ impl ClusterRun {
         for event in &self.outcome.events {
             match event.what {
                 EventKind::FaultBegins { fault, .. } => {
-                    let parts = self.scenario.faults.get(fault).map(|fault| fault.fault.parts());
-                    for name in parts.into_iter().flatten().filter_map(fault_name) {
-                        add(FAULT, name, 1);
-                        add(POWER_LOSSES, "", (name == "power-loss").into());
-                    }
+                    let effect = self.plan.faults[fault].effect.as_ref();
+                    let parts = self.scenario.faults[fault].fault.parts().iter();
+                    parts.filter_map(|part| fault_name(part, effect)).for_each(|name| add(FAULT, name, 1));
                 }
                 EventKind::Crashed { lost_records: 1.., .. } => add(UNSYNCED, "", 1),
                 _ => {}
@@ -111,9 +115,9 @@ impl Coverage {
             if items.is_empty() { "none".to_owned() } else { items.join(", ") }
         };
         let mut lines = vec![format!("Faults: {}", list(FAULT))];
-        if let losses @ 1.. = self.count(POWER_LOSSES) {
+        if let losses @ 1.. = self.count(&format!("{FAULT}{POWER_LOSS}")) {
             lines.push(format!(
-                "Power losses with unsynced data: {} of {}",
+                "Power losses that undid unsynced data: {} of {}",
                 thousands(self.count(UNSYNCED)),
                 thousands(losses)
             ));

@@ -96,9 +96,4 @@ impl Host {
     pub fn take_child_crashes(&self) -> Vec<ChildCrash> {
         std::mem::take(&mut self.lock().reports.crashes)
     }
-
-    /// Returns the number of changes to files and directories that a power loss could undo. It must be followed by one.
-    pub fn count_unsynced_changes(&self) -> usize {
-        self.lock().disk.count_unsynced_changes()
-    }
 }
