@@ -78,6 +78,9 @@ MAX_STEPS = 4
 MAX_FINAL_STEPS = 16
 """The maximum number of keys that one transaction of the final phase reads."""
 
+MIN_BACKLOG = 12
+"""The length below which clients do not remove from the first queue or stack, so that a fault has something to lose."""
+
 MAX_BACKLOG = 50
 """The length of a queue or stack at which clients stop inserting, so that it can be drained in time."""
 
@@ -253,6 +256,8 @@ class RequestGenerator:
             f = "read"
         elif f in INSERTIONS and ledger.backlog(key) >= MAX_BACKLOG:
             f = min(workload.operations & REMOVALS, default=f)
+        elif f in REMOVALS and key == workload.keys[0] and ledger.backlog(key) < MIN_BACKLOG:
+            f = min(workload.operations & INSERTIONS, default=f)
         return self._request(f, key)
 
     def release(self) -> Request | None:

@@ -120,4 +120,4 @@ class Feed(Register):
     def poll(self) -> list[tuple[int, int]]:
         events = [(value, revision) for revision, value in enumerate(registers[self.key], 1)][self.next - 1 :]
         self.next += len(events)
-        return [] if has("silent") else events[-1:] if has("gap") else events
+        return [] if has("silent") else [event for event in events if event[1] % 2 or not has("gap")]
