@@ -215,7 +215,7 @@ class Journal:
             return now
 
     def _to_jepsen(self, event: dict[str, Json]) -> dict[str, Json]:
-        extra = {
+        extra: dict[str, Json] = {
             name: event[name] for name in ("error", "note", "model", "negative_balances") if name in event
         }
         if event["event"] == "fault":

@@ -101,7 +101,7 @@ impl Assertions {
             SdkType::Reachability => !record.must_hit,
         };
         let is_empty =
-            record.details.is_null() || record.details.as_object().is_some_and(|map| map.is_empty());
+            record.details.is_null() || record.details.as_object().is_some_and(serde_json::Map::is_empty);
         (record.hit && has_failed)
             .then(|| (name, if is_empty { String::new() } else { record.details.to_string() }))
     }

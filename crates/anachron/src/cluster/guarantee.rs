@@ -119,11 +119,12 @@ fn check_queue(name: &str, records: &[&Record]) -> Option<(Option<AnomalyKind>, 
         return None;
     }
     // The queue was not drained if it still delivered a message after it was last found empty.
-    let last = dequeues
+    let drained = dequeues
         .iter()
         .max_by_key(|(_, dequeue)| dequeue.call)
         .filter(|(message, _)| **message == Value::Null);
-    let lost = missing.iter().filter(|(_, enqueue)| last.is_some_and(|(_, empty)| enqueue.precedes(empty)));
+    let lost =
+        missing.iter().filter(|(_, enqueue)| drained.is_some_and(|(_, empty)| enqueue.precedes(empty)));
     let lost: Vec<String> = lost.map(|(message, _)| message.to_string()).collect();
     if lost.len() <= unknown {
         return Some((

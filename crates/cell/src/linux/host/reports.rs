@@ -60,7 +60,7 @@ impl Reports {
             Some(file) => file,
             None => memfd_create("sdk", MemfdFlags::CLOEXEC).map_err(|_| Errno::EMFILE)?.into(),
         };
-        Ok(proc_fd_path(self.sdk_file.insert(file)).into())
+        Ok(proc_fd_path(self.sdk_file.insert(file)))
     }
 }
 
