@@ -57,7 +57,8 @@ pub struct HostSpec {
     pub restarts: bool,
     /// Whether a file's new length can survive a power loss without its data.
     pub has_writeback_journal: bool,
-    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD` and `TMPDIR` are added.
+    /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD`, `TMPDIR` and the
+    /// variables of the Antithesis SDKs are added.
     pub environment: Vec<(OsString, OsString)>,
     /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
     /// erased, which happens before `setup` runs and in a crash that wipes the disk.
@@ -92,6 +93,8 @@ pub enum Command {
     FirstStart,
     /// A later start of [`HostSpec::run`].
     Restart,
+    /// A process that [`HostSpec::run`] has started.
+    Child,
 }
 
 /// A packet between two hosts.

@@ -178,6 +178,11 @@ fn create_hosts(specs: &[HostSpec], directory: &Path) -> io::Result<Vec<Host>> {
     specs.iter().enumerate().map(create).collect()
 }
 
+/// Returns whether a log line is addressed to the simulator, as a failed assertion is.
+fn is_report(line: &str) -> bool {
+    line.contains("anachron: ") || line.contains("\"antithesis_assert\"")
+}
+
 /// Keeps the events that a report shows, and tracks which faults are active.
 struct Recorder<'a> {
     cluster: &'a Cluster,
@@ -217,7 +222,7 @@ impl Observer for Recorder<'_> {
                     termination.time = time;
                 }
             }
-            EventKind::Note { .. } if self.events.len() >= MAX_EVENTS => {}
+            EventKind::Note { ref text, .. } if self.events.len() >= MAX_EVENTS && !is_report(text) => {}
             EventKind::FaultBegins { .. }
             | EventKind::FaultEnds { .. }
             | EventKind::Booted { .. }

@@ -10,6 +10,7 @@
 //! outlives it.
 
 mod operator;
+mod reports;
 
 use std::hash::{Hash, Hasher};
 use std::io;
@@ -18,7 +19,7 @@ use std::process;
 use std::rc::Rc;
 
 use anachron_cell::{
-    Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, Supervisor,
+    Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, SDK_OUTPUT, Supervisor,
 };
 use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
@@ -234,6 +235,8 @@ impl Machine {
             .env("HOST", &spec.name)
             .env("IP", address(self.node.index()).to_string())
             .envs(spec.environment.iter().cloned());
+        // These override the cluster file, because a failed assertion that went to another file would be missed.
+        command.envs([("ANTITHESIS_SDK_LOCAL_OUTPUT", SDK_OUTPUT), ("ANTITHESIS_OUTPUT_DIR", "/dev/shm")]);
         Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx)).map_err(io::Error::other)
     }
 
@@ -253,7 +256,7 @@ impl Machine {
         let (Some((supervisor, command)), now) = (&mut self.program, clocks(cx)) else { return };
         let (status, command) = (supervisor.run(now), *command);
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
-        let mut log = supervisor.take_stdout();
+        let mut log = reports::without_banner(supervisor.take_stdout());
         if Self::is_client(cx) {
             let progress = &mut *self.cluster.progress.borrow_mut();
             for line in log.drain(..) {
@@ -272,6 +275,7 @@ impl Machine {
         }
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);
+        self.collect_reports(command, cx);
         let Some((code, description)) = describe_exit(status, has_daemonized) else { return };
         let exceeded_limit = matches!(status, RunStatus::Restless(_));
         self.program = None;
