@@ -7,6 +7,9 @@ use crate::check::{ConsistencyLevel, IsolationLevel, Model};
 
 const MAX_KEYS: u32 = 10_000;
 
+/// The default number of keys if the file sets `initial`.
+const PRELOADED_KEYS: u32 = 3;
+
 const AT_LEAST_ONCE: &str = "at-least-once";
 
 /// The levels that a register can be required to have. Of the causal levels, `causal` is the weakest.
@@ -138,6 +141,9 @@ impl Workload {
                 .then_some(keys)
                 .ok_or(format!("the number of keys must be between {minimum} and {MAX_KEYS}"))
         });
+        // Keys with a known initial value have been created in advance, so the client must not use others.
+        let is_preloaded = clients.initial.is_some() && model != Some(ClientModel::Bank);
+        let keys = keys.or(is_preloaded.then_some(PRELOADED_KEYS));
         let without_history =
             clients.history.as_ref().filter(|history| !history.get_ref()).map(Spanned::span);
         if let Some(span) = without_history.clone()
