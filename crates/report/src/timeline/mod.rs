@@ -112,19 +112,37 @@ fn time_of(event: &Event) -> i64 {
 /// For a violation in a large history, [`Window::Auto`] draws only the counterexample and a few nearby
 /// updates to the same keys.
 pub fn timeline(input: &TimelineInput<'_>) -> String {
-    draw(input, false)
+    draw(input, false, None)
 }
 
 /// Draws a run like [`timeline`], and adds terms, logical clocks and the operations in the window that are not
 /// part of the counterexample. If there are no lock holders or versions to show, it also adds the replication
 /// log.
 pub fn detailed_timeline(input: &TimelineInput<'_>) -> String {
-    draw(input, true)
+    draw(input, true, None)
 }
 
-fn draw(input: &TimelineInput<'_>, is_detailed: bool) -> String {
+/// Draws a detailed timeline with a labelled mark at the time of a failure. Unless `has_all_operations` is set, a large
+/// history contributes only its numbered operations.
+pub(crate) fn failure_timeline(
+    input: &TimelineInput<'_>,
+    mark: (i64, &str),
+    has_all_operations: bool,
+) -> String {
+    let is_focused = !has_all_operations && input.history.records.len() > window::SMALL_HISTORY;
+    draw(input, true, Some(FailureMark { time: mark.0, label: mark.1, is_focused }))
+}
+
+#[derive(Clone, Copy)]
+struct FailureMark<'a> {
+    time: i64,
+    label: &'a str,
+    is_focused: bool,
+}
+
+fn draw(input: &TimelineInput<'_>, is_detailed: bool, failure: Option<FailureMark<'_>>) -> String {
     let (history, style) = (input.history, input.style);
-    let Some(full_range) = window::full_range(input) else {
+    let Some(full_range) = window::full_range(input).or(failure.map(|mark| (0, mark.time))) else {
         return "no operations\n".to_owned();
     };
     let marked = marked_operations(input);
@@ -133,8 +151,8 @@ fn draw(input: &TimelineInput<'_>, is_detailed: bool) -> String {
     if shown != full_range {
         notes.push(window::note(input, full_range, shown));
     }
-    let is_focused =
-        !is_detailed && input.window == Window::Auto && window::is_violation_in_large_history(input);
+    let is_focused = failure.is_some_and(|mark| mark.is_focused)
+        || !is_detailed && input.window == Window::Auto && window::is_violation_in_large_history(input);
     let clients = select_operations(input, &marked, shown, is_focused, &mut notes);
 
     let mut scale = Scale { start: shown.0, end: shown.1, columns: 1 };
@@ -156,6 +174,16 @@ fn draw(input: &TimelineInput<'_>, is_detailed: bool) -> String {
     builder.add_clients(&clients, &client_names);
     builder.add_nodes(&node_names);
     builder.add_faults(node_names.len());
+    if let Some(FailureMark { time, label, .. }) = failure {
+        let (mut row, column) = (Row::new(scale.columns), scale.column(time));
+        let cross = style.glyphs().fail;
+        let (start, text) = match column.checked_sub(label.len() + 1) {
+            Some(start) => (start, format!("{label} {cross}")),
+            None => (column, format!("{cross} {label}")),
+        };
+        row.write(start, &text, Ink::Violation);
+        builder.add("", Ink::Plain, [row]);
+    }
     builder.render(name_columns)
 }
 

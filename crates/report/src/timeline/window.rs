@@ -21,7 +21,7 @@ pub enum Window {
 }
 
 /// A violation in a history of up to this many operations is drawn with all of its context.
-const SMALL_HISTORY: usize = 16;
+pub(super) const SMALL_HISTORY: usize = 16;
 /// A history without a violation is drawn in full if it has up to this many operations. A larger one is
 /// drawn only as far as its first [`SMALL_HISTORY`] operations.
 const MAX_UNZOOMED: usize = 40;
