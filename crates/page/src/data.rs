@@ -6,11 +6,12 @@ use anachron_history::{History, TimeUnit, describe_unanswered};
 use anachron_report::contradiction::transaction_cycle;
 use anachron_report::number::{count, thousands};
 use anachron_report::walkthrough::Walkthrough;
-use anachron_report::{Contradiction, ReportContent, ReportInput, Span, Style, text};
+use anachron_report::{Contradiction, FailureTrace, ReportContent, ReportInput, Span, Style, text};
 use anachron_vocabulary::{OperationId, Outcome, VirtualTime};
 use serde_json::{Value as Json, json};
 
 use crate::cycle::cycle_arrows;
+use crate::failure::add_failure;
 use crate::message_log::log_json;
 use crate::operations::Operations;
 use crate::sample::{Overview, sample};
@@ -21,6 +22,9 @@ use crate::{Coverage, Page, Source, View, walkthrough};
 
 /// The initial time window is padded on each side by its length divided by this number.
 const MARGIN_DIVISOR: i64 = 12;
+
+/// The width at which the captions that lead to a failure are truncated.
+const MAX_CAPTION_WIDTH: usize = 160;
 
 /// Returns the data of a report. A view without an entry in `coverage` is treated as complete.
 pub(crate) fn report(page: &Page<'_>, coverage: &[Coverage]) -> Json {
@@ -128,6 +132,11 @@ fn numbered<'a>(view: &'a View<'_>) -> &'a [OperationId] {
     view.ruling.as_ref().map_or_else(|| view.telling.marks().numbered, |property| &property.operations)
 }
 
+/// Returns the clients without a response, unless another verdict takes precedence.
+fn unanswered<'a>(view: &'a View<'_>) -> &'a [String] {
+    if view.ruling.is_some() { &[] } else { &view.unanswered }
+}
+
 /// The parts of a view's data.
 struct ViewData<'a> {
     view: &'a View<'a>,
@@ -136,6 +145,7 @@ struct ViewData<'a> {
     contradiction: Contradiction<'a>,
     content: ReportContent,
     trace: TraceData,
+    failure: Option<FailureTrace>,
     operations: Operations<'a>,
     overview: Option<Overview>,
     /// The out-of-band messages between clients that the scenario's captions mention, or the reason that the
@@ -155,14 +165,21 @@ impl<'a> ViewData<'a> {
         let input = &view.telling;
         let timebase = Timebase::new(input, origin);
         let (contradiction, mut content) = (input.contradiction(), input.content(Style::default()));
+        let failure =
+            coverage.failure.as_ref().map(|failure| FailureTrace::new(input, failure, Style::default()));
         if let Some(property) = &view.ruling {
-            content = ReportContent {
-                headline: vec![Span::plain(&property.headline)],
-                moments: Walkthrough::default(),
-                proof: property.sentences.clone(),
-                ..content
-            };
+            match failure.as_ref().filter(|_| !content.moments.all.is_empty()) {
+                Some(failure) => {
+                    failure.redirect(&mut content.moments, MAX_CAPTION_WIDTH, Style::default());
+                    content.causes.clear();
+                }
+                None => content.moments = Walkthrough::default(),
+            }
+            content.headline = vec![Span::plain(&property.headline)];
+            content.proof.clone_from(&property.sentences);
         }
+        content.causes.extend(failure.iter().flat_map(|failure| failure.cause.iter().cloned()));
+        content.causes.sort_by_key(|line| line.at);
         let signals = match coverage.captions.as_ref().filter(|_| !content.moments.all.is_empty()) {
             Some(captions) => captions.apply(input, &mut content.moments),
             None => Ok(Vec::new()),
@@ -171,15 +188,17 @@ impl<'a> ViewData<'a> {
         // verdict. A check mark alone would suggest that the run succeeded.
         let has_caption = signals.is_ok() && coverage.captions.as_ref().is_some_and(Captions::has_verdict);
         if let Some(last) =
-            content.moments.all.last_mut().filter(|_| !view.unanswered.is_empty() && !has_caption)
+            content.moments.all.last_mut().filter(|_| !unanswered(view).is_empty() && !has_caption)
         {
             last.sentence = vec![Span::plain(format!("{}.", unanswered_headline(view)))];
         }
+        let (steps, failure_trace) = (&content.moments, failure.as_ref());
         let trace =
-            TraceData::new(input, timebase, &contradiction, &content.moments, numbered(view), coverage);
+            TraceData::new(input, timebase, &contradiction, steps, numbered(view), coverage, failure_trace);
         let (operations, overview) = match sample {
             Some((selected, overview)) => {
                 let mentioned = walkthrough::operations(&content.moments)
+                    .chain(numbered(view).iter().copied())
                     .chain(contradiction.numbered.iter().copied())
                     .chain(contradiction.parted.into_iter().flatten().flatten())
                     .chain(transaction_cycle(input));
@@ -187,7 +206,18 @@ impl<'a> ViewData<'a> {
             }
             None => (Operations::all(input.history), None),
         };
-        Self { view, coverage, timebase, contradiction, content, trace, operations, overview, signals }
+        Self {
+            view,
+            coverage,
+            timebase,
+            contradiction,
+            content,
+            trace,
+            failure,
+            operations,
+            overview,
+            signals,
+        }
     }
 
     /// Describes what the view omits.
@@ -220,8 +250,18 @@ impl<'a> ViewData<'a> {
 
     fn into_json(self, is_editable: bool) -> Json {
         let omitted = self.omitted(is_editable);
-        let Self { view, coverage, timebase, contradiction, content, trace, operations, overview, signals } =
-            self;
+        let Self {
+            view,
+            coverage,
+            timebase,
+            contradiction,
+            content,
+            trace,
+            failure,
+            operations,
+            overview,
+            signals,
+        } = self;
         let (input, numbered) = (&view.telling, numbered(view));
         let history = input.history;
         let end =
@@ -229,28 +269,12 @@ impl<'a> ViewData<'a> {
         let end = end.unwrap_or(0).max(0);
         let end = end.saturating_add(end / 50 + 1);
         let (labels, columns) = operations.json(timebase);
-        let unanswered: Vec<String> = view.unanswered.iter().map(|name| escape_name(name)).collect();
+        let unanswered: Vec<String> = unanswered(view).iter().map(|name| escape_name(name)).collect();
         let headline = match &*unanswered {
             [] => spans_json(&content.headline),
             _ => spans_json(&[Span::plain(unanswered_headline(view))]),
         };
-        let (verdict, heading, footnote) = match &view.ruling {
-            None => (verdict(input), None, footnote(input, &content)),
-            Some(property) => {
-                let (verdict, heading) = match property.is_right {
-                    Some(true) => ("linearizable", "Checked property"),
-                    Some(false) => ("not-linearizable", "Violations"),
-                    None => ("undecided", "Checked property"),
-                };
-                let footnote = input.response_summary().map(|summary| format!("{summary}."));
-                (verdict, Some(heading), footnote.unwrap_or_default())
-            }
-        };
-        let unit = match history.time_unit {
-            TimeUnit::Nanoseconds => "ns",
-            TimeUnit::EventIndex => "events",
-            TimeUnit::Unstated => "units",
-        };
+        let (verdict, heading, footnote) = verdict_fields(view, &content);
         // The messages of a run may involve any client.
         let clients = match view.run {
             Some(_) => history.clients.iter().map(escape_name).collect(),
@@ -277,7 +301,7 @@ impl<'a> ViewData<'a> {
                 subheading(if trace.summary.is_empty() { &view.summary } else { &trace.summary }, input)
                     .into(),
             ),
-            ("unit", unit.into()),
+            ("unit", unit_name(history.time_unit).into()),
             ("origin", timebase.origin.to_string().into()),
             ("window", window(history, &operations, timebase, numbered, end).into()),
             ("end", end.into()),
@@ -308,6 +332,12 @@ impl<'a> ViewData<'a> {
             ("stage", walkthrough),
         ]);
         add_log_and_isolation(&mut data, coverage, timebase);
+        if let Some((failure, trace)) = coverage.failure.as_ref().zip(failure.as_ref()) {
+            add_failure(&mut data, view, failure, trace, timebase);
+        }
+        if let Some(hosts) = &coverage.hosts {
+            hosts.add_to(&mut data, view, &operations, timebase);
+        }
         if let Some(overview) = overview {
             data["overview"] = overview.json(timebase);
         }
@@ -316,6 +346,31 @@ impl<'a> ViewData<'a> {
                 <[VirtualTime; 2]>::from(interval).map(|time| timebase.virtual_offset(time)).into();
         }
         data
+    }
+}
+
+/// Returns a view's verdict, the heading of its explanation unless that follows from the verdict, and its footnote.
+fn verdict_fields(view: &View<'_>, content: &ReportContent) -> (&'static str, Option<&'static str>, String) {
+    let input = &view.telling;
+    match &view.ruling {
+        None => (verdict(input), None, footnote(input, content)),
+        Some(property) => {
+            let (verdict, heading) = match property.is_right {
+                Some(true) => ("linearizable", "Checked property"),
+                Some(false) => ("not-linearizable", "Violations"),
+                None => ("undecided", "Checked property"),
+            };
+            let footnote = input.response_summary().map(|summary| format!("{summary}."));
+            (verdict, Some(heading), footnote.unwrap_or_default())
+        }
+    }
+}
+
+fn unit_name(unit: TimeUnit) -> &'static str {
+    match unit {
+        TimeUnit::Nanoseconds => "ns",
+        TimeUnit::EventIndex => "events",
+        TimeUnit::Unstated => "units",
     }
 }
 

@@ -115,7 +115,14 @@ fn write_fallback(page: &Page<'_>, data: &Json, heading: &str, out: &mut dyn Wri
     for sentence in sentences {
         write!(out, "<li>{}</li>", escape_html(&sentence))?;
     }
-    let text_timeline = timeline(&input.timeline_input(Window::Auto, FALLBACK_STYLE));
+    let window = match data["views"][index]["window"]
+        .as_array()
+        .filter(|_| data["views"][index]["failure"].is_object())
+    {
+        Some(window) => Window::Between(window[0].as_i64().unwrap_or(0), window[1].as_i64().unwrap_or(0)),
+        None => Window::Auto,
+    };
+    let text_timeline = timeline(&input.timeline_input(window, FALLBACK_STYLE));
     write!(out, "</ol>\n<pre>{}</pre>", escape_html(&text_timeline))?;
     if let Some(omitted) = data["views"][index]["omitted"].as_str().filter(|omitted| !omitted.is_empty()) {
         write!(out, "<p>{}</p>", escape_html(omitted))?;

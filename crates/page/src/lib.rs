@@ -26,6 +26,8 @@ mod data;
 mod derived_run;
 #[cfg(feature = "simulation")]
 mod explore;
+mod failure;
+mod hosts;
 mod html;
 mod label;
 #[cfg(feature = "simulation")]
@@ -49,10 +51,11 @@ use std::io::{self, Write};
 
 use anachron_checker::CheckOptions;
 use anachron_history::History;
-use anachron_report::ReportInput;
+use anachron_report::{Failure, ReportInput};
 use anachron_trace::Fingerprint;
-use anachron_vocabulary::{OperationId, VirtualTime};
+use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
+pub use hosts::HostActivity;
 pub use html::{ASSETS, engine_script};
 #[cfg(feature = "simulation")]
 pub use manifest::engine_manifest;
@@ -116,6 +119,14 @@ pub struct Coverage {
     pub note: String,
     /// The title of each isolation level that was checked, strongest first, and whether it holds.
     pub isolation_levels: Vec<(String, bool)>,
+    /// An invariant, liveness or convergence failure, on which the view is centred. It supplies the headline only through
+    /// the view's [`ruling`](View::ruling).
+    pub failure: Option<Failure>,
+    /// Each change to a field of the state that a node program reports: the time, the node, the field, and its new value
+    /// unless it was removed. These replace the state in the trace.
+    pub state_changes: Vec<(VirtualTime, NodeId, String, Option<String>)>,
+    /// What the hosts of a cluster did.
+    pub hosts: Option<HostActivity>,
     /// The scenario's captions for this run.
     captions: Option<walkthrough::Captions>,
     /// The drift of each node's clock in parts per million, or `None` if the clock has an offset or a fault

@@ -38,6 +38,11 @@ impl<'a> Operations<'a> {
         self.subset.as_ref().map_or(id.index(), |(_, indices)| indices[&id])
     }
 
+    /// Returns the index of an operation, if it is shown.
+    pub(crate) fn find(&self, id: OperationId) -> Option<usize> {
+        self.subset.as_ref().map_or(Some(id.index()), |(_, indices)| indices.get(&id).copied())
+    }
+
     pub(crate) fn indices(&self, ids: &[OperationId]) -> Json {
         ids.iter().map(|&id| self.index(id)).collect()
     }

@@ -206,8 +206,13 @@ fn run_view(params: &RunParams) -> Result<Json, String> {
     };
     let nodes = node_names(&scenario.cluster);
     // The scenario's description of the result applies only to the unedited run.
-    let view = View { summary: String::new(), ..run.view(&nodes, String::new()) };
-    Ok(json!({ "engine": ENGINE, "view": data::view(&view, &run.coverage_without_captions(), None) }))
+    let mut view = View { summary: String::new(), ..run.view(&nodes, String::new()) };
+    let mut coverage = run.coverage_without_captions();
+    // Edits often make a cluster unavailable on purpose, so only an invariant violation replaces the verdict.
+    if coverage.failure.take_if(|failure| failure.time().is_none()).is_some() {
+        view.ruling = None;
+    }
+    Ok(json!({ "engine": ENGINE, "view": data::view(&view, &coverage, None) }))
 }
 
 fn run_verdict(params: &RunParams) -> Result<Json, String> {

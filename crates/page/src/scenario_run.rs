@@ -12,15 +12,18 @@
 use anachron_checker::explain::Explanation;
 use anachron_checker::{CheckOptions, VerdictKind};
 use anachron_experiment::RunResult;
-use anachron_experiment::run_failure::Unanswered;
-use anachron_report::{NodeName, ReportInput, Style};
+use anachron_experiment::campaign::incomplete_after_healing;
+use anachron_experiment::run_failure::{RunFailure, Unanswered};
+use anachron_experiment::watch::invariant_title;
+use anachron_history::Record;
+use anachron_report::{Failure, NodeName, ReportInput, Style};
 use anachron_scenario::{ClockSettings, Cluster, ExpectedVerdict, Scenario, Variant};
 use anachron_trace::Event;
-use anachron_vocabulary::VirtualDuration;
+use anachron_vocabulary::{Outcome, VirtualDuration};
 
 use crate::captions::read_captions;
 use crate::requests::{MAX_CLIENTS, MAX_NODES, MAX_STEPS};
-use crate::{Coverage, View};
+use crate::{Coverage, PropertyVerdict, View};
 
 /// A run of one variant of a scenario, with its verdict.
 #[derive(Clone, Copy, Debug)]
@@ -83,6 +86,60 @@ impl<'a> ScenarioRun<'a> {
         Unanswered::find(self.scenario, self.variant, history)
     }
 
+    /// Returns the failure to explain besides the verdict on the history: a panic or the first invariant violation, whether
+    /// expected or not, or else the first unexpected liveness or convergence failure.
+    pub fn failure(&self) -> Option<Failure> {
+        let (result, run) = (self.trial, &self.trial.run);
+        let first = || result.invariant_violations().min_by_key(|violation| violation.at);
+        if let Some(violation) = result.panic().or_else(first) {
+            return Some(Failure::invariant(
+                invariant_title(violation.invariant),
+                violation.at,
+                &violation.text,
+            ));
+        }
+        let unsuccessful =
+            || run.history.iter().filter(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)));
+        // Silence under a fault says less than a failure that outlasts the fault.
+        let mut failures: Vec<&RunFailure> = result.failures().iter().collect();
+        failures.sort_by_key(|failure| matches!(failure, RunFailure::Silent { .. }));
+        let failure = failures.into_iter().find_map(|failure| {
+            let text = &failure.to_string();
+            Some(match failure {
+                // A scenario in which nothing succeeds is reported as empty.
+                RunFailure::Stuck if run.history.is_vacuous() => return None,
+                RunFailure::Silent { since } => {
+                    let is_later =
+                        |record: &Record| record.call.0 >= i64::try_from(since.0).unwrap_or(i64::MAX);
+                    Failure::liveness(
+                        unsuccessful().find(|(_, record)| is_later(record)).map(|(id, _)| id),
+                        text,
+                    )
+                }
+                RunFailure::Incomplete(_) => {
+                    // Only the campaign's probe clients have to succeed.
+                    let mut single = run.history.clone();
+                    let required = unsuccessful().find(|&(_, record)| {
+                        single.records = vec![record.clone()];
+                        !incomplete_after_healing(&single).is_empty()
+                    });
+                    Failure::liveness(required.map(|(id, _)| id), text)
+                }
+                RunFailure::Stuck | RunFailure::LockedOut(_) | RunFailure::StepLimit => {
+                    Failure::liveness(None, text)
+                }
+                RunFailure::Diverged => Failure::divergence(text),
+                RunFailure::Vanished(_) => Failure::lost_write(text),
+                _ => return None,
+            })
+        })?;
+        Some(
+            failure.with_final_contents(
+                run.rest.as_ref().map(|state| state.contents.clone()).unwrap_or_default(),
+            ),
+        )
+    }
+
     /// Returns whether the run is small enough for the simulator that an editable report embeds.
     pub fn fits_in_browser(&self) -> bool {
         self.trial.run.statistics.steps <= MAX_STEPS
@@ -122,7 +179,10 @@ impl<'a> ScenarioRun<'a> {
     }
 
     pub(crate) fn coverage_without_captions(&self) -> Coverage {
-        Coverage { clock_drifts: clock_drifts(self.scenario), ..Coverage::default() }
+        let is_violation = self.trial.verdict_kind() == VerdictKind::NotLinearizable;
+        // Next to a counterexample, only an invariant violation helps to find the cause.
+        let failure = self.failure().filter(|failure| !is_violation || failure.time().is_some());
+        Coverage { clock_drifts: clock_drifts(self.scenario), failure, ..Coverage::default() }
     }
 
     /// Returns the run as a view of an HTML report. `command` is the command line that reproduces it.
@@ -130,6 +190,7 @@ impl<'a> ScenarioRun<'a> {
     where
         'a: 'b,
     {
+        let failure = self.failure().filter(|_| self.trial.verdict_kind() != VerdictKind::NotLinearizable);
         View {
             name: self.variant.name.clone(),
             title: self.variant.title.clone(),
@@ -138,7 +199,7 @@ impl<'a> ScenarioRun<'a> {
             unanswered: self.unanswered().clients,
             command,
             run: Some((self.trial.seed, self.trial.run.fingerprint)),
-            ruling: None,
+            ruling: failure.as_ref().map(PropertyVerdict::from),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_node::{Clock as LogicalClock, Command, Datum, Naming, Property, State, Version};
 use anachron_report::walkthrough::{Walkthrough, summary};
-use anachron_report::{Contradiction, ReportInput, with_node_names};
+use anachron_report::{Contradiction, FailureTrace, ReportInput, with_node_names};
 use anachron_trace::{Endpoint, Event, EventKind, MessageId};
 use anachron_vocabulary::{
     ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime,
@@ -57,13 +57,24 @@ impl TraceData {
         walkthrough: &Walkthrough,
         numbered: &[OperationId],
         coverage: &Coverage,
+        failure: Option<&FailureTrace>,
     ) -> Self {
-        let selection = Selection::new(input.events, coverage.traced, focus(input, numbered));
+        let leading = failure.filter(|_| input.explanation.is_none());
+        let focus = leading.map_or_else(|| focus(input, numbered), |failure| failure.at);
+        let selection = Selection::new(input.events, coverage.traced, focus);
         let mut builder = Builder::new(input, timebase, contradiction, walkthrough);
+        builder.failure_messages = failure.map(|failure| &*failure.messages);
         if !coverage.messages.is_empty() {
             builder.causal_keys = Some(relevant_keys(&coverage.messages, input.nodes));
         }
         builder.add_events(&selection, numbered);
+        if !coverage.state_changes.is_empty() {
+            builder.data.changes.clear();
+            for (time, node, name, value) in &coverage.state_changes {
+                let value = value.as_ref().map(|value| format_body(value, false));
+                builder.push_change(*time, *node, &escape_name(name), value);
+            }
+        }
         Self {
             omitted: selection.note(),
             detail_interval: selection.detail_interval,
@@ -125,6 +136,10 @@ struct Builder<'a> {
     is_outside_detail: bool,
     /// For a node program, the messages between nodes that lead to the counterexample.
     causal_keys: Option<BTreeSet<MessageKey<'a>>>,
+    /// The messages that explain an invariant, liveness or convergence failure, if there is one.
+    failure_messages: Option<&'a [MessageId]>,
+    /// The category of the current event in the event log.
+    category: &'static str,
 }
 
 impl<'a> Builder<'a> {
@@ -154,6 +169,8 @@ impl<'a> Builder<'a> {
             open_faults: BTreeMap::new(),
             is_outside_detail: false,
             causal_keys: None,
+            failure_messages: None,
+            category: "",
         }
     }
 
@@ -257,7 +274,13 @@ impl<'a> Builder<'a> {
 
     fn push_event(&mut self, time: VirtualTime, endpoint: Option<Endpoint>, text: String) {
         let (at, endpoint) = (self.time_offset(time), endpoint.map(endpoint_number));
-        self.data.events.push(object([("at", at.into()), ("where", endpoint.into()), ("text", text.into())]));
+        let kind = self.category.into();
+        self.data.events.push(object([
+            ("at", at.into()),
+            ("where", endpoint.into()),
+            ("kind", kind),
+            ("text", text.into()),
+        ]));
     }
 
     /// Updates a node's state bar from `time` onwards.
@@ -283,6 +306,7 @@ impl<'a> Builder<'a> {
     #[allow(clippy::too_many_lines)] // A flat match with one arm per event kind.
     fn add_event(&mut self, event: &Event) {
         let time = event.time;
+        self.category = category(&event.what);
         match &event.what {
             EventKind::Call { client, key, operation, .. } => {
                 let text = format!("calls {}", self.names.operation(*key, operation));
@@ -594,8 +618,13 @@ impl<'a> Builder<'a> {
         self.data.summary = summary.sentence;
         let expected = self.contradiction.due.filter(|_| self.contradiction.parted.is_none());
         let expected = expected.map(|value| self.with_key(&format_value(value)));
-        let relevance =
-            if self.causal_keys.is_some() { self.causal_relevance(numbered) } else { self.relevance() };
+        let mut relevance = match self.failure_messages {
+            Some(_) if self.input.explanation.is_none() && numbered.is_empty() => BTreeMap::new(),
+            _ if self.causal_keys.is_some() => self.causal_relevance(numbered),
+            _ => self.relevance(),
+        };
+        let failure_messages = self.failure_messages.into_iter().flatten();
+        relevance.extend(failure_messages.filter_map(|id| Some((*self.message_indices.get(id)?, 1))));
         let belongs_to = |message: &Message, id: Option<OperationId>| {
             id.is_some_and(|id| message.operations.contains(&id))
         };
@@ -633,6 +662,20 @@ impl<'a> Builder<'a> {
         let mut data = std::mem::take(&mut self.data);
         (data.texts, data.message_indices) = (self.texts, self.message_indices);
         data
+    }
+}
+
+/// Returns the category by which the event log can filter an event.
+fn category(event: &EventKind) -> &'static str {
+    match event {
+        EventKind::Call { .. } | EventKind::Return { .. } => "operation",
+        EventKind::Sent { .. } | EventKind::Delivered { .. } | EventKind::Lost { .. } => "message",
+        EventKind::Timer { .. } => "timer",
+        EventKind::Note { .. } => "log",
+        EventKind::Appended { .. } | EventKind::Synced { .. } => "disk",
+        EventKind::Role { .. } | EventKind::Facts { .. } | EventKind::Applied { .. } => "state",
+        EventKind::Broken { .. } => "failure",
+        _ => "fault",
     }
 }
 

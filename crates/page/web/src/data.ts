@@ -128,8 +128,12 @@ export interface StateChange {
   value: string | null;
 }
 
+export type Category = "message" | "log" | "state" | "fault" | "operation" | "disk" | "timer" | "failure";
+
 export interface TraceEvent {
   at: number;
+  /** Absent in data from older versions. */
+  kind?: Category;
   /** The endpoint (clients from 0 upwards, nodes from -1 downwards), or `null` for the environment. */
   where: number | null;
   text: string;
@@ -242,6 +246,32 @@ export interface Overview {
   violations: { at: number; text: string }[];
 }
 
+/** An invariant, liveness or convergence failure. */
+export interface Failure {
+  at: number;
+  text: string;
+  /** The nodes that it concerns. */
+  nodes: number[];
+  /** Each node's name and state at the end of the run, or `null` for an invariant violation. */
+  final: [string, string][] | null;
+}
+
+/** What the hosts of a cluster did. */
+export interface Hosts {
+  /** The duration of a bin. */
+  width: number;
+  /** Each bin has its index and its numbers of delivered and dropped packets. */
+  links: { from: number; to: number; bytes: number; bins: [number, number, number][] }[];
+  /** The node that handled each operation, if it is known. */
+  servers: (number | null)[];
+  /** The errors, by operation. */
+  errors: Record<number, { at: number | null; text: string }>;
+  /** The time, node and text of each line that was logged before the history began. */
+  boot: [number, number, string][];
+  /** The time, node and description of each change that a power loss undid. */
+  discarded: [number, number, string][];
+}
+
 export interface View {
   name: string;
   title: string;
@@ -300,6 +330,9 @@ export interface View {
   isolation?: [string, boolean][];
   /** Present for a node program. */
   log?: MessageLog;
+  failure?: Failure;
+  /** Present for a cluster. */
+  hosts?: Hosts;
   /** Present if operations are omitted. */
   overview?: Overview;
   /** The interval in which messages and node state are complete. Absent if that is the entire run. */

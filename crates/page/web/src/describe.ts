@@ -21,10 +21,17 @@ export function describeOperation(view: View, index: number): string {
   const { operations } = view;
   const label = at(view.labels, at(operations.label, index));
   const end = operations.end[index] ?? null;
-  const outcome = operations.outcome[index];
   const summary = `${at(view.clients, at(operations.client, index))}: ${`${operationName(view, index)} ${label.value}`.trim()}`;
   const from = `from ${formatTime(view, at(operations.call, index))}`;
-  if (outcome === "u") return `${summary}, ${from}, no response: may have taken effect`;
   const until = end === null ? "" : ` to ${formatTime(view, end)}`;
-  return `${summary}, ${from}${until}${outcome === "f" ? ", failed" : ""}`;
+  const server = view.nodes[view.hosts?.servers[index] ?? -1];
+  const place = server === undefined ? "" : ` on ${server.name}`;
+  return [summary + place, from + until, operationResult(view, index)].filter(Boolean).join(", ");
+}
+
+/** Describes how an operation ended, with the text of any error. Returns an empty string if it succeeded. */
+export function operationResult(view: View, index: number): string {
+  const [outcome, error] = [view.operations.outcome[index], view.hosts?.errors[index]?.text];
+  if (outcome === "u") return `${error ?? "no response"}: may have taken effect`;
+  return outcome === "f" ? `failed${error === undefined ? "" : `: ${error}`}` : "";
 }

@@ -11,19 +11,13 @@ import {
 import { WasmError, type WasmClient } from "./wasm-client";
 import { renderFaultList } from "./timeline/faults";
 import { parseFragment, formatFragment, type ViewState } from "./link";
-import { renderMessageLog } from "./message-log";
+import { HostCharts } from "./hosts";
+import { logEntries } from "./log/entries";
+import { EventLog, focusTime, isForDebugging } from "./log/event-log";
+import { renderFinalState, renderStateList, renderStateTable } from "./node-state";
 import { rangeNear, renderOverview } from "./overview";
 import { traceValue } from "./timeline/value-path";
-import {
-  renderCause,
-  renderEventLog,
-  allEvents,
-  renderHeadline,
-  renderExplanation,
-  renderNodeState,
-  renderOperationTable,
-  verdictIcon,
-} from "./panel";
+import { renderCause, renderHeadline, renderExplanation, renderOperationTable, verdictIcon } from "./panel";
 import { renderTimeline } from "./timeline/renderer";
 import type { Timeline } from "./timeline/types";
 import { Editor } from "./editor/editor";
@@ -48,7 +42,6 @@ export class ReportPage {
   private readonly eventTimesCache = new WeakMap<View, number[]>();
   /** The pending variants that are being run. */
   private readonly running = new Set<PendingVariant>();
-  private logFilter = "";
   private pendingFrame = 0;
   private pointerDown = false;
   /** Whether a redraw is waiting for the pointer to be released. */
@@ -67,7 +60,11 @@ export class ReportPage {
   private readonly controls = htmlEl("div", { class: "controls" });
   private readonly aside = htmlEl("aside");
   private readonly below = htmlEl("div", { class: "below" });
-  private readonly eventLog = htmlEl("div");
+  private readonly eventLog: EventLog;
+  private readonly hostCharts: HostCharts | undefined;
+  /** Whether the nodes' state is shown beside the timeline instead of below it. */
+  private readonly isForDebugging: boolean;
+  private readonly sideState = htmlEl("div", { class: "side-state" });
   private readonly toolbar = htmlEl("nav", { class: "tools", "aria-label": "Editor" });
   private readonly liveRegion = htmlEl("p", { class: "unseen", "aria-live": "polite" });
 
@@ -80,14 +77,11 @@ export class ReportPage {
     private readonly derived?: DerivedRunContext,
   ) {
     this.state = parseFragment(report, this.ownsUrl ? location.hash : "");
-    const log = htmlEl(
-      "details",
-      { class: "log" },
-      htmlEl("summary", {}, "Event log"),
-      this.renderLogFilter(),
-      this.eventLog,
-    );
-    log.addEventListener("toggle", () => this.updateEventLog());
+    const initial = at(report.views, this.state.view);
+    this.eventLog = new EventLog(initial);
+    this.isForDebugging = standalone && isForDebugging(initial);
+    // The report of a cluster has a single view.
+    this.hostCharts = initial.hosts === undefined ? undefined : new HostCharts(initial, initial.hosts);
     if (wasm !== undefined && report.source !== null) {
       const host = {
         figure: this.figure,
@@ -101,22 +95,20 @@ export class ReportPage {
       if (root.id === "page") document.querySelector("header")?.append(this.toolbar);
     }
     const parameterPanel = this.editor === undefined ? [] : [this.editor.parameterPanel];
-    // The report of a node program has a single view.
-    const messages = report.views.flatMap((view) =>
-      view.log === undefined ? [] : [renderMessageLog(view, view.log)],
-    );
+    // While debugging, the events share a column with the timeline, so that the nodes' state stays beside them.
+    const charts = this.hostCharts === undefined ? [] : [this.hostCharts.element];
+    const details = [this.below, ...parameterPanel, this.eventLog.element, ...charts];
+    const [inside, after] = this.isForDebugging ? [details, []] : [[], details];
     root.replaceChildren(
       ...(root.id === "page" ? [] : [this.toolbar]),
       this.header,
       htmlEl(
         "div",
         { class: "cols" },
-        htmlEl("figure", {}, this.overview, this.figure, this.controls, ...messages),
+        htmlEl("figure", {}, this.overview, this.figure, this.controls, ...inside),
         this.aside,
       ),
-      this.below,
-      ...parameterPanel,
-      log,
+      ...after,
       this.liveRegion,
     );
     root.classList.add("live");
@@ -354,6 +346,7 @@ export class ReportPage {
       ...(explanation.classList.contains("spoiler") ? [] : renderContext(view)),
       ...(this.editor?.renderPanel() ?? []),
       renderOperationTable(view),
+      ...(this.isForDebugging ? [this.sideState] : []),
     );
     this.editor?.updateParameterPanel();
   }
@@ -407,25 +400,6 @@ export class ReportPage {
     return [htmlEl("div", { class: "tabs", role: "tablist", "aria-label": "Variants" }, ...tabs)];
   }
 
-  private renderLogFilter(): HTMLElement {
-    const input = htmlEl("input", {
-      type: "search",
-      placeholder: "n1, read, dropped…",
-      "aria-label": "Filter events",
-    });
-    input.addEventListener("input", () => {
-      this.logFilter = input.value;
-      this.updateEventLog();
-    });
-    return input;
-  }
-
-  private updateEventLog(): void {
-    if (this.eventLog.closest("details")?.open === true)
-      this.eventLog.replaceChildren(renderEventLog(this.view, this.logFilter, this.state.viewport.cursor));
-    else this.eventLog.replaceChildren();
-  }
-
   /**
    * Schedules a redraw. Unless a drag is in progress, defers it while the pointer is down, because replacing
    * the pressed element would lose the click.
@@ -466,8 +440,14 @@ export class ReportPage {
     const parts = [
       view.legend === "" ? undefined : htmlEl("p", { class: "dim small" }, view.legend),
       renderCause(view),
-      cursor === null ? undefined : renderNodeState(view, cursor),
+      renderFinalState(view),
+      cursor === null || this.isForDebugging ? undefined : renderStateTable(view, cursor),
     ].filter((part) => part !== undefined);
+    if (this.isForDebugging)
+      this.sideState.replaceChildren(
+        renderStateList(view, cursor ?? focusTime(view) ?? view.window[1]) ?? "",
+      );
+    this.hostCharts?.update(state.viewport, width);
     const command = this.editor?.commandLine() ?? view.command;
     const footer = [
       command === ""
@@ -480,7 +460,7 @@ export class ReportPage {
     this.below.replaceChildren(...parts, ...footer.filter((part) => part !== undefined));
     if (focusedTime !== null && focusedTime !== undefined)
       this.below.querySelector<HTMLElement>(`[data-time="${CSS.escape(focusedTime)}"]`)?.focus();
-    this.updateEventLog();
+    this.eventLog.update(view, cursor);
     this.updateUrl();
   }
 
@@ -613,7 +593,7 @@ export class ReportPage {
     const { viewport } = this.state;
     const stepTimes = byEvent ? undefined : this.view.stage?.moments.map(({ to }) => to);
     const times = stepTimes ?? this.eventTimes();
-    const now = viewport.cursor ?? viewport.from;
+    const now = viewport.cursor ?? this.view.failure?.at ?? viewport.from;
     const next =
       direction > 0 ? times.findIndex((time) => time > now) : times.findLastIndex((time) => time < now);
     const index =
@@ -633,7 +613,7 @@ export class ReportPage {
 
   private announce(cursor: number): void {
     const step = this.stepAt(cursor);
-    const events = allEvents(this.view)
+    const events = logEntries(this.view)
       .filter((event) => event.at === cursor)
       .slice(0, 3);
     this.liveRegion.textContent =
@@ -646,9 +626,9 @@ export class ReportPage {
    * The return time of the anomalous operation, if it is visible. It anchors zooming if there is no cursor.
    */
   private get anomalyTime(): number | undefined {
-    const { numbered, tones, operations } = this.view;
+    const { numbered, tones, operations, failure } = this.view;
     const anomalous = numbered.findLast((_, index) => tones[index] === "got");
-    const end = anomalous === undefined ? undefined : (operations.end[anomalous] ?? undefined);
+    const end = anomalous === undefined ? failure?.at : (operations.end[anomalous] ?? undefined);
     return end !== undefined && end >= this.state.viewport.from && end <= this.state.viewport.to
       ? end
       : undefined;
@@ -690,6 +670,7 @@ export class ReportPage {
       this.walkthrough.player.handleKey(event);
       return;
     }
+    if (event.target instanceof HTMLSelectElement && this.eventLog.element.contains(event.target)) return;
     if (!(event.target instanceof HTMLInputElement) && this.editor?.handleKey(event) === true) {
       event.preventDefault();
       return;

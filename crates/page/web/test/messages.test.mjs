@@ -36,3 +36,38 @@ test("a message that spans the visible range is in flight", async () => {
   };
   assert.deepEqual([15, 20, 30].map(statusOf), ["delivered", "delivered", "in-flight"]);
 });
+
+test("a summary omits only the top-level protocol fields", async () => {
+  const { messageFields } = await load("log/filter.ts");
+  const nested =
+    '"entries":[{"type":"write","value":9007199254740993,"msg_id":2}],"text":"}\\",\\"type\\":1"';
+  assert.equal(messageFields(`{"type":"append",${nested},"msg_id":7}`), nested);
+  assert.equal(messageFields('{"type":"init_ok","in_reply_to":1}'), "");
+  assert.equal(messageFields('{"type":"gossip","values":[1,2,… (900 bytes)'), '"values":[1,2,… (900 bytes)');
+});
+
+test("the event log filters by words, phrases, exclusions and time", async () => {
+  const { compileFilter, parseTime } = await load("log/filter.ts");
+  const texts = ["vote in term 3", "heartbeat in term 3", 'term 13, 3 votes {"ok":true}'];
+  const entries = texts.map((text, at) => ({ at, source: "n1", category: "log", text }));
+  const matching = (filter) => {
+    const matches = compileFilter(
+      { query: "", source: "", category: "", ...filter },
+      (index) => texts[index],
+    );
+    return entries.filter(matches).map(({ at }) => at);
+  };
+  assert.deepEqual(matching({ query: "Term 3" }), [0, 1, 2]);
+  assert.deepEqual(matching({ query: '"term 3" -heartbeat' }), [0]);
+  assert.deepEqual(matching({ query: '-"term 3"' }), [2]);
+  assert.deepEqual(matching({ query: '"ok":true' }), [2]);
+  assert.deepEqual(matching({ from: 1, to: 1 }), [1]);
+  assert.deepEqual(matching({ source: "n2" }), []);
+  assert.deepEqual(["20.4 s", "501", "-2ms", " ", "soon"].map(parseTime), [
+    20.4e9,
+    501e6,
+    -2e6,
+    undefined,
+    NaN,
+  ]);
+});

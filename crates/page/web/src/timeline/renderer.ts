@@ -65,16 +65,17 @@ export function renderTimeline(
     ? [54, Math.max(460, Math.min(900, labelledSpans.length * 90))]
     : [GUTTER, width - GUTTER];
   const isInitialRange = viewport.from === view.window[0] && viewport.to === view.window[1];
-  const breaks = isInitialRange
-    ? computeBreaks(
-        labelledSpans,
-        viewport.from,
-        viewport.to,
-        length,
-        vertical ? MIN_UNBROKEN_LENGTH_VERTICAL : MIN_UNBROKEN_LENGTH,
-        protectedTimes(view, viewport),
-      )
-    : [];
+  const breaks =
+    isInitialRange && view.failure === undefined
+      ? computeBreaks(
+          labelledSpans,
+          viewport.from,
+          viewport.to,
+          length,
+          vertical ? MIN_UNBROKEN_LENGTH_VERTICAL : MIN_UNBROKEN_LENGTH,
+          protectedTimes(view, viewport),
+        )
+      : [];
   const axis = options.axis ?? new Axis(viewport.from, viewport.to, start, length, breaks);
   return new TimelineRenderer(view, viewport, width, axis, vertical, options).render();
 }
@@ -225,6 +226,7 @@ class TimelineRenderer {
         this.vertical ? 0 : this.lanes.end + 4,
       ),
     );
+    this.drawMarkers();
     this.drawCursor();
     const summary = this.view.headline.map((span) => span.text).join("");
     const svg = svgEl("svg", {
@@ -752,7 +754,7 @@ class TimelineRenderer {
       : this.width;
     const prefixWidth = prefix === "" ? 0 : textWidth(prefix, size, 500) + 5;
     const value = truncate(
-      label.value,
+      [label.value, this.view.hosts?.errors[index]?.text].filter(Boolean).join(": "),
       isTransaction ? Math.min(340, edge - VERTICAL_GUTTER - prefixWidth) : 120,
       size,
       500,
@@ -989,6 +991,36 @@ class TimelineRenderer {
 
   private isInBreak(index: number): boolean {
     return isInAxisBreak(this.view, this.axis, index);
+  }
+
+  /** Marks the time of an invariant violation on the nodes that it concerns, and a cluster's log lines on their hosts. */
+  private drawMarkers(): void {
+    const { failure, hosts, events } = this.view;
+    const tick = (time: number, node: number, from: number, to: number): string => {
+      const lane = this.lanes.nodes.get(node);
+      if (lane === undefined || !this.axis.overlaps(time, time)) return "";
+      const ends = [from, to].map((part) => this.point(time, lane.start + part * lane.size).map(Math.round));
+      return `M${ends.join("L")}`;
+    };
+    const add = (ticks: string[], name: string): void => {
+      const d = [...new Set(ticks)].join("");
+      if (d !== "") this.background.append(svgEl("path", { d, class: name }));
+    };
+    if (hosts !== undefined) {
+      const lines = events.flatMap(({ at, where, kind }) =>
+        kind === "log" ? tick(at, -1 - (where ?? 0), 0.75, 1) : [],
+      );
+      add(lines, "log-marks");
+      add(
+        hosts.discarded.map(([time, node]) => tick(time, node, 0, 1)),
+        "failure-marks",
+      );
+    }
+    if (failure?.final === null)
+      add(
+        failure.nodes.map((node) => tick(failure.at, node, -0.2, 1.2)),
+        "failure-marks",
+      );
   }
 
   private drawCursor(): void {
