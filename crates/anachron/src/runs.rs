@@ -21,6 +21,7 @@
 //! Use [`Report::status`] to decide whether a run passed. A linearizable history is not enough: the run may have violated an
 //! invariant, lost liveness, or completed no operation at all.
 
+mod failure;
 mod html;
 mod json;
 mod report;
@@ -152,7 +153,9 @@ impl<'a> Runner<'a> {
         if result.run.ending == Ending::Interrupted {
             return Err(Error::Interrupted { operations: result.run.history.records.len() });
         }
-        Ok(Report::new(self, result, trace, deadline.after_simulation(), interrupt))
+        let mut report = Report::new(self, result, trace, deadline.after_simulation(), interrupt);
+        report.trace_failure();
+        Ok(report)
     }
 
     /// Reduces the run to a small scenario that fails in the same way, calling `progress` with the best size so far.

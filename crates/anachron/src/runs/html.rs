@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use anachron_experiment::strategy;
-use anachron_page::{Coverage, Page, View};
+use anachron_page::{Coverage, Page, PropertyVerdict, View};
 use anachron_scenario::{Scenario, canonical_json};
 
 use super::{Error, Report, Runner};
@@ -54,7 +54,12 @@ impl Report<'_> {
 
     /// Returns this run as one tab of a report.
     pub(crate) fn view(&self, command: String) -> View<'_> {
-        View { unanswered: self.unanswered.clients.clone(), ..self.scenario_run().view(&self.nodes, command) }
+        let mut view = self.scenario_run().view(&self.nodes, command);
+        view.unanswered.clone_from(&self.unanswered.clients);
+        if let Some(failure) = self.leading_failure() {
+            (view.ruling, view.telling.explanation) = (Some(PropertyVerdict::from(&failure)), None);
+        }
+        view
     }
 }
 
@@ -96,6 +101,7 @@ impl Html<'_> {
         let coverage = reports.iter().map(|report| {
             let mut coverage = report.scenario_run().coverage(&source.text);
             coverage.traced = report.traced_interval();
+            coverage.failure = report.leading_failure().or(coverage.failure);
             if self.others.is_empty() {
                 let others = scenario.variants.iter().filter(|variant| variant.name != report.variant().name);
                 let pending = others.map(|variant| {

@@ -7,7 +7,9 @@ use anachron_experiment::assess::Kind;
 use anachron_experiment::run_failure::RunFailure;
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
-use anachron_report::{ReportContent, Style, Window, detailed_timeline, timeline, verdict, walkthrough};
+use anachron_report::{
+    Failure, FailureTrace, ReportContent, Style, Window, detailed_timeline, timeline, verdict, walkthrough,
+};
 use anachron_trace::EventKind;
 use anachron_vocabulary::Outcome;
 
@@ -40,8 +42,12 @@ impl Report<'_> {
     /// Renders the verdict and its evidence. Failures of any kind are shown in every layout.
     pub fn text(&self, layout: Layout, wording: Wording) -> String {
         let (style, content) = (wording.style, &self.report_input().content(wording.style));
+        if let Some(failure) = self.leading_failure() {
+            return self.failure_text(&failure, content, layout, style);
+        }
         let (verdict, evidence) = self.verdict_and_evidence(content, layout.verbose, wording);
-        let mut sections = vec![verdict + &self.isolation_summary(style) + &self.failures(style)];
+        let verdict = self.guarantee_headline(style) + &verdict;
+        let mut sections = vec![verdict + &self.isolation_summary(style) + &self.failures(None, style)];
         if layout.verbose {
             sections.push(self.background(style));
         }
@@ -50,8 +56,51 @@ impl Report<'_> {
         } else {
             let cause = self.cause(content, layout.verbose, style);
             sections.extend([self.timeline(layout, style), evidence, cause]);
+            let invariant = self.scenario_run().failure().filter(|failure| failure.time().is_some());
+            let trace = invariant.map(|failure| FailureTrace::new(&self.report_input(), &failure, style));
+            sections.extend(trace.map(|trace| trace.cause_text(style)));
         }
         join(sections)
+    }
+
+    /// Renders a run under the headline of a failure that its history does not show.
+    fn failure_text(
+        &self,
+        failure: &Failure,
+        content: &ReportContent,
+        layout: Layout,
+        style: Style,
+    ) -> String {
+        let input = self.report_input();
+        let trace = FailureTrace::new(&input, failure, style);
+        let history = match self.run.verdict() {
+            _ if input.history.is_vacuous() => "No operation succeeded.",
+            VerdictKind::Linearizable => "The history is linearizable.",
+            VerdictKind::NotLinearizable => "The history is not linearizable.",
+            VerdictKind::Undecided => "The check of the history is undecided.",
+        };
+        let mut sections = vec![
+            failure.verdict_text(style)
+                + &paragraph("  ", history, style)
+                + &self.failures(Some(failure), style),
+        ];
+        sections.extend(layout.verbose.then(|| self.background(style)));
+        if layout.walkthrough {
+            let mut content = content.clone();
+            trace.redirect(&mut content.moments, usize::MAX, style);
+            sections.push(walkthrough::text(&content, style));
+        } else {
+            sections.extend([trace.timeline(&input, layout.full_timeline, style), trace.cause_text(style)]);
+        }
+        sections.push(trace.states_text(style));
+        join(sections)
+    }
+
+    /// Returns a headline if the history violates the guarantee of a mode that does not promise linearizability.
+    fn guarantee_headline(&self, style: Style) -> String {
+        let mode = self.weaker_mode().filter(|_| self.assessment.find(Kind::Consistency).is_some());
+        let lead = format!("{} GUARANTEE VIOLATED: ", style.verdict(false));
+        mode.map(|mode| paragraph(&lead, mode.promise.label(), style)).unwrap_or_default()
     }
 
     /// Renders only the verdict, the timeline, the evidence and the cause, to illustrate a scenario's description.
@@ -157,10 +206,12 @@ impl Report<'_> {
         paragraph("  ", &format!("The history {}.", clauses.join(" but ")), style)
     }
 
-    /// Lists every failure that the verdict does not cover, whether or not the scenario expects it.
-    fn failures(&self, style: Style) -> String {
+    /// Lists every failure that the verdict does not cover, whether or not the scenario expects it, except the one in
+    /// the headline.
+    fn failures(&self, leading: Option<&Failure>, style: Style) -> String {
         let result = &self.run.trial;
         let mut failures: Vec<&str> = self.report_input().run_failures().iter().map(String::as_str).collect();
+        failures.retain(|line| leading.is_none_or(|failure| !failure.is_quoted_in(line)));
         let excused = self.assessment.excused();
         if let Some(state) = result.run.rest.as_ref().filter(|_| excused.is_empty()) {
             if !state.converged && !result.failures().contains(&RunFailure::Diverged) {
@@ -174,8 +225,7 @@ impl Report<'_> {
             failures.push("the scenario does not expect this unavailability; if it is intended, declare it in `expect.available`");
         }
         let mut text: String = failures.iter().map(|failure| paragraph("! ", failure, style)).collect();
-        let mode = self.experiment().requirements.map(|requirements| requirements.mode);
-        if let Some(mode) = mode.filter(|mode| !mode.is_linearizable() && !self.run.is_linearizable()) {
+        if let Some(mode) = self.weaker_mode().filter(|_| !self.run.is_linearizable()) {
             text += &if let Some(finding) = self.assessment.find(Kind::Consistency) {
                 paragraph("! ", &finding.text, style)
             } else {

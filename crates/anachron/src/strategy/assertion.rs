@@ -11,7 +11,7 @@ use anachron_experiment::shrink::{Settings, Shrinker, Shrunk};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_page::{Page, ScenarioRun, node_names};
 use anachron_report::number::count;
-use anachron_report::{ReportInput, Style, Window, timeline};
+use anachron_report::{FailureTrace, ReportInput, Style, Window, timeline};
 
 use super::campaign::Plan;
 use super::{Campaign, Failure, FailureKind, Findings, Generator, Scenario};
@@ -117,7 +117,10 @@ impl Campaign {
         let requirements =
             matches!(failure.kind, FailureKind::Liveness | FailureKind::Divergence).then_some(requirements);
         let result = experiment.assess(result, requirements, self.limits, &AtomicBool::new(false)).0.result;
-        let explanation = experiment.explain(&result);
+        // A weaker guarantee may allow the history not to be linearizable, which is then not the failure.
+        let is_consistent =
+            matches!(failure.kind, FailureKind::Invariant | FailureKind::Liveness | FailureKind::Divergence);
+        let explanation = experiment.explain(&result).filter(|_| !is_consistent);
         let nodes = node_names(&scenario.cluster);
         let run = ScenarioRun {
             scenario,
@@ -129,22 +132,42 @@ impl Campaign {
             original: None,
         };
         // The browser build of the simulator does not contain this replica, so the report cannot rerun the scenario.
-        let views = vec![run.view(&nodes, replay.to_owned())];
-        let page = Page { title: scenario.title.clone(), views, open: 0, source: None };
+        let (mut view, mut coverage) = (run.view(&nodes, replay.to_owned()), run.coverage(""));
+        if is_consistent {
+            coverage.failure = run.failure();
+            view.ruling = coverage.failure.as_ref().map(Into::into);
+        }
+        let page = Page { title: scenario.title.clone(), views: vec![view], open: 0, source: None };
         let files = [
-            save_report(|file| page.write(file)),
+            save_report(|file| page.write_with(&[coverage], file)),
             save_scenario(scenario, seed),
             format!("Replay: {replay}"),
         ];
         let input = run.report_input(&nodes);
         let style = Style::default();
+        let failure = run.failure().map(|failure| (FailureTrace::new(&input, &failure, style), failure));
+        if let Some((trace, failure)) = failure.as_ref().filter(|_| explanation.is_none()) {
+            let others = result.failures().iter().map(ToString::to_string);
+            let others = others.filter(|line| !failure.is_quoted_in(line)).collect::<Vec<_>>().join("\n");
+            let (headline, diagram) =
+                (failure.verdict_text(style) + &others, trace.timeline(&input, false, style));
+            return vec![
+                summary,
+                headline,
+                diagram,
+                trace.cause_text(style),
+                trace.states_text(style),
+                files.join("\n"),
+            ];
+        }
+        let steps = failure.map(|(trace, _)| trace.cause_text(style)).unwrap_or_default();
         let has_successful_operations = !result.run.history.is_vacuous();
         let diagram = if has_successful_operations {
             timeline(&input.timeline_input(Window::Auto, style))
         } else {
             String::new()
         };
-        vec![summary, diagram, evidence(&input, &result, style), files.join("\n")]
+        vec![summary, diagram, evidence(&input, &result, style), steps, files.join("\n")]
     }
 
     /// Returns a smaller scenario with the same kind of failure, if one can be found.

@@ -1,4 +1,4 @@
-//! HTML reports of large histories and long runs, which hold only a summary and some windows.
+//! The data of HTML reports: failures, and large histories and long runs, which hold only a summary and some windows.
 
 use std::io::Read as _;
 
@@ -8,9 +8,10 @@ use serde_json::{Value as Json, json};
 use crate::harness::TestDir;
 use crate::input_paths::as_large;
 use crate::large_files::{read, write};
+use crate::run::{UNANSWERED, late_removals};
 
 /// Returns the data of `report.html`, and whether the file embeds the simulator.
-fn report_data(dir: &TestDir) -> (Json, bool) {
+pub(crate) fn report_data(dir: &TestDir) -> (Json, bool) {
     let html = dir.read("report.html");
     let (_, data) = html.split_once(r#"<script id="data" type="text/plain">"#).expect("a data element");
     let gzip = BASE64_STANDARD.decode(data.split_once('<').expect("an end tag").0).expect("base64");
@@ -141,5 +142,38 @@ fn long_run_keeps_the_events_that_lead_to_the_counterexample() {
         );
         assert!(list(&view["bars"]).iter().any(|bar| bar["tone"] == "got" && bar["value"] != ""));
         assert!(!list(&view["cause"]).is_empty() && list(&view["faults"]).len() == 1);
+    }
+}
+
+#[test]
+fn report_opens_at_a_failure_that_the_history_does_not_show() {
+    const MS: i64 = 1_000_000;
+    let dir = TestDir::new();
+    for (scenario, headline, at, event) in [
+        (
+            late_removals(500, 1),
+            "Invariant violated: One Configuration Change at a Time",
+            501 * MS,
+            "`Remove n4`",
+        ),
+        (
+            late_removals(90_000, 1),
+            "Invariant violated: One Configuration Change at a Time",
+            90_001 * MS,
+            "`Remove n4`",
+        ),
+        (UNANSWERED.to_owned(), "Liveness failure", 50 * MS, "is lost"),
+    ] {
+        dir.write("s.json", scenario)
+            .anachron("run s.json --small --report report.html")
+            .run()
+            .assert_code(6);
+        let view = &report_data(&dir).0["views"][0];
+        assert_eq!((&view["headline"][0]["text"], &view["failure"]["at"]), (&json!(headline), &json!(at)));
+        assert!((number(&view["window"][0])..number(&view["window"][1])).contains(&at));
+        assert!(view["cause"].to_string().contains(event), "{}", view["cause"]);
+        assert!(list(&view["events"]).iter().any(|event| event["at"] == at));
+        let last_step = list(&view["stage"]["moments"]).last().expect("a walkthrough");
+        assert!(number(&last_step["to"]) >= at && last_step["kind"] == "event");
     }
 }

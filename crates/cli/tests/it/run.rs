@@ -86,6 +86,74 @@ fn pass_is_qualified_and_run_failures_are_shown() {
         .assert_stdout_has("! the replicas did not converge");
 }
 
+/// Starts a second membership change `delay` after the first, long after the only operation.
+pub(crate) fn late_removals(first_ms: u64, delay_ms: u64) -> String {
+    let remove = |node, at| serde_json::json!({ "at": format!("{at}ms"), "remove": node, "send_to": "n1" });
+    serde_json::json!({
+        "strategy": { "name": "raft", "options": { "initial_leader": "n1" }, "injected_bugs": ["raft-two-changes-in-flight"] },
+        "cluster": { "nodes": 5 },
+        "duration": format!("{}ms", first_ms + 1_000),
+        "clients": [{ "name": "A", "operations": [{ "at": "20ms", "f": "write", "arg": 1 }] }],
+        "operator": [remove("n4", first_ms), remove("n5", first_ms + delay_ms)],
+    })
+    .to_string()
+}
+
+#[test]
+fn invariant_violation_leads_the_output_even_beyond_the_short_trace() {
+    let dir = TestDir::new();
+    for first in [500, 90_000] {
+        dir.write("s.json", late_removals(first, 1));
+        for flags in ["", "--steps"] {
+            let output = dir.anachron(&format!("run s.json --width 300 {flags}")).run().assert_code(6);
+            let text = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+            let expected = [
+                "INVARIANT VIOLATED: One Configuration Change at a Time",
+                "n1 receives the command `Remove n4`",
+                "n1 receives the command `Remove n5`: members = n1 n2 n3 n5",
+                "n1 leader, term 1, commit index 2",
+            ];
+            let positions = expected.map(|part| text.find(part));
+            assert!(positions[0].is_some() && positions.is_sorted(), "{}", output.stdout);
+            assert!(!text.contains("LINEARIZABLE") && !text.contains("valid order"), "{}", output.stdout);
+        }
+    }
+    dir.write("s.json", late_removals(500, 100));
+    let output = dir.anachron("run s.json").run().assert_code(0).assert_stdout_has("LINEARIZABLE");
+    assert!(!output.stdout.contains("VIOLATED"));
+}
+
+/// A scenario in which the only server stops before a request.
+pub(crate) const UNANSWERED: &str = r#"{
+  "strategy": "single-leader",
+  "cluster": { "nodes": 1 },
+  "clients": [{ "name": "A", "operations": [{ "at": "1ms", "f": "write", "arg": 1 }, { "at": "50ms", "f": "write", "arg": 2 }] }],
+  "faults": [{ "at": "40ms", "crash": "n1" }]
+}"#;
+
+#[test]
+fn liveness_failure_shows_the_request_and_the_final_state() {
+    let dir = TestDir::new();
+    let output = dir.write("s.json", UNANSWERED).anachron("run s.json --width 300").run().assert_code(6);
+    output
+        .assert_stdout_has("LIVENESS FAILURE")
+        .assert_stdout_has("client A calls `write x=2`")
+        .assert_stdout_has("from client A to n1 is lost (receiver down)")
+        .assert_stdout_has("Final state:\n  n1  leader, term 1");
+}
+
+#[test]
+fn divergence_shows_each_nodes_value_and_the_lost_update() {
+    let dir = TestDir::new();
+    let scenario = include_str!("../data/diverging.json");
+    let output = dir.write("s.json", scenario).anachron("run s.json --width 300").run().assert_code(6);
+    let output =
+        output.assert_stdout_has("REPLICAS DIVERGE").assert_stdout_has("from n1 to n2 is lost (link cut)");
+    let states = output.stdout.split_once("Final state:\n").expect("the final states").1;
+    let values: Vec<bool> = states.lines().take(2).map(|line| line.contains("x = 2")).collect();
+    assert_eq!(values, [true, false], "{}", output.stdout);
+}
+
 #[test]
 fn transactional_run_names_isolation_levels() {
     let output = anachron("run two-doctors-on-call").run().assert_code(1);

@@ -1,0 +1,79 @@
+//! Chooses the failure that leads the output of a run, and records the events that explain it.
+
+use anachron_experiment::assess::Kind;
+use anachron_experiment::strategy::Mode;
+use anachron_report::Failure;
+use anachron_sim::Ending;
+use anachron_trace::{BoundedRecorder, Trace, TraceLimits};
+use anachron_vocabulary::VirtualTime;
+
+use super::{Report, Runner};
+use crate::check::VerdictKind;
+
+/// The maximum number of events that are recorded to explain a failure, unless a full trace was requested.
+const FAILURE_TRACE_EVENTS: usize = 200_000;
+
+impl Report<'_> {
+    /// Repeats the run if its trace lacks the events or the message contents that explain a failure.
+    pub(super) fn trace_failure(&mut self) {
+        let invariant = || self.scenario_run().failure().filter(|failure| failure.time().is_some());
+        let Some(failure) = self.leading_failure().or_else(invariant) else { return };
+        let Runner { experiment, seed, .. } = &self.runner;
+        let limits = self.runner.trace_limits();
+        let mut environment = experiment.environment(*seed);
+        let request = failure.request().map(|id| self.run.history().record(id).call.0);
+        let at = failure.time().or(request.map(|call| VirtualTime(call.unsigned_abs())));
+        let covers = |(from, until)| at.is_some_and(|at| from <= at && at < until);
+        let is_covered = self.traced_interval.is_none_or(covers);
+        // A counterexample keeps the part of a long trace that was recorded for it.
+        if is_covered && limits.in_words || self.traced_interval.is_some() && self.leading_failure().is_none()
+        {
+            return;
+        }
+        // The first recording shows how much time a trace can cover.
+        let span = self.traced_interval.map_or(u64::MAX, |(from, until)| until.since(from).0);
+        let since = VirtualTime(at.map_or(environment.duration.0, |at| at.0).saturating_sub(span));
+        if let Some(at) =
+            failure.time().filter(|at| self.traced_interval.is_some() && at.0 < environment.duration.0)
+        {
+            environment.duration.0 = environment.duration.0.min(at.0.saturating_add(span / 10 + 1));
+            environment.afterwards = None;
+        }
+        let events = limits.events.max(FAILURE_TRACE_EVENTS);
+        let mut recorder =
+            BoundedRecorder::starting_at(since, TraceLimits { events, in_words: true, ..limits });
+        if experiment.strategy.run_until(&environment, &mut recorder, self.interrupt).ending
+            == Ending::Interrupted
+        {
+            return;
+        }
+        let mut detail = recorder.into_trace();
+        if self.traced_interval.is_some() {
+            let end = detail.events.last().map_or(since, |event| event.time);
+            detail.part = detail.part.or(Some((since, end)));
+        }
+        let mut whole = Trace { events: std::mem::take(&mut self.run.events), part: self.traced_interval };
+        // The new recording has its own major events after its limit.
+        let (start, end) =
+            (detail.part.map(|(_, until)| until), detail.events.last().map(|event| event.time));
+        whole.events.retain(|event| Some(event.time) <= start || Some(event.time) > end);
+        let trace = whole.splice(detail);
+        (self.run.events, self.traced_interval) = (trace.events, trace.part);
+    }
+
+    /// Returns the mode of a campaign's scenario, if it does not promise linearizability.
+    pub(super) fn weaker_mode(&self) -> Option<Mode> {
+        self.experiment()
+            .requirements
+            .map(|requirements| requirements.mode)
+            .filter(|mode| !mode.is_linearizable())
+    }
+
+    /// Returns the failure that leads the output. A history that violates the required consistency model takes precedence.
+    pub(super) fn leading_failure(&self) -> Option<Failure> {
+        let is_allowed = self.weaker_mode().is_some() && self.assessment.find(Kind::Consistency).is_none();
+        self.scenario_run()
+            .failure()
+            .filter(|_| is_allowed || self.run.verdict() != VerdictKind::NotLinearizable)
+    }
+}
