@@ -1,5 +1,6 @@
 //! Counts and records every message of a run, including those of clients and services.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -9,6 +10,8 @@ use anachron_node::{RequestId, Summary};
 use anachron_trace::{Endpoint, Event, EventKind, Loss, MessageId};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
+use crate::SharedState;
+use crate::json::Raw;
 use crate::message::Envelope;
 use crate::service::Services;
 
@@ -164,6 +167,52 @@ pub(crate) struct Journal {
     operations: BTreeMap<RequestId, OperationId>,
     /// The index of each message that is in flight between nodes.
     in_flight: BTreeMap<MessageId, usize>,
+    /// The last state that each running node reported.
+    states: BTreeMap<NodeId, Arc<str>>,
+    state_changes: Vec<StateChange>,
+}
+
+/// The time, the node, the name of a field and its new value, unless the field was removed.
+type StateChange = (VirtualTime, NodeId, String, Option<String>);
+
+/// The number of changes to reported state after which no more are recorded.
+const MAX_STATE_CHANGES: usize = 200_000;
+/// The number of characters that are kept at each end of a long value of a reported state.
+const STATE_VALUE_END_CHARS: usize = 120;
+
+impl SharedState {
+    /// Returns the changes to the fields of the nodes' `@state` reports, in order of time, for as long as messages were
+    /// recorded. Each has the time, the node, the field and its new value as JSON, or `None` if it was removed.
+    ///
+    /// A field that holds an object, or an array of arrays or objects, changes element by element, as in `store.x` and
+    /// `log[3]`. A crash removes all fields.
+    pub fn state_changes(&self) -> Vec<(VirtualTime, NodeId, String, Option<String>)> {
+        self.lock().journal.state_changes.clone()
+    }
+}
+
+/// Returns the parts in which a field is displayed. An element of an array has its position from 1, a field of an object has
+/// its name, and an undivided value has neither.
+fn state_parts(field: Raw<'_>) -> BTreeMap<(usize, Option<Cow<'_, str>>), Raw<'_>> {
+    let is_nested = field.is_array()
+        && field.elements().next().is_some_and(|first| first.is_array() || first.is_object());
+    if is_nested {
+        field.elements().enumerate().map(|(index, element)| ((index + 1, None), element)).collect()
+    } else if field.is_object() && field.0 != "{}" {
+        field.fields().map(|(name, value)| ((0, Some(name)), value)).collect()
+    } else {
+        BTreeMap::from([((0, None), field)])
+    }
+}
+
+/// Omits the middle of a long value, since lists usually change at their end.
+fn abbreviate(value: &str) -> String {
+    let start = value.char_indices().nth(STATE_VALUE_END_CHARS).map(|(index, _)| index);
+    let end = value.char_indices().nth_back(STATE_VALUE_END_CHARS).map(|(index, _)| index);
+    match start.zip(end) {
+        Some((start, end)) if start < end => format!("{}…{}", &value[..start], &value[end..]),
+        _ => value.to_owned(),
+    }
 }
 
 impl Journal {
@@ -213,6 +262,32 @@ impl Journal {
         }
     }
 
+    /// Records how a node's `@state` report, a compact JSON object, differs from its previous one.
+    pub(crate) fn report_state(&mut self, node: NodeId, state: &str) {
+        if self.free_bytes == 0 || self.state_changes.len() >= MAX_STATE_CHANGES {
+            return;
+        }
+        let previous = self.states.insert(node, state.into());
+        let mut old: BTreeMap<_, _> = Raw(previous.as_deref().unwrap_or("{}")).fields().collect();
+        let mut fields: Vec<_> =
+            Raw(state).fields().map(|(name, value)| (old.remove(&name), Some(value), name)).collect();
+        fields.extend(old.into_iter().map(|(name, value)| (Some(value), None, name)));
+        for (before, after, field) in fields.into_iter().filter(|(before, after, _)| before != after) {
+            let [before, after] = [before, after].map(|value| value.map(state_parts).unwrap_or_default());
+            let removed = before.keys().filter(|part| !after.contains_key(part)).map(|part| (part, None));
+            let changed = after.iter().filter(|(part, value)| before.get(part) != Some(value));
+            for (part, value) in removed.chain(changed.map(|(part, value)| (part, Some(abbreviate(value.0)))))
+            {
+                let name = match part {
+                    (_, Some(name)) => format!("{field}.{name}"),
+                    (0, None) => field.to_string(),
+                    (position, None) => format!("{field}[{}]", position - 1),
+                };
+                self.state_changes.push((self.now.0, node, name, value));
+            }
+        }
+    }
+
     /// Associates a message with the operation of a client's request.
     pub(crate) fn set_request(&mut self, journal_ref: JournalRef, request: RequestId) {
         let operation = self.operations.get(&request).copied();
@@ -226,6 +301,7 @@ impl Journal {
     pub(crate) fn observe(&mut self, event: &Event, index: Option<usize>) {
         self.now = (event.time, event.step);
         match &event.what {
+            EventKind::Crashed { node, .. } => self.report_state(*node, "{}"),
             EventKind::Return { .. } => self.stats_at_last_return = Some(self.stats),
             EventKind::Sent { from: Endpoint::Client(_), summary, operations, .. } => {
                 self.operations.extend(summary.requests.iter().copied().zip(operations.iter().copied()));
@@ -247,5 +323,32 @@ impl Journal {
             }
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reported_state_changes_element_by_element() {
+        let mut journal = Journal { free_bytes: 1, ..Journal::default() };
+        let mut report = |state: &str| {
+            journal.report_state(NodeId(0), state);
+            let changes = journal.state_changes.drain(..);
+            changes
+                .map(|(.., name, value)| format!("{name}={}", value.as_deref().unwrap_or("-")))
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(report(r#"{"log":[],"seen":[1,2],"vote":null}"#), ["log=[]", "seen=[1,2]", "vote=null"]);
+        assert_eq!(
+            report(r#"{"log":[[1,"a"],[1,"b"]],"seen":[1,2],"store":{"x":1}}"#),
+            ["log=-", r#"log[0]=[1,"a"]"#, r#"log[1]=[1,"b"]"#, "store.x=1", "vote=-"]
+        );
+        assert_eq!(
+            report(r#"{"log":[[2,"c"]],"seen":[1,2],"store":{"x":1}}"#),
+            ["log[1]=-", r#"log[0]=[2,"c"]"#]
+        );
+        assert_eq!(report("{}"), ["log[0]=-", "seen=-", "store.x=-"]);
     }
 }

@@ -5,12 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anachron_checker::HistoryVerdict;
+use anachron_experiment::watch::invariant_title;
 use anachron_page::{Coverage, LoggedMessage, Page, PropertyVerdict};
-use anachron_program::{causal_messages, with_service_messages};
+use anachron_program::with_service_messages;
 use anachron_report::number::{count, thousands};
-use anachron_report::{NodeName, ReportInput};
+use anachron_report::{Failure, FailureTrace, NodeName, ReportInput, Style};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
+
+mod relevance;
 
 use super::report::omitted_findings;
 use super::run::{Verdict, ViolatedModel};
@@ -42,6 +45,9 @@ impl TestRun<'_> {
             }
             let mut view = report.view(command);
             view.ruling = property_verdict;
+            // The notes on a strategy's run judge liveness by other rules than the test does.
+            view.telling.beside = &view.telling.beside[..1];
+            view.summary.clear();
             if let Verdict::ConsistencyViolation(Some(ViolatedModel {
                 explanation: Some(explanation), ..
             })) = &self.verdict
@@ -55,6 +61,24 @@ impl TestRun<'_> {
             Page { title, views: vec![view], open: 0, source: None }.write_with(&[coverage], out)
         });
         written.map_err(io::Error::other)?
+    }
+
+    /// Returns the first invariant violation or, unless the responses are incorrect, the first liveness or availability failure.
+    fn failure(&self) -> Option<Failure> {
+        if let Some(violation) = self.violations.iter().min_by_key(|violation| violation.at) {
+            return Some(Failure::invariant(
+                invariant_title(violation.invariant),
+                violation.at,
+                &violation.text,
+            ));
+        }
+        if matches!(self.verdict, Verdict::Incorrect(_) | Verdict::ConsistencyViolation(_)) {
+            return None;
+        }
+        let liveness = self.liveness_failures.first();
+        liveness
+            .map(|failure| Failure::liveness(failure.operations.first().copied(), &failure.text))
+            .or_else(|| Some(Failure::liveness(None, &self.availability_failure()?)))
     }
 
     /// Returns the trace and the nodes, extended by the services that the nodes used.
@@ -75,24 +99,33 @@ impl TestRun<'_> {
     /// counterexample), and a note if any messages were not recorded.
     fn coverage(&self, input: &ReportInput<'_>) -> Coverage {
         let recording = self.recording();
+        let failure = self.failure();
+        let request = failure.as_ref().and_then(Failure::request);
         let (operations, value) = match &self.verdict {
             Verdict::Incorrect(findings) => (&findings[0].operations[..], findings[0].about.as_ref()),
             Verdict::ConsistencyViolation(_) => (input.marks().numbered, None),
-            _ => (&[][..], None),
+            _ => (request.as_slice(), None),
         };
-        let relevant = causal_messages(&recording.journal, operations, value);
+        let mut relevant = relevance::relevant_messages(&recording.journal, input.history, operations, value);
+        let steps = failure.as_ref().map(|failure| FailureTrace::new(input, failure, Style::default()));
+        let handled = steps.map(|steps| steps.messages).unwrap_or_default();
+        let is_handled =
+            |&index: &usize| recording.journal[index].trace_id.is_some_and(|id| handled.contains(&id));
+        relevant.extend((0..recording.journal.len()).filter(is_handled));
         let messages = recording.journal.iter().enumerate().map(|(index, entry)| {
             let mut message = LoggedMessage::default();
             (message.from, message.to) = (Arc::clone(&entry.sender), Arc::clone(&entry.dest));
             (message.kind, message.body) = (Arc::clone(&entry.kind), Arc::clone(&entry.body));
             (message.sent, message.received, message.loss) = (entry.sent, entry.received, entry.loss);
             message.causes.clone_from(&entry.causes);
-            message.is_relevant = relevant.binary_search(&index).is_ok();
+            message.is_relevant = relevant.contains(&index);
             message
         });
         let mut coverage = Coverage::default();
         coverage.traced = recording.trace.part;
         coverage.messages = messages.collect();
+        coverage.state_changes.clone_from(&recording.state_changes);
+        coverage.failure = failure;
         if recording.omitted_messages > 0 {
             coverage.note =
                 format!("The recording lacks the last {}.", count(recording.omitted_messages, "message"));
@@ -135,7 +168,9 @@ impl TestRun<'_> {
                     operations: first.operations.clone(),
                 })
             }
-            _ if !failures.is_empty() => verdict(Some(false), "The test failed", failures),
+            _ if !failures.is_empty() => {
+                Some(PropertyVerdict { sentences: failures, ..PropertyVerdict::from(&self.failure()?) })
+            }
             Verdict::Pass if self.test.workload == Workload::LinKv => None,
             Verdict::Pass => verdict(Some(true), &self.pass_headline(), vec![self.workload_rule()]),
             _ => verdict(None, self.undecided_reason()?.trim_end_matches('.'), vec![self.workload_rule()]),

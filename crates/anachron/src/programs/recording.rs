@@ -15,6 +15,7 @@ use anachron_sim::{Environment, Run};
 use anachron_trace::{
     BoundedRecorder, Event, EventKind, MAX_EVENTS, Observer, Trace, TraceLevel, TraceLimits,
 };
+use anachron_vocabulary::{NodeId, VirtualTime};
 
 use super::program::normalize_results;
 use super::{Error, Test, TestRun};
@@ -45,6 +46,8 @@ pub(super) struct Recording {
     pub(super) journal: Vec<JournalEntry>,
     /// The number of messages that were not recorded because the journal was full.
     pub(super) omitted_messages: u64,
+    /// The changes to the fields that the nodes reported in `@state` lines.
+    pub(super) state_changes: Vec<(VirtualTime, NodeId, String, Option<String>)>,
 }
 
 pub(super) struct Simulation {
@@ -95,6 +98,7 @@ pub(super) fn simulate(
         fingerprint: run.fingerprint,
         trace: Arc::new(observer.recorder.into_trace()),
         omitted_messages: shared_state.total_messages().saturating_sub(journal.len() as u64),
+        state_changes: shared_state.state_changes(),
         journal,
     };
     Simulation { run, shared_state, violations: observer.monitor.into_violations(false), recording }
