@@ -404,6 +404,10 @@ export async function loadReport(element: HTMLElement): Promise<Report> {
   return (await gunzip(new Response(decodeBase64(element.textContent))).json()) as Report;
 }
 
+/** Returns whether a view fails because of its history, which is all that the editor's quick reruns check. */
+export const hasCounterexample = (view: View): boolean =>
+  view.verdict === "not-linearizable" && (view.judged ?? null) === null;
+
 /** Returns `list[index]`, or throws if there is no such element. */
 export function at<T>(list: ArrayLike<T>, index: number): T {
   const item = list[index];

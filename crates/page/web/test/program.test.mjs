@@ -141,7 +141,7 @@ test("a liveness report opens at the request, and one log has messages, log line
   assert.match(await page.textContent("aside .state"), /log\[0\].*log\[2\].*voted_for "n1"/);
 
   await log.getByRole("searchbox").fill("-echo");
-  await log.getByLabel("Node or client").selectOption("n1");
+  await log.getByLabel("Node or client").selectOption(initialView(file).nodes[0].name);
   const time = initialView(file).events.find(({ text }) => text === "ignoring a request").at;
   for (const name of ["From time", "To time"]) await log.getByLabel(name).fill(`${time} ns`);
   assert.deepEqual(await texts(), ["ignoring a request", 'log[2] = {"type":"entry","number":2}']);

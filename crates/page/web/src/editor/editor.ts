@@ -1,6 +1,6 @@
 // The editor of a run: handles dragging, clicks and keys, and renders the editing controls.
 
-import { at, type DerivedRun, type Report, type View } from "../data";
+import { at, hasCounterexample, type DerivedRun, type Report, type View } from "../data";
 import { opLabel } from "../describe";
 import type { WasmClient } from "../wasm-client";
 import { renderParameterForm, sweepSeeds } from "./form";
@@ -253,7 +253,7 @@ export class Editor {
   private async findHint(view: View): Promise<void> {
     const hint = { view, strips: [] as VerdictStrip[] };
     this.hint = hint;
-    if (view.verdict !== "not-linearizable") return;
+    if (!hasCounterexample(view)) return;
     const { session, host } = this;
     const variant = host.variant();
     const operations = view.numbered
@@ -290,9 +290,7 @@ export class Editor {
   }
 
   private get canQuiz(): boolean {
-    return (
-      this.puzzle === undefined && this.view.verdict === "not-linearizable" && this.view.numbered.length > 0
-    );
+    return this.puzzle === undefined && hasCounterexample(this.view) && this.view.numbered.length > 0;
   }
 
   /** Renders the prediction quiz. It is asked only once, and disappears when the run changes. */

@@ -1,6 +1,6 @@
 // The user's edits to a report, the runs that result from them, and the undo history.
 
-import { at, type Report, type Verdict, type View } from "../data";
+import { at, hasCounterexample, type Report, type Verdict, type View } from "../data";
 import { WasmError, type WasmChannel } from "../wasm-client";
 import type { Edits, DragHandle, EditableSource } from "./source";
 
@@ -209,8 +209,7 @@ export class EditSession {
     void this.checkFingerprint(variant);
     const key = this.cacheKey(variant);
     const view = this.view(variant);
-    if (this.requiredFaultsCache.has(key) || view.verdict !== "not-linearizable" || view.faults.length > 12)
-      return;
+    if (this.requiredFaultsCache.has(key) || !hasCounterexample(view) || view.faults.length > 12) return;
     const required = new Map<number, boolean>();
     this.pendingAnalysis = required;
     for (const index of view.faults.keys()) {
