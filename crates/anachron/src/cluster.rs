@@ -23,6 +23,7 @@ mod faults;
 mod file;
 mod history;
 mod hosts;
+mod html;
 mod output;
 mod plan;
 mod run;

@@ -5,13 +5,13 @@ use std::io::{self, Write};
 
 use anachron_checker::HistoryVerdict;
 use anachron_cluster::{Command, Outcome};
-use anachron_page::{Page, PropertyVerdict, View};
+use anachron_page::{PropertyVerdict, View};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
 use anachron_report::{NodeName, ReportInput, Style, jsonl};
 use anachron_scenario::Scenario;
-use anachron_trace::{Event, EventKind};
+use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
@@ -288,11 +288,16 @@ impl ClusterRun {
         Some(format!("  first run:  {first}\n  second run: {second}\n"))
     }
 
-    /// Writes the HTML report, with the faults, the operations and the logs on one timeline. `command` replays the run.
+    /// Like [`write_html`](Self::write_html), with a note if a second run of the seed has differed.
     ///
     /// # Errors
     /// Fails if writing to `out` fails.
-    pub fn write_html(&self, command: &str, out: &mut impl Write) -> io::Result<()> {
+    pub fn write_html_with(
+        &self,
+        command: &str,
+        is_deterministic: Option<bool>,
+        out: &mut impl Write,
+    ) -> io::Result<()> {
         let nodes: Vec<NodeName> = self
             .scenario
             .cluster
@@ -300,12 +305,6 @@ impl ClusterRun {
             .iter()
             .map(|name| NodeName { name: name.clone(), note: None })
             .collect();
-        // Events from before the start of the workload appear at time 0.
-        let shift = |event: &Event| Event {
-            time: VirtualTime(event.time.0.saturating_sub(self.start.0)),
-            ..event.clone()
-        };
-        let events: Vec<Event> = self.outcome.events.iter().map(shift).collect();
         let property_verdict = self
             .finding_headline()
             .filter(|_| self.report.verdict() != Verdict::Violation)
@@ -333,14 +332,14 @@ impl ClusterRun {
         );
         let view = View {
             name: name.clone(),
-            title: name.clone(),
+            title: name,
             summary,
-            telling: ReportInput { events: &events, nodes: &nodes, ..input },
+            telling: ReportInput { nodes: &nodes, ..input },
             unanswered: Vec::new(),
             command: command.to_owned(),
             run: Some((self.seed, self.fingerprint())),
             ruling: property_verdict,
         };
-        Page { title: name, views: vec![view], open: 0, source: None }.write(out)
+        self.write_page(view, is_deterministic, out)
     }
 }

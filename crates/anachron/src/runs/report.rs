@@ -65,7 +65,7 @@ pub struct Report<'a> {
     pub(super) unanswered: Unanswered,
     pub(super) nodes: Vec<NodeName>,
     variant: Variant,
-    traced_interval: Option<(VirtualTime, VirtualTime)>,
+    pub(super) traced_interval: Option<(VirtualTime, VirtualTime)>,
     deadline: Deadline<'a>,
     isolation: OnceLock<Option<Isolation>>,
 }

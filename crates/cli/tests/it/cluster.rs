@@ -9,6 +9,7 @@ mod isolation;
 mod network;
 mod options;
 mod replay;
+mod report;
 mod system_calls;
 
 use std::path::{Path, PathBuf};
