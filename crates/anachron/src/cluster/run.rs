@@ -342,7 +342,9 @@ impl ClusterRun {
                 }
                 EventKind::FaultEnds { fault } if self.scenario.faults[*fault].until.is_some() => {
                     let open = faults.iter_mut().find(|other| other.index == *fault && other.until.is_none());
-                    open.into_iter().for_each(|open| open.until = Some(time));
+                    if let Some(open) = open {
+                        open.until = Some(time);
+                    }
                 }
                 _ => {}
             }

@@ -6,6 +6,8 @@
 //! A crash that keeps all unsynced writes is a *kill*: the server dies, but its host stays up and resets its connections. The
 //! simulator would drop that host's packets, so it is not given these crashes.
 
+mod actions;
+
 use std::collections::VecDeque;
 use std::io;
 
@@ -15,7 +17,7 @@ use anachron_sim::{Environment, Fault, OperatorAction, UnsyncedTail};
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{NodeId, OperatorCommand, VirtualDuration, VirtualTime};
 
-use crate::{Effect, ServerState};
+use crate::Effect;
 
 /// Returns the node that a fault kills, if it is a kill.
 fn killed_node(fault: &Fault) -> Option<NodeId> {
@@ -56,6 +58,9 @@ fn simulated_part(fault: &Fault, has_effect: bool) -> Fault {
         ),
     }
 }
+
+/// The time, host and lost changes of each power loss.
+type LostChanges = Vec<(VirtualTime, NodeId, Vec<LostChange>)>;
 
 /// A power loss whose effect on the disk has not been applied yet.
 #[derive(Clone, Copy)]
@@ -107,7 +112,7 @@ pub(super) struct HostFaults {
     in_maintenance: Option<NodeId>,
     /// The events that the simulator does not know of, and that have not been recorded yet.
     events: Vec<EventKind>,
-    power_losses: Vec<(VirtualTime, NodeId, Vec<LostChange>)>,
+    power_losses: LostChanges,
 }
 
 impl HostFaults {
@@ -158,11 +163,15 @@ impl HostFaults {
                     entry.fault = by_leader[leader.index()].clone();
                 }
                 *nodes = entry.fault.nodes();
-                nodes.iter().for_each(|node| self.hosts[node.index()].revision += 1);
+                for node in &*nodes {
+                    self.hosts[node.index()].revision += 1;
+                }
                 match entry.effect {
                     Some(Effect::AimedCrash { .. }) => entry.phase = Phase::Armed,
                     Some(Effect::Action { .. }) => {
-                        nodes.iter().for_each(|node| self.hosts[node.index()].actions.push_back(*index));
+                        for node in &*nodes {
+                            self.hosts[node.index()].actions.push_back(*index);
+                        }
                     }
                     _ => {
                         let killed = entry.fault.parts().iter().filter_map(killed_node);
@@ -326,51 +335,6 @@ impl HostFaults {
         self.leader.filter(|node| !self.is_down(*node))
     }
 
-    pub(super) fn has_actions(&self, node: NodeId) -> bool {
-        !self.hosts[node.index()].actions.is_empty()
-    }
-
-    /// Returns the index, name, command and server state of the first action that is due on a node.
-    fn first_action(&self, node: NodeId) -> Option<(usize, &str, &str, ServerState)> {
-        let index = *self.hosts[node.index()].actions.front()?;
-        let Some(Effect::Action { name, command, server }) = &self.schedule[index].effect else {
-            return None;
-        };
-        Some((index, name, command, *server))
-    }
-
-    /// Returns the command and server state of a node's next action, unless that must wait for another host's.
-    pub(super) fn next_action(&mut self, node: NodeId) -> Option<(String, ServerState)> {
-        let (command, server) =
-            self.first_action(node).map(|(.., command, server)| (command.to_owned(), server))?;
-        (server != ServerState::Stopped || *self.in_maintenance.get_or_insert(node) == node)
-            .then_some((command, server))
-    }
-
-    /// Records that the command of a node's next action starts, possibly again.
-    pub(super) fn start_action(&mut self, node: NodeId) {
-        let (index, .., server) = self.first_action(node).expect("an action is due");
-        let host = &mut self.hosts[node.index()];
-        host.has_left |= server == ServerState::Removed;
-        if !std::mem::replace(&mut host.has_started_action, true) {
-            self.announce(index, node);
-        }
-    }
-
-    /// Removes a node's current action, and returns its name.
-    pub(super) fn finish_action(&mut self, node: NodeId) -> String {
-        let (fault, name) = self
-            .first_action(node)
-            .map(|(index, name, ..)| (index, name.to_owned()))
-            .expect("an action has started");
-        let host = &mut self.hosts[node.index()];
-        host.actions.pop_front();
-        host.has_started_action = false;
-        self.in_maintenance.take_if(|other| *other == node);
-        self.events.push(EventKind::FaultEnds { fault });
-        name
-    }
-
     /// Passes a node's active faults to its host.
     pub(super) fn configure(&self, node: NodeId, host: &Host, random: &mut Random) {
         let mut faults = DiskFaults::default();
@@ -416,10 +380,7 @@ impl HostFaults {
     }
 
     /// Stores the number of lost changes in each crash among `events`. Returns what each fault did, and the power losses.
-    pub(super) fn finish(
-        &mut self,
-        events: &mut [Event],
-    ) -> (Vec<Fault>, Vec<(VirtualTime, NodeId, Vec<LostChange>)>) {
+    pub(super) fn finish(&mut self, events: &mut [Event]) -> (Vec<Fault>, LostChanges) {
         for event in events {
             if let EventKind::Crashed { node, lost_records } = &mut event.what {
                 let loss =
