@@ -18,9 +18,12 @@
 
 mod actions;
 mod aim;
+mod assertions;
+mod coverage;
 mod debug;
 mod faults;
 mod file;
+mod guarantee;
 mod history;
 mod hosts;
 mod html;
@@ -29,6 +32,7 @@ mod plan;
 mod run;
 mod schedule;
 mod shrink;
+mod workload;
 
 use std::fs;
 use std::io;
@@ -40,6 +44,7 @@ use std::time::Duration;
 use anachron_cluster::HostSpec;
 use anachron_scenario::{Scenario, ScenarioError};
 
+pub use coverage::Coverage;
 pub use run::ClusterRun;
 pub use shrink::Shrunk;
 

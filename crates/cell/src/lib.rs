@@ -63,7 +63,10 @@ use std::process::ExitStatus;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, Supervisor, Usage};
+pub use linux::{
+    ChildCrash, DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, SDK_OUTPUT,
+    Supervisor, Usage,
+};
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
@@ -120,7 +123,7 @@ pub enum CrashPoint {
     Sync,
     /// After a file or directory is created, renamed or removed.
     Rename,
-    /// After a send on a TCP or UDP socket.
+    /// After a send to another host.
     Send,
     /// After such a send, while a recent change to the disk is not durable.
     UnsyncedSend,

@@ -30,5 +30,7 @@ mod trace;
 mod wait;
 mod watchdog;
 
-pub use host::{DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, Usage};
+pub use host::{
+    ChildCrash, DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, SDK_OUTPUT, Usage,
+};
 pub use supervisor::Supervisor;

@@ -13,6 +13,7 @@
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
+//! | SDK output and crashed child processes | `reports.rs` |
 //! | Aimed crashes, stalls and short sends | `process_faults.rs` |
 //! | System call traces and packet captures | `call_trace.rs`, `wire.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
@@ -38,6 +39,7 @@ mod paths;
 mod process_faults;
 mod processes;
 mod real_files;
+mod reports;
 mod shared_memory;
 mod signal_calls;
 mod socket;
@@ -73,6 +75,7 @@ pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
 use network::Network;
 pub use network::Packet;
 use process_faults::ProcessFaults;
+pub use reports::{ChildCrash, SDK_OUTPUT};
 pub(crate) use sync_calls::PendingSync;
 pub(crate) use table::{CALL_LIMIT, Class, classify};
 use unix_sockets::UnixNames;
@@ -126,6 +129,7 @@ pub(crate) struct HostState {
     listing_salt: Option<u64>,
     /// Whether a program has created a symbolic link, after which paths take longer to resolve.
     has_symlinks: bool,
+    reports: reports::Reports,
     process_faults: ProcessFaults,
     /// The descriptions of recent system calls, or `None` if they are not traced.
     traced_calls: Option<Vec<String>>,
@@ -160,6 +164,7 @@ impl Host {
                 anonymous_inodes: BTreeMap::new(),
                 listing_salt: None,
                 has_symlinks: false,
+                reports: reports::Reports::default(),
                 process_faults: ProcessFaults::default(),
                 traced_calls: None,
                 usage: Usage::default(),

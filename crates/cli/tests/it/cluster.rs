@@ -3,7 +3,10 @@
 //! Most expectations are *cases* in those Python scripts: functions that assert what Linux does, and that run on a
 //! simulated host. The tests here supply the hosts and the faults.
 
+mod assertions;
+mod debugging;
 mod disk;
+mod faults;
 mod findings;
 mod isolation;
 mod network;
@@ -11,6 +14,7 @@ mod options;
 mod replay;
 mod report;
 mod system_calls;
+mod workloads;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -25,6 +25,7 @@ const GUARANTEE: &str = "Consistency guarantee";
 
 /// What a campaign requires of one of its scenarios. Any other scenario is held to linearizability and its own expectations.
 #[derive(Clone, Copy, Debug)]
+#[allow(clippy::struct_excessive_bools)] // the requirements are independent
 pub struct Requirements {
     /// The mode, whose consistency and convergence guarantees must hold.
     pub mode: Mode,
@@ -36,6 +37,9 @@ pub struct Requirements {
     pub has_probes: bool,
     /// Whether every client that has had a response must get another after healing.
     pub serves_every_client: bool,
+    /// Whether `run` and `sweep` fail a history that meets the mode's guarantee but is not linearizable. Released exit codes
+    /// require this for the scenarios of the swarm and classic generators.
+    pub rejects_weak_histories: bool,
 }
 
 impl Requirements {
@@ -47,6 +51,7 @@ impl Requirements {
             faults_end: None,
             has_probes: true,
             serves_every_client: false,
+            rejects_weak_histories: false,
         }
     }
 }
