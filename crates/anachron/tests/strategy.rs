@@ -251,7 +251,12 @@ fn a_panic_is_shrunk_and_keeps_its_location() {
         message.starts_with("campaign failed at seed 116: n1 panicked at crates/anachron/tests/strategy.rs:"),
         "{message}"
     );
-    assert_eq!(message.matches("the log is full").count(), 2, "{message}");
+    let unwrapped = message.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert_eq!(unwrapped.matches("the log is full").count(), 2, "{message}");
+    assert!(
+        unwrapped.contains("INVARIANT VIOLATED: No Panics") && unwrapped.contains("n1 receives `write x=2"),
+        "{message}"
+    );
     let shrunk = Scenario::parse(&read_saved_file(&message, "Scenario: ")).unwrap();
     assert_eq!((shrink::Size::of(&shrunk).operations, shrunk.faults.len()), (2, 0));
     assert!(shrunk.source.ends_with("seed 116."), "{}", shrunk.source);
