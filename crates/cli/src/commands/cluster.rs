@@ -114,11 +114,9 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
     calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
     capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
-    html.map(|target| {
-        target
-            .write(|file| run.write_html_with(command.as_deref().unwrap_or_default(), is_deterministic, file))
-    })
-    .transpose()?;
+    let command = command.unwrap_or_default();
+    html.map(|target| target.write(|file| run.write_html_with(&command, is_deterministic, file)))
+        .transpose()?;
     if let Some((path, target)) = args.shrink.as_deref().zip(shrunk) {
         shrink(&run, path, target, output)?;
     }
