@@ -26,6 +26,7 @@ mod file;
 mod guarantee;
 mod history;
 mod hosts;
+mod html;
 mod output;
 mod plan;
 mod run;

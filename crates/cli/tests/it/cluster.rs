@@ -12,6 +12,7 @@ mod isolation;
 mod network;
 mod options;
 mod replay;
+mod report;
 mod system_calls;
 mod workloads;
 
