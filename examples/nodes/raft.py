@@ -16,6 +16,7 @@ from pathlib import Path
 
 HEARTBEAT_INTERVAL = 0.1
 ELECTION_TIMEOUT_RANGE = (0.3, 0.6)
+REPORTED_COMMITS = 20
 FORGETS_VOTES = "--forget-votes" in sys.argv
 
 
@@ -71,8 +72,12 @@ class Node:
         self.journal.write({"at": index, "entries": entries})
 
     def report_state(self):
-        """Reports the node's state to Anachron, which shows it in HTML reports."""
+        """Reports the node's state to Anachron, which checks it against Raft's invariants."""
         state = {"role": self.role, "term": self.term, "commit": self.commit_index, **self.store}
+        # The end of the log suffices, because earlier reports have shown the rest.
+        first_index = max(0, self.commit_index - REPORTED_COMMITS)
+        terms = [entry["term"] for entry in self.log[first_index:]]
+        state |= {"protocol": "raft", "first_index": first_index, "log": terms}
         print("@state", json.dumps(state), file=sys.stderr)
 
     # Leader election.

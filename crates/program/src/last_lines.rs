@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-const MAX_LINES: usize = 10;
+pub(crate) const MAX_LINES: usize = 10;
 
 /// The last lines of standard output and standard error, in the order received. Long lines are truncated.
 #[derive(Default)]

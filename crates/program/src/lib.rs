@@ -11,6 +11,7 @@
 //! | Client requests and responses | `client.rs`, `workload.rs` and `schema.rs`; `consumer.rs` for `kafka` |
 //! | Services available to nodes | `service.rs` |
 //! | Counting and recording messages | `journal.rs` |
+//! | Log lines, tracebacks and sanitizer reports | `stderr.rs` |
 //! | Detecting message storms | `storm.rs` |
 //! | Generating operations and faults | `test.rs`, `generator.rs` and `test/faults.rs` |
 //! | Tracking the faults that are active | `disruption.rs` |
@@ -40,6 +41,7 @@ mod schema;
 mod service;
 mod shared_state;
 mod simulation;
+mod stderr;
 mod storm;
 mod test;
 mod topology;
@@ -59,6 +61,7 @@ pub use renamed::root::*;
 pub use scenario::{final_reads_start, from_file_form, to_file_form};
 pub use shared_state::{ProgramConfig, SharedState};
 pub use simulation::{RunOptions, simulate, simulate_with};
+pub use stderr::{Diagnostic, DiagnosticKind, LogLine};
 pub use test::{NOTICE, Nemesis, Test, variant};
 pub use topology::Topology;
 pub use workload::Workload;

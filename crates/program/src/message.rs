@@ -100,6 +100,11 @@ impl Envelope {
     }
 }
 
+/// Returns whether a line holds two messages, even if one is in the middle of the other.
+pub(crate) fn has_several_messages(line: &str) -> bool {
+    line.trim_start().starts_with('{') && compact(line).is_none() && line.matches("\"dest\"").nth(1).is_some()
+}
+
 /// Truncates a long line for display.
 pub(crate) fn truncate(line: &str) -> String {
     const MAX_CHARS: usize = 300;

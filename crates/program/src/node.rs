@@ -12,7 +12,7 @@
 mod routing;
 mod setup;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
@@ -23,12 +23,13 @@ use anachron_vocabulary::{Key, NodeId, Value, VirtualDuration, VirtualTime};
 
 use crate::journal::JournalRef;
 use crate::json::{Raw, compact};
-use crate::last_lines::LastLines;
-use crate::message::{Body, Envelope, truncate};
+use crate::last_lines::{self, LastLines};
+use crate::message::{Body, Envelope, has_several_messages, truncate};
 use crate::process::{Process, RunOutput};
 use crate::shared_state::{ProgramConfig, SharedState};
+use crate::stderr::{LogLine, STATE_PREFIX, diagnostics};
 use crate::storm::Window;
-use routing::{Task, parse_client};
+use routing::{MAX_BATCHED_DEPTH, Task, parse_client};
 pub use setup::NO_VIRTUAL_TIME_HINT;
 pub(crate) use setup::{MAX_SETUP_TIME, SetupMode, Startup};
 use setup::{Phase, SetupClock};
@@ -126,6 +127,17 @@ pub struct Program {
     inputs: Vec<JournalRef>,
     /// The greatest chain depth among `inputs`.
     depth: u64,
+    /// The depths of the inputs that a stalled program has not answered yet, because it writes that output in a
+    /// later step. Which input caused that output is a guess, so these are capped at [`MAX_BATCHED_DEPTH`].
+    stalled_depths: Vec<u64>,
+    /// The latest inputs that the program may still be handling.
+    unfinished_inputs: VecDeque<Envelope>,
+    /// The number of times that the node's process has started.
+    incarnation: usize,
+    /// The number of times that the process has run.
+    steps: u64,
+    /// The length of the shared log when the process started.
+    log_start: usize,
     is_read_scheduled: bool,
     /// The pending work, by due time and ID. Only the first has a timer, because the simulator searches a
     /// node's timers linearly.
@@ -160,6 +172,10 @@ impl Program {
         process.write(message.envelope.encode(shared.last_message_id).as_bytes());
         self.inputs.push(message.journal_ref);
         self.depth = self.depth.max(message.depth);
+        if self.unfinished_inputs.len() == MAX_BATCH_SIZE {
+            self.unfinished_inputs.pop_front();
+        }
+        self.unfinished_inputs.push_back(message.envelope.clone());
     }
 
     /// Lets the program read what has been written to it, either now or together with later input.
@@ -192,6 +208,8 @@ impl Program {
         let Some(process) = &mut self.process else { return };
         let (now, reduce_cpu_limit) = (Self::clocks(cx), self.shared.lock().is_cpu_limit_reduced);
         let RunOutput { status, stdout, stderr, wakes_at } = process.run(now, reduce_cpu_limit);
+        let (is_stalled, input_depth) = (process.is_stalled(), self.depth.min(MAX_BATCHED_DEPTH));
+        self.steps += 1;
         for violation in process.violations() {
             self.report_policy_violation(violation, cx);
         }
@@ -203,6 +221,12 @@ impl Program {
         }
         // A live program responds at a later poll.
         if !self.is_live() || !stdout.is_empty() {
+            if is_stalled {
+                self.stalled_depths.extend(std::iter::repeat_n(input_depth, self.inputs.len()));
+            } else {
+                self.stalled_depths.clear();
+                self.unfinished_inputs.clear();
+            }
             self.inputs.clear();
             self.depth = 0;
         }
@@ -213,7 +237,7 @@ impl Program {
                 None => cx.cancel_timer(Timer::Wake),
             },
             RunStatus::Ended(exit_status) => {
-                self.terminate(&format!("exited unexpectedly ({exit_status})"), "a node stays up", cx);
+                self.report_exit(&format!("exited unexpectedly ({exit_status})"), cx);
             }
             RunStatus::Restless(reason) => {
                 self.shared.lock().is_cpu_limit_reduced = true;
@@ -230,13 +254,39 @@ impl Program {
         match Envelope::parse(line) {
             Ok(envelope) => self.route(envelope, cx),
             Err(error) => {
+                let problem = if has_several_messages(line) {
+                    "it contains more than one message. Write each message and its newline together, under a \
+                     lock if there are several threads"
+                        .to_owned()
+                } else {
+                    format!("{error}. Write logs to standard error instead")
+                };
                 let text = format!(
-                    "wrote an invalid message to standard output: {error}. Write logs to standard error instead. The line was:\n{}",
+                    "wrote an invalid message to standard output: {problem}. The line was:\n{}",
                     truncate(line)
                 );
                 cx.report_violation("standard output is for messages", text);
             }
         }
+    }
+
+    /// Reports that the process has exited. The last lines of a long crash report, such as Go's, do not show the cause,
+    /// so the report replaces them.
+    fn report_exit(&mut self, description: &str, cx: &mut Context<'_, Self>) {
+        let mut shared = self.shared.lock();
+        let is_last_words = |line: &LogLine| line.node == self.id && line.step == self.steps;
+        let report = diagnostics(&shared.logs, self.log_start)
+            .filter(|report| is_last_words(&shared.logs[report.position]))
+            .last();
+        let mut output = self.last_lines.to_string();
+        if let Some(report) = report {
+            shared.quoted_diagnostics.insert(report.position);
+            if shared.logs.len() - report.position > last_lines::MAX_LINES {
+                output = format!(" It reported:\n{}", report.lines.join("\n"));
+            }
+        }
+        drop(shared);
+        self.fail("a node stays up", format!("{description}.{output}"), cx);
     }
 
     /// Stops the process and reports a violation of `invariant`, with the program's last lines of output.
@@ -295,11 +345,15 @@ impl Program {
     /// Handles a line of standard error, which is either a log message or an `@state` report.
     fn log(&mut self, line: String, cx: &mut Context<'_, Self>) {
         self.last_lines.push(&line);
-        match line.strip_prefix("@state ").and_then(compact).filter(|json| Raw(json).is_object()) {
+        match line.strip_prefix(STATE_PREFIX).and_then(compact).filter(|json| Raw(json).is_object()) {
             Some(state) => self.state = Some(Body(state.into())),
             None => cx.note(|| truncate(&line)),
         }
-        self.shared.lock().logs.push((cx.me(), line));
+        let inputs = self.unfinished_inputs.iter().filter(|_| line.starts_with(STATE_PREFIX));
+        let inputs = inputs.map(|input| (Arc::clone(&input.src), Arc::clone(&input.body.0))).collect();
+        let mut shared = self.shared.lock();
+        let (time, step, incarnation) = (shared.now, self.steps, self.incarnation);
+        shared.logs.push(LogLine { node: self.id, time, text: line, incarnation, step, inputs });
     }
 
     fn reported(&self, name: &str) -> Option<Raw<'_>> {
@@ -333,6 +387,11 @@ impl Replica for Program {
             held_requests: Vec::new(),
             inputs: Vec::new(),
             depth: 0,
+            stalled_depths: Vec::new(),
+            unfinished_inputs: VecDeque::new(),
+            incarnation: 0,
+            steps: 0,
+            log_start: 0,
             is_read_scheduled: false,
             tasks: BTreeMap::new(),
             last_task: 0,

@@ -66,6 +66,18 @@ impl Process {
         }
     }
 
+    /// Keeps the supervisor from suspending a thread before the monotonic time `until`.
+    pub(crate) fn suppress_stalls(&mut self, until: u64) {
+        if let Self::Supervised(supervisor) = self {
+            supervisor.suppress_stalls(until);
+        }
+    }
+
+    /// Returns whether the supervisor has suspended a thread in the middle of its work.
+    pub(crate) fn is_stalled(&self) -> bool {
+        matches!(self, Self::Supervised(supervisor) if supervisor.is_stalled())
+    }
+
     /// Returns the policy violations that the supervisor has recorded.
     pub(crate) fn violations(&self) -> Vec<PolicyViolation> {
         match self {

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use anachron_cell::PolicyViolation;
 use anachron_sim::Distribution;
-use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualDuration};
+use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
 
 use crate::Workload;
@@ -21,6 +21,7 @@ use crate::journal::{Journal, JournalEntry, NetStats};
 use crate::live::Recording;
 use crate::node::Startup;
 use crate::service::Services;
+use crate::stderr::{Diagnostic, LogLine, diagnostics};
 use crate::storm::StormDetector;
 
 /// The configuration of the node programs, which is the same for every run.
@@ -132,7 +133,13 @@ pub(crate) struct Inner {
     /// The `id` of the last message written to a node.
     pub(crate) last_message_id: u64,
     /// The nodes' standard error lines, in the order written.
-    pub(crate) logs: Vec<(NodeId, String)>,
+    pub(crate) logs: Vec<LogLine>,
+    /// The positions in `logs` of the reports that a violation already quotes.
+    pub(crate) quoted_diagnostics: BTreeSet<usize>,
+    /// The simulator's time. May be stale if neither messages are recorded nor progress is reported.
+    pub(crate) now: VirtualTime,
+    /// The types of the first messages that nodes sent to nodes and services.
+    pub(crate) message_types: BTreeSet<String>,
     pub(crate) start_error: Option<String>,
     /// Whether `start_error` is due to the machine rather than the program.
     pub(crate) lacks_virtual_time: bool,
@@ -196,7 +203,28 @@ impl SharedState {
 
     /// Returns the nodes' standard error lines, in the order written.
     pub fn logs(&self) -> Vec<(NodeId, String)> {
-        self.lock().logs.clone()
+        self.lock().logs.iter().map(|line| (line.node, line.text.clone())).collect()
+    }
+
+    /// Calls `read` with the nodes' standard error lines, in the order written. It must not use this state.
+    ///
+    /// The times are valid only if [`RunOptions`](crate::RunOptions) requested a journal or progress reports.
+    pub fn with_log<T>(&self, read: impl FnOnce(&[LogLine]) -> T) -> T {
+        read(&self.lock().logs)
+    }
+
+    /// Returns the tracebacks and sanitizer reports in the nodes' logs, except those that explain a node's exit
+    /// in a violation.
+    pub fn diagnostics(&self) -> Vec<Diagnostic> {
+        let inner = self.lock();
+        diagnostics(&inner.logs, 0)
+            .filter(|found| !inner.quoted_diagnostics.contains(&found.position))
+            .collect()
+    }
+
+    /// Returns the types of the first few thousand messages that nodes sent to nodes and services.
+    pub fn message_types(&self) -> Vec<String> {
+        self.lock().message_types.iter().cloned().collect()
     }
 
     /// Returns the error message if the program could not be started.

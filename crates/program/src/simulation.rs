@@ -206,6 +206,7 @@ impl Observer for Tracker<'_> {
             index = usize::try_from(number).ok();
         }
         let mut shared = self.shared.lock();
+        shared.now = event.time;
         shared.journal.observe(&event, index);
         shared.disruptions.observe(&event.what);
         drop(shared);

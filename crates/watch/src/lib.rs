@@ -120,6 +120,13 @@ impl InvariantMonitor {
         }
     }
 
+    /// Like [`Observer::audit`], but compares every entry with the previous audit, because the log may have
+    /// changed anywhere.
+    pub fn audit_entire_log(&mut self, audit: &Audit<'_>) {
+        self.cluster.node_mut(audit.node).log.needs_full_scan = true;
+        self.audit(audit);
+    }
+
     /// Updates the shadow log (the monitor's copy) to match the node's log. Checks each new entry, and any
     /// truncation or change of voters.
     #[inline(never)]

@@ -114,6 +114,6 @@ impl TestRun<'_> {
     }
 }
 
-fn virtual_time(timestamp: Timestamp) -> VirtualTime {
+pub(super) fn virtual_time(timestamp: Timestamp) -> VirtualTime {
     VirtualTime(u64::try_from(timestamp.0).unwrap_or_default())
 }

@@ -55,7 +55,7 @@ impl TestRun<'_> {
             "runs": runs, "verdict": verdict, "broken": violations, "findings": findings,
             "operations": self.history().records.len(), "messages": self.shared_state.messages_between_nodes(),
             "fingerprint": self.fingerprint().to_string(), "replay": replay,
-            "status": status, "failures": failures, "warnings": self.shared_state.warnings(),
+            "status": status, "failures": failures, "warnings": self.warnings(),
             "undecided": self.undecided_reason(), "successful": self.success_count(),
             "unsent": self.unsent_operations, "anomaly": self.anomaly(),
             "net": { "all": counts(net.all), "clients": counts(net.clients), "servers": counts(net.servers) },

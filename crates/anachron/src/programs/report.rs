@@ -1,6 +1,7 @@
 //! Renders a test's verdict and its messages as text.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anachron_experiment::watch::InvariantViolation;
@@ -17,6 +18,8 @@ use super::run::{Verdict, ViolatedModel};
 use super::{Error, TestRun, Workload};
 use crate::check::analysis::{Evidence, Wording};
 use crate::runs::Status;
+
+const NOT_LINEARIZABLE: &str = "NOT LINEARIZABLE";
 
 /// The maximum number of incorrect responses that the text describes. The rest are only counted.
 const MAX_FINDINGS: usize = 3;
@@ -52,12 +55,18 @@ impl TestRun<'_> {
             self.repeat();
         }
         let (pass, fail) = if style.ascii { ("OK", "X ") } else { ("✓", "✗ ") };
-        let mut failures: String =
-            self.violations.iter().map(|violation| render_protocol_error(violation, fail, style)).collect();
+        let render = |violation| render_protocol_error(violation, fail, style);
+        let state = self.state_violation.iter().filter(|_| self.status() != Status::Pass);
+        let mut causes: String = state.map(render).collect();
+        causes += &self.render_exception(style);
+        let mut failures: String = self.protocol_errors().map(render).collect();
         failures.extend(self.liveness_failures.iter().map(|failure| paragraph(fail, &failure.text, style)));
+        if !matches!(self.verdict, Verdict::ConsistencyViolation(_)) {
+            failures.insert_str(0, &causes);
+        }
         let mut text = match &self.verdict {
             Verdict::ConsistencyViolation(violated) => {
-                self.render_counterexample(violated.as_ref(), wording)? + &failures
+                self.render_counterexample(violated.as_ref(), &causes, wording)? + &failures
             }
             Verdict::Incorrect(findings) => {
                 failures + &self.render_incorrect_responses(findings, fail, style)
@@ -74,11 +83,34 @@ impl TestRun<'_> {
             let first = self.history().iter().find(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)));
             text.extend(first.map(|(id, _)| paragraph("  ", &self.describe_result(id), style)));
         }
-        text.extend(self.shared_state.warnings().iter().map(|warning| paragraph("! ", warning, style)));
+        text.extend(self.warnings().iter().map(|warning| paragraph("! ", warning, style)));
         text.extend(self.assessment.excused().iter().map(|label| paragraph("Excused: ", label, style)));
         let was_killed = self.violations.iter().any(|violation| violation.invariant == IDLE_INVARIANT);
         text.extend(self.divergence().map(|divergence| render_divergence(&divergence, was_killed, style)));
+        if !matches!(self.verdict, Verdict::ConsistencyViolation(_) | Verdict::Incorrect(_)) {
+            text += &self.render_failed_request(style)?;
+        }
         Ok(text)
+    }
+
+    /// Returns the violations other than that of a reported state.
+    pub(super) fn protocol_errors(&self) -> impl Iterator<Item = &InvariantViolation> {
+        self.violations.iter().filter(|violation| self.state_violation.as_ref() != Some(violation))
+    }
+
+    /// Describes the problems that do not affect the verdict.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        self.shared_state.warnings().into_iter().chain(self.unchecked_logs.clone()).collect()
+    }
+
+    /// Returns the words that open the verdict on an inconsistent history.
+    pub(super) fn violation_badge(&self) -> String {
+        match &self.verdict {
+            Verdict::ConsistencyViolation(Some(violated)) => {
+                format!("violates {}", violated.model).to_uppercase()
+            }
+            _ => NOT_LINEARIZABLE.to_owned(),
+        }
     }
 
     /// Returns a line for each send (if `sent` is set) and each delivery (if `received` is set), such as
@@ -109,6 +141,7 @@ impl TestRun<'_> {
     fn render_counterexample(
         &self,
         violated: Option<&ViolatedModel>,
+        causes: &str,
         wording: Wording,
     ) -> Result<String, Error> {
         let style = wording.style;
@@ -119,6 +152,7 @@ impl TestRun<'_> {
             let input = ReportInput { explanation: explanation.or(input.explanation), ..input };
             let text = Evidence { input, content: &input.content(style) }.text(wording);
             let (verdict, evidence) = verdict::split(&text);
+            let verdict = verdict.replacen(NOT_LINEARIZABLE, &self.violation_badge(), 1);
             let model = violated
                 .map(|violated| paragraph("  ", &format!("This violates {}.", violated.model), style));
             let warning =
@@ -129,7 +163,7 @@ impl TestRun<'_> {
                 messages.insert_str(0, "\nMessages that lead to the counterexample:\n");
             }
             format!(
-                "{verdict}{}\n{timeline}\n{evidence}{messages}{}\n",
+                "{verdict}{}{causes}\n{timeline}\n{evidence}{messages}{}\n",
                 model.unwrap_or_default(),
                 warning.unwrap_or_default()
             )
@@ -140,7 +174,7 @@ impl TestRun<'_> {
     pub(super) fn failure_message(&self) -> String {
         let first = self.assessment.findings().first();
         let message = match (self.anomaly(), self.violations.first()) {
-            (Some(headline), _) => format!("NOT LINEARIZABLE: {headline}"),
+            (Some(headline), _) => format!("{}: {headline}", self.violation_badge()),
             (None, Some(violation)) => format!("At {}, {}", describe_time(violation.at), violation.text),
             (None, None) => first.map(|finding| finding.text.clone()).unwrap_or_default(),
         };
@@ -223,13 +257,16 @@ impl TestRun<'_> {
             out += &self.render_causal_messages(&finding.operations, finding.about.as_ref(), style);
         }
         out.extend(omitted_findings(findings, MAX_FINDINGS).map(|text| paragraph("  ", &text, style)));
-        out + &self.render_faults(style)
+        out + &self.render_faults(VirtualTime::ZERO..=VirtualTime::MAX, style)
     }
 
-    /// Lists the first faults of the run.
-    fn render_faults(&self, style: Style) -> String {
+    /// Lists the first faults that overlap `period`.
+    pub(super) fn render_faults(&self, period: RangeInclusive<VirtualTime>, style: Style) -> String {
         let mut faults: Vec<_> =
             self.run.settled_faults.as_ref().unwrap_or(&self.environment.faults).iter().collect();
+        faults.retain(|fault| {
+            fault.at <= *period.end() && fault.until.is_none_or(|until| until >= *period.start())
+        });
         if faults.is_empty() {
             return String::new();
         }
@@ -286,7 +323,7 @@ impl TestRun<'_> {
     }
 }
 
-fn describe_time(time: VirtualTime) -> String {
+pub(super) fn describe_time(time: VirtualTime) -> String {
     if time == VirtualTime::ZERO { "startup".to_owned() } else { time.to_string() }
 }
 
@@ -338,7 +375,7 @@ fn describe_message(message: Option<&JournalEntry>) -> String {
 }
 
 /// Formats a time in milliseconds with microsecond precision, to distinguish consecutive messages.
-fn format_time(time: VirtualTime) -> String {
+pub(super) fn format_time(time: VirtualTime) -> String {
     let micros = time.0 / 1_000;
     format!("{}.{:03} ms", micros / 1_000, micros % 1_000)
 }
@@ -358,7 +395,7 @@ fn excerpts(lines: [String; 2]) -> [String; 2] {
     })
 }
 
-fn indented(line: &str, style: Style) -> String {
+pub(super) fn indented(line: &str, style: Style) -> String {
     format!("    {}\n", sanitize(line, style))
 }
 

@@ -67,6 +67,10 @@ pub struct TestRun<'a> {
     /// Protocol errors, such as a node that exits or writes an invalid message. These are checked for every
     /// workload.
     pub(super) violations: Vec<InvariantViolation>,
+    /// The first reported state that breaks an invariant. It is also in `violations`, unless it does not count.
+    pub(super) state_violation: Option<InvariantViolation>,
+    /// The reason that the logs that the nodes reported were not checked.
+    pub(super) unchecked_logs: Option<String>,
     /// Kinds of operations that never succeeded, nodes that never responded, and unmet `available` expectations.
     pub(super) liveness_failures: Vec<Finding>,
     pub(super) verdict: Verdict,
@@ -192,13 +196,15 @@ impl<'a> TestRun<'a> {
         if interrupt.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
         }
-        let test_run = Self {
+        let mut test_run = Self {
             test,
             interrupt,
             source,
             run,
             shared_state,
             violations,
+            state_violation: None,
+            unchecked_logs: None,
             liveness_failures: Vec::new(),
             verdict: Verdict::Undecided,
             not_linearizable: None,
@@ -213,6 +219,9 @@ impl<'a> TestRun<'a> {
             set_stats: OnceLock::new(),
             unsent_operations: 0,
         };
+        test_run.check_reported_states();
+        test_run.check_sanitizer_reports();
+        test_run.violations.sort_by_key(|violation| violation.at);
         Ok((test_run, experiment.options))
     }
 

@@ -64,7 +64,7 @@ impl TestRun<'_> {
     /// Fails on an I/O error or an interrupt.
     pub fn write_logs(&self, directory: &Path) -> Result<(), Error> {
         fs::create_dir_all(directory).map_err(|error| inaccessible_error(directory, error))?;
-        let logs = self.logs();
+        let logs = if self.test.has_log_times { self.timed_logs() } else { self.logs() };
         self.scenario().cluster.nodes.iter().try_for_each(|name| {
             let mut lines = logs.iter().filter(|(node, _)| node == name);
             // Replace path separators, so that a node name from a scenario file cannot escape the directory.

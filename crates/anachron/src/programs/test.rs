@@ -39,6 +39,7 @@ pub enum Latency {
 /// A test of a node program. The defaults are Maelstrom's.
 #[derive(Clone, Debug)]
 #[must_use]
+#[allow(clippy::struct_excessive_bools)] // the settings are independent
 pub struct Test {
     pub(super) program: Program,
     pub(super) workload: Workload,
@@ -51,6 +52,9 @@ pub struct Test {
     pub(super) allows_services: bool,
     /// Whether invariants such as Election Safety apply to the state that nodes report about themselves.
     pub(super) checks_reported_state: bool,
+    /// Whether Raft's invariants apply to nodes that also report their logs.
+    pub(super) checks_reported_logs: bool,
+    pub(super) has_log_times: bool,
     pub(super) progress: Progress,
     /// The scenario to run with every seed. Without one, each seed generates its own.
     pub(super) scenario: Option<Scenario>,
@@ -92,6 +96,8 @@ impl Test {
             is_live: false,
             allows_services: true,
             checks_reported_state: true,
+            checks_reported_logs: true,
+            has_log_times: false,
             progress: Progress::default(),
             scenario: None,
             scenario_generator,
@@ -234,6 +240,12 @@ impl Test {
     /// Sets whether the nodes run in real time. Such runs work on every platform, but cannot be replayed or shrunk.
     pub fn live(self, is_live: bool) -> Self {
         Self { is_live, ..self }
+    }
+
+    /// Sets whether each line of a [saved log](TestRun::write_logs) starts with its virtual time. By default, the
+    /// files hold exactly what the nodes wrote.
+    pub fn log_times(self, has_log_times: bool) -> Self {
+        Self { has_log_times, ..self }
     }
 
     /// Takes the nodes, clients and faults from a scenario, such as one from [`TestRun::shrink`], instead of generating them.

@@ -191,7 +191,10 @@ pub(crate) struct TestArgs {
     /// Write each node's standard error to DIR/NODE.log
     #[arg(long, value_name = "DIR", help_heading = "Debugging")]
     pub logs: Option<PathBuf>,
-    /// Print each node's standard error
+    /// Start each line of a saved log with its virtual time
+    #[arg(long, help_heading = "Debugging")]
+    pub log_times: bool,
+    /// Print each node's standard error, with virtual times
     #[arg(long, help_heading = "Debugging")]
     pub log_stderr: bool,
     /// Print each message when it is sent

@@ -1,8 +1,10 @@
 //! `anachron grade`: runs a test suite against a node program.
 
+use std::io::Write as _;
 use std::path::Path;
 use std::time::Instant;
 
+use anachron::output::Staged;
 use anachron::programs::Program;
 use anachron::programs::suite::{Grader, Grades, Suite, SuiteError};
 
@@ -52,6 +54,12 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
             .and_then(|()| output.text(&grade.line(style)))
             .and_then(|()| output.json_line(|| grade.json()))
             .and_then(|()| output.flush());
+        // Gradescope kills an autograder at its time limit. A pipe can take only one document.
+        if let Some(file) = gradescope.as_ref().map(|target| &target.0).filter(|file| file.is_regular()) {
+            let results = grading.grades().gradescope();
+            // The final write reports a lasting error, after the remaining cases have run.
+            let _ = file.stage(None, |file| file.write_all(results.as_bytes())).and_then(Staged::commit);
+        }
     }
     let results = grading.finish();
     let saved = [study::save(gradescope, || results.gradescope()), study::save(junit, || results.junit())];

@@ -188,6 +188,7 @@ fn configure(program: Program, args: &TestArgs, style: Style) -> Result<Test, Cl
         .availability(args.availability.unwrap_or(0.0))
         .limits(args.budget.limits())
         .allow_services(!args.no_services)
+        .log_times(args.log_times)
         .live(args.live);
     if !args.operations.is_empty() {
         test = test.operations(args.operations.iter().map(|name| name.trim()));
@@ -261,7 +262,7 @@ fn print_result(
         }
     }
     if args.log_stderr {
-        for (node, line) in run.logs() {
+        for (node, line) in run.timed_logs() {
             output.verbatim(&format!("{node}  {}\n", sanitize(&line, style)))?;
         }
     }

@@ -1,8 +1,10 @@
 //! `anachron test` with correct and buggy node programs in Python, Rust and C.
 
 mod assignments;
+mod diagnostics;
 mod faults;
 mod grade;
+mod invariants;
 mod verdicts;
 mod workloads;
 
@@ -33,7 +35,8 @@ static COUNTER: LazyLock<PathBuf> =
     LazyLock::new(|| compile(&["rustc", "--edition=2024", "-O"], "counter.rs"));
 
 fn compile(compiler: &[&str], name: &str) -> PathBuf {
-    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}-{}", std::process::id()));
+    let file = format!("{name}{}-{}", compiler[1..].concat(), std::process::id());
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file.replace('=', "-"));
     let mut compiler = compiler.iter();
     let mut command = Command::new(compiler.next().expect("a compiler"));
     let status = command.args(compiler).arg("-o").arg(&program).arg(source_path(name)).status();

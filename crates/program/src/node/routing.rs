@@ -16,7 +16,14 @@ use crate::service::Services;
 
 /// The chain depth beyond which messages are not batched. The cause of a batch's output is ambiguous, so
 /// storm detection would otherwise join unrelated chains.
-const MAX_BATCHED_DEPTH: u64 = 32;
+pub(super) const MAX_BATCHED_DEPTH: u64 = 32;
+
+/// The time for which a node's threads are not stalled after a message beyond [`MAX_BATCHED_DEPTH`]. A stall batches
+/// the messages that arrive during it, and so would hide a loop.
+const STALL_FREE_TIME: VirtualDuration = VirtualDuration::millis(50);
+
+/// The number of messages whose types are collected, which covers a protocol's first election.
+const SAMPLED_MESSAGES: u64 = 5_000;
 
 /// The highest mean latency at which chains of messages are tracked for storm detection. A slower network limits
 /// the rate of a message loop, as a timer would.
@@ -104,7 +111,14 @@ impl Program {
             cx.report_violation("nodes use no services", text);
         }
         let is_fast = self.config.latency.mean() <= MAX_LOOP_LATENCY_NS;
-        let depth = if is_fast { self.depth + 1 } else { 0 };
+        let cause_depth = self.depth.max(self.stalled_depths.pop().unwrap_or(0));
+        let depth = if is_fast { cause_depth + 1 } else { 0 };
+        if !dest.is_client() {
+            let mut shared = self.shared.lock();
+            if shared.journal.stats.servers.sent < SAMPLED_MESSAGES {
+                shared.message_types.insert(envelope.body.kind().into_owned());
+            }
+        }
         // A live run needs no storm detection, because real time bounds its number of messages.
         if !dest.is_client() && !self.is_live() {
             let window = (&mut self.storm_window, cx.now());
@@ -244,6 +258,9 @@ impl Program {
         if self.phase == Phase::Booted {
             self.held_messages.push(message);
         } else if message.depth > MAX_BATCHED_DEPTH {
+            if let Some(process) = &mut self.process {
+                process.suppress_stalls(Self::clocks(cx).monotonic.saturating_add(STALL_FREE_TIME.0));
+            }
             if self.is_read_scheduled {
                 self.run(cx);
             }

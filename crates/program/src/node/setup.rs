@@ -166,6 +166,7 @@ impl Program {
     fn start(&mut self, cx: &mut Context<'_, Self>) {
         let command = self.config.command(&self.me, &self.shared);
         let incarnation = (self.me.to_string(), self.shared.count_start(self.id));
+        (self.incarnation, self.log_start) = (incarnation.1 + 1, self.shared.lock().logs.len());
         let seed = cx.random().bits();
         match Process::start(command, self.config.tape.as_ref(), incarnation, seed, Self::clocks(cx)) {
             Ok(process) => self.process = Some(process),

@@ -119,11 +119,12 @@ impl<'s> Grader<'s> {
         let mut summary = run.text(self.wording)?;
         // A node that crashes or violates the protocol is the likely cause of any other failure, so the summary then
         // keeps the entire text.
-        let has_protocol_error = !run.violations.is_empty();
+        let has_protocol_error = run.protocol_errors().next().is_some();
         let length = if has_protocol_error { summary.len() } else { verdict::split(&summary).0.len() };
         let evidence = summary.split_off(length);
         let hint = match run.verdict {
-            _ if has_protocol_error => None,
+            // The case's hints describe the mistake that it aims at, and these runs have evidence of another.
+            _ if has_protocol_error || run.has_uncaught_exception() || run.state_violation.is_some() => None,
             Verdict::Incorrect(_) | Verdict::ConsistencyViolation(_) => case.hint.as_ref(),
             _ if run.lacks_progress() => case.liveness_hint.as_ref().or(case.hint.as_ref()),
             _ if run.status() == Status::Failure => case.hint.as_ref(),
@@ -137,7 +138,7 @@ impl<'s> Grader<'s> {
             message: run.failure_message(),
             summary,
             evidence,
-            hint: hint.cloned(),
+            hint: hint.cloned().or_else(|| run.invariant_hint()),
             seed: Some(run.seed()),
             ..Failure::default()
         };
@@ -192,13 +193,17 @@ impl<'s> Grading<'_, 's> {
         Ok(&self.grades[index])
     }
 
-    /// Returns the grades. Cases that have not run yet fail.
-    pub fn finish(mut self) -> Grades<'s> {
+    /// Returns the grades so far. Cases that have not run yet fail.
+    pub fn grades(&self) -> Grades<'s> {
         let suite = self.grader.suite;
-        for case in &suite.cases[self.grades.len()..] {
-            self.grades.push(Grade { suite, case, failure: Some(self.failure(INTERRUPTED)) });
-        }
-        Grades { suite, grades: self.grades }
+        let remaining = suite.cases[self.grades.len()..].iter();
+        let failed = remaining.map(|case| Grade { suite, case, failure: Some(self.failure(INTERRUPTED)) });
+        Grades { suite, grades: self.grades.iter().cloned().chain(failed).collect() }
+    }
+
+    /// Returns the grades. Cases that have not run yet fail.
+    pub fn finish(self) -> Grades<'s> {
+        self.grades()
     }
 
     /// Runs the seeds of a case, and returns the first failure.

@@ -14,7 +14,7 @@ use crate::output::display_path;
 use crate::programs::{ConsistencyModel, Error, Latency, Nemesis, Program, Ratio, Test, Workload};
 use crate::scenarios::{self, Source};
 
-const SUITE_FIELDS: [&str; 3] = ["title", "allow_services", "cases"];
+const SUITE_FIELDS: [&str; 4] = ["title", "allow_services", "check_invariants", "cases"];
 const CASE_FIELDS: [&str; 11] = [
     "name",
     "title",
@@ -68,6 +68,7 @@ fn parse_suite(json: &Json, path: &Path, problems: &Problems) -> Option<Suite> {
         .text("title")
         .map_or_else(|| path.file_stem().unwrap_or_default().to_string_lossy(), Into::into);
     let allows_services = fields.get("allow_services", "`true` or `false`", Json::as_bool).unwrap_or(false);
+    let checks_logs = fields.get("check_invariants", "`true` or `false`", Json::as_bool).unwrap_or(false);
     let values = fields.get("cases", "an array of at least one case", |value| {
         value.as_array().filter(|cases| !cases.is_empty())
     })?;
@@ -84,6 +85,9 @@ fn parse_suite(json: &Json, path: &Path, problems: &Problems) -> Option<Suite> {
         }
         names.extend(name);
         cases.extend(parse_case(&case, name.unwrap_or_default(), path, allows_services));
+    }
+    for case in &mut cases {
+        case.test.checks_reported_logs = checks_logs;
     }
     Some(Suite { path: path.to_owned(), title: title.into_owned(), cases })
 }

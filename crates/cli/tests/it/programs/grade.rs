@@ -173,6 +173,21 @@ fn reported_state_does_not_affect_the_score() {
 }
 
 #[test]
+fn gradescope_results_are_written_after_each_case() {
+    let dir = directory();
+    // The node of the second case copies the results that a killed grader would leave behind.
+    let copy =
+        "import os, shutil\nif os.path.exists('results.json'): shutil.copy('results.json', 'partial.json')";
+    dir.write("node.py", format!("{copy}{NODE}"));
+    let Some(output) = run(&dir, "grade suite.json --no-store --gradescope results.json", "") else { return };
+    output.assert_code(1);
+    let partial: Json = serde_json::from_str(&dir.read("partial.json")).expect("valid JSON");
+    assert_eq!((&partial["score"], &partial["tests"][1]["score"]), (&json!(3), &json!(0)));
+    assert!(partial["tests"][1]["output"].as_str().is_some_and(|text| text.contains("interrupted")));
+    assert!(dir.read("results.json").contains("Counterexample"));
+}
+
+#[test]
 fn scenario_may_require_or_forbid_success() {
     let dir = directory();
     dir.write(
