@@ -86,9 +86,14 @@ class Node:
     def __init__(self) -> None:
         self._timers: list[tuple[float, int, Timer]] = []
         self._timer_ids = itertools.count()
+        self.__last_report = "{}"
 
     def start(self) -> None:
         """Runs once the node knows its name, before any handler. It also runs after each restart."""
+
+    def reported_state(self) -> Body:
+        """Returns the state to show in the report. It is read whenever the node has handled its input and timers."""
+        return {}
 
     def send(self, dest: str, body: Body) -> None:
         """Sends a message, whose `body` must have a `type`. A node may send messages to itself."""
@@ -132,7 +137,7 @@ class Node:
         return state
 
     def show(self, **state: object) -> None:
-        """Shows the node's `role`, `term` and `commit` index in the report. This does not affect the score."""
+        """Shows a state in the report. If you override `reported_state`, you do not need to call this."""
         log("@state", json.dumps(state))
 
     def run(self) -> None:
@@ -154,7 +159,14 @@ class Node:
                 _, _, timer = heapq.heappop(self._timers)
                 if not timer.is_cancelled:
                     timer.callback()
+            self.__report()
             sys.stdout.flush()
+
+    def __report(self) -> None:
+        report = json.dumps(self.reported_state() if hasattr(self, "majority") else {})
+        if report != self.__last_report:
+            self.__last_report = report
+            log("@state", report)
 
     def _handle(self, message: Message) -> None:
         if message.body["type"] != "init":

@@ -21,7 +21,17 @@ class Raft(Node):
         self.role = "follower"
         # `runtime.execute(self.store, request.body)` executes a request and returns its response.
         self.store: dict[str, Any] = {}
-        self.show(role=self.role, term=self.term, commit=self.commit_index)
+
+    def reported_state(self) -> Body:
+        """Returns the state that the grader checks against Raft's invariants. Add any fields that help you debug."""
+        return {
+            "protocol": "raft",
+            "role": self.role,
+            "term": self.term,
+            "commit": self.commit_index,
+            "first_index": 0,
+            "log": [entry["term"] for entry in self.log],
+        }
 
     def on_request(self, request: Message) -> None:
         """Handles a client's `read`, `write` or `cas`."""

@@ -1,10 +1,10 @@
-"""A solution of `assignments/abd`. Each argument is the name of a mistake or of another correct design."""
+"""A solution of `assignments/abd`. Each argument is the name of another correct design."""
 
 import itertools
 import sys
 from typing import Any
 
-from runtime import KEY_DOES_NOT_EXIST, TEMPORARILY_UNAVAILABLE, Body, Message, Node, error
+from runtime import KEY_DOES_NOT_EXIST, Body, Message, Node, error
 
 SWITCHES = sys.argv[1:]
 RETRANSMIT_INTERVAL = 0.1
@@ -12,10 +12,10 @@ UNWRITTEN: Body = {"timestamp": [0], "value": None}
 
 
 class Phase:
-    """A message that a majority has yet to answer."""
+    """A message that a quorum has yet to answer."""
 
-    def __init__(self, request: Message, body: Body) -> None:
-        self.request, self.body = request, body
+    def __init__(self, request: Message, body: Body, quorum: int) -> None:
+        self.request, self.body, self.quorum = request, body, quorum
         self.responses: list[Message] = []
 
 
@@ -24,31 +24,21 @@ class Abd(Node):
         self.registers: dict[Any, Body] = {}
         self.phases: dict[int, Phase] = {}
         self.ids = itertools.count()
-        if "no-retransmission" not in SWITCHES:
-            self.every(RETRANSMIT_INTERVAL, self.retransmit)
+        self.every(RETRANSMIT_INTERVAL, self.retransmit)
 
     # The coordinator.
 
     def on_read(self, request: Message) -> None:
-        self.start_phase(request, {"type": "query"})
+        self.start_phase(request, {"type": "query"}, self.majority)
 
     def on_write(self, request: Message) -> None:
-        if "write-without-query" in SWITCHES:
-            self.write_after(request, self.registers.get(request.body["key"], UNWRITTEN))
-        else:
-            self.start_phase(request, {"type": "query"})
+        self.start_phase(request, {"type": "query"}, self.majority)
 
-    def start_phase(self, request: Message, body: Body) -> None:
-        phase = Phase(request, {**body, "key": request.body["key"], "phase": next(self.ids)})
+    def start_phase(self, request: Message, body: Body, quorum: int) -> None:
+        phase = Phase(request, {**body, "key": request.body["key"], "phase": next(self.ids)}, quorum)
         self.phases[phase.body["phase"]] = phase
         for node in self.nodes:
             self.deliver(node, phase.body)
-        if "reject-on-timeout" in SWITCHES:
-            self.after(1, lambda: self.reject(phase))
-
-    def reject(self, phase: Phase) -> None:
-        if self.phases.pop(phase.body["phase"], None):
-            self.reply(phase.request, error(TEMPORARILY_UNAVAILABLE, "no majority"))
 
     def deliver(self, dest: str, body: Body) -> None:
         if dest == self.id and "messages-to-self" not in SWITCHES:
@@ -64,17 +54,13 @@ class Abd(Node):
 
     def on_response(self, response: Message) -> None:
         number = response.body["phase"]
-        if "match-by-key" in SWITCHES:
-            key, kind = response.body["key"], response.body["to"]
-            matches = (n for n, p in self.phases.items() if (p.body["key"], p.body["type"]) == (key, kind))
-            number = next(matches, None)
-        phase = self.phases.get(number)
+        phase = next((phase for phase in self.phases.values() if phase.body["phase"] == number), None)
         if phase is None:
             return
-        if "count-duplicates" in SWITCHES or all(other.src != response.src for other in phase.responses):
+        if response.src not in [other.src for other in phase.responses]:
             phase.responses.append(response)
-        if len(phase.responses) >= (len(self.nodes) if "wait-for-all" in SWITCHES else self.majority):
-            del self.phases[number]
+        if len(phase.responses) >= phase.quorum:
+            del self.phases[phase.body["phase"]]
             if phase.body["type"] == "query":
                 self.finish_query(phase.request, [other.body["register"] for other in phase.responses])
             else:
@@ -85,21 +71,15 @@ class Abd(Node):
         is_unanimous = all(register == latest for register in registers)
         if request.body["type"] == "write":
             self.write_after(request, latest)
-        elif "no-write-back" in SWITCHES or ("fast-reads" in SWITCHES and is_unanimous):
+        elif "fast-reads" in SWITCHES and is_unanimous:
             self.respond(request, latest)
         else:
-            if "respond-before-write-back" in SWITCHES:
-                self.respond(request, latest)
-            self.start_phase(request, {"type": "update", "register": latest})
+            self.start_phase(request, {"type": "update", "register": latest}, self.majority)
 
     def write_after(self, request: Message, latest: Body) -> None:
         timestamp = [latest["timestamp"][0] + 1, self.id, next(self.ids)]
-        if "no-tie-break" in SWITCHES:
-            del timestamp[1:]
-        elif "tie-break-by-node-only" in SWITCHES:
-            del timestamp[2:]
         register = {"timestamp": timestamp, "value": request.body["value"]}
-        self.start_phase(request, {"type": "update", "register": register})
+        self.start_phase(request, {"type": "update", "register": register}, self.majority)
 
     def respond(self, request: Message, register: Body) -> None:
         if request.body["type"] == "write":
@@ -116,14 +96,12 @@ class Abd(Node):
 
     def on_update(self, update: Message) -> None:
         key, register = update.body["key"], update.body["register"]
-        is_newer = register["timestamp"] > self.registers.get(key, UNWRITTEN)["timestamp"]
-        if is_newer or "always-overwrite" in SWITCHES:
+        if register["timestamp"] > self.registers.get(key, UNWRITTEN)["timestamp"]:
             self.registers[key] = register
         self.answer(update)
 
     def answer(self, message: Message, **content: object) -> None:
-        about = {"phase": message.body["phase"], "key": message.body["key"], "to": message.body["type"]}
-        self.deliver(message.src, {"type": "response", **about, **content})
+        self.deliver(message.src, {"type": "response", "phase": message.body["phase"], **content})
 
 
 Abd().run()

@@ -1,9 +1,8 @@
-"""A solution of `assignments/primary-backup`. Each argument is the name of a mistake or of another correct design.
+"""A solution of `assignments/primary-backup`. The argument `one-at-a-time` selects another correct design.
 
 The primary numbers its updates. Update 0 of each primary is a snapshot, which replaces the backup's state.
 """
 
-import math
 import sys
 import time
 from typing import Any
@@ -18,8 +17,7 @@ FAILURE_TIMEOUT = 0.5
 class PrimaryBackup(Node):
     def start(self) -> None:
         self.store: dict[str, Any] = {}
-        silent_since = math.inf if "wait-for-first-heartbeat" in SWITCHES else time.monotonic()
-        self.last_heard = dict.fromkeys(self.peers, silent_since)
+        self.last_heard = dict.fromkeys(self.peers, time.monotonic())
         self.live = list(self.nodes)
         # The primary whose updates this node applies, and the number of the last one.
         self.source, self.applied = self.nodes[0], 0
@@ -37,7 +35,7 @@ class PrimaryBackup(Node):
             self.send(peer, {"type": "heartbeat"})
         deadline = time.monotonic() - FAILURE_TIMEOUT
         self.live = [node for node in self.live if node == self.id or self.last_heard[node] > deadline]
-        if self.live[0] == self.id != self.source:
+        if self.live[0] == self.id and self.source != self.id:
             self.take_over()
         self.release_responses()
 
@@ -47,20 +45,12 @@ class PrimaryBackup(Node):
     # The primary.
 
     def take_over(self) -> None:
-        self.source = self.id
-        if "no-state-transfer" in SWITCHES:
-            self.acknowledged = dict.fromkeys(self.peers, self.applied)
-        else:
-            self.applied = 0
-            self.acknowledged = dict.fromkeys(self.peers, 0 if "respond-during-takeover" in SWITCHES else -1)
-            self.replicate({"snapshot": self.store})
+        self.source, self.applied = self.id, 0
+        self.acknowledged = dict.fromkeys(self.peers, -1)
+        self.replicate({"snapshot": self.store})
 
     def on_request(self, request: Message) -> None:
-        is_primary = self.source == self.id
-        local_read = "dirty-reads" if is_primary else "backups-serve-reads"
-        if request.body["type"] == "read" and local_read in SWITCHES:
-            self.reply(request, execute(self.store, request.body))
-        elif is_primary:
+        if self.source == self.id:
             self.queue.append(request)
             self.release_responses()
         else:
@@ -86,11 +76,7 @@ class PrimaryBackup(Node):
 
     def replicated(self) -> int:
         """Returns the number of the last update that every backup has."""
-        backups = self.peers if "wait-for-crashed" in SWITCHES else self.live[1:]
-        numbers = [self.acknowledged[backup] for backup in backups]
-        if "asynchronous" in SWITCHES or not numbers:
-            return self.applied
-        return max(numbers) if "wait-for-one" in SWITCHES else min(numbers)
+        return min((self.acknowledged[backup] for backup in self.live[1:]), default=self.applied)
 
     def release_responses(self) -> None:
         while True:
@@ -104,19 +90,17 @@ class PrimaryBackup(Node):
     # A backup.
 
     def on_update(self, update: Message) -> None:
-        if update.src != self.source and "no-state-transfer" not in SWITCHES:
+        if update.src != self.source:
             self.source, self.applied, self.early_updates = update.src, -1, {}
-        if "apply-on-arrival" in SWITCHES:
-            self.apply(update.body)
-        else:
-            self.early_updates[update.body["number"]] = update.body
-            while self.applied + 1 in self.early_updates:
-                self.apply(self.early_updates.pop(self.applied + 1))
+        self.early_updates[update.body["number"]] = update.body
+        for number in sorted(self.early_updates):
+            if number == self.applied + 1:
+                self.apply(self.early_updates.pop(number))
         self.send(update.src, {"type": "ack", "number": self.applied})
 
     def apply(self, update: Body) -> None:
         self.store = update.get("snapshot", self.store) | update.get("changes", {})
-        self.applied = max(self.applied, update["number"])
+        self.applied = update["number"]
 
 
 PrimaryBackup().run()

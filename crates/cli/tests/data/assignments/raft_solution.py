@@ -1,4 +1,4 @@
-"""A solution of `assignments/raft`. Each argument is the name of a mistake.
+"""A solution of `assignments/raft`. With the argument `quiet`, it does not report its state.
 
 `examples/nodes/raft.py` is a second correct solution, which does not use the assignment's runtime.
 """
@@ -9,7 +9,6 @@ from typing import Any
 
 from runtime import TEMPORARILY_UNAVAILABLE, Body, Message, Node, Timer, error, execute
 
-SWITCHES = sys.argv[1:]
 HEARTBEAT_INTERVAL = 0.1
 ELECTION_TIMEOUT_RANGE = (0.3, 0.6)
 
@@ -18,21 +17,26 @@ class Raft(Node):
     def start(self) -> None:
         state = self.load()
         self.term: int = state.get("term", 0)
-        self.voted_for: str | None = None if "volatile-vote" in SWITCHES else state.get("vote")
+        self.voted_for: str | None = state.get("vote")
         self.log: list[Body] = state.get("log", [{"term": 0}])
         self.commit_index = self.last_applied = 0
         self.role = "follower"
         self.leader: str | None = None
         self.store: dict[str, Any] = {}
         self.last_request: dict[str, int] = {}
-        self.match_index = dict.fromkeys(self.peers, 0)
         self.election_timer = Timer(self.start_election)
         self.reset_election_timer()
         self.every(HEARTBEAT_INTERVAL, self.replicate)
 
+    def reported_state(self) -> Body:
+        if "quiet" in sys.argv:
+            return {}
+        terms = [entry["term"] for entry in self.log]
+        state = {"role": self.role, "term": self.term, "commit": self.commit_index, "log": terms}
+        return {**state, "first_index": 0, "protocol": "raft"}
+
     def persist(self) -> None:
-        log = self.log[:1] if "volatile-log" in SWITCHES else self.log
-        self.save({"term": self.term, "vote": self.voted_for, "log": log})
+        self.save({"term": self.term, "vote": self.voted_for, "log": self.log})
 
     def call(self, peer: str, kind: str, **content: object) -> None:
         self.send(peer, {"type": kind, "term": self.term, **content})
@@ -41,11 +45,6 @@ class Raft(Node):
         """Adopts a later term, and returns whether the message is from the current one."""
         term: int = message.body["term"]
         if term > self.term:
-            if self.role == "leader" and "reject-on-step-down" in SWITCHES:
-                for entry in self.log[self.commit_index + 1 :]:
-                    self.reply(
-                        Message(entry["client"], entry["request"]), error(TEMPORARILY_UNAVAILABLE, "deposed")
-                    )
             self.term, self.voted_for, self.role, self.leader = term, None, "follower", None
             self.persist()
         return term == self.term
@@ -67,13 +66,12 @@ class Raft(Node):
             self.call(peer, "request_vote", last=[self.log[-1]["term"], len(self.log)])
 
     def is_up_to_date(self, last_term: int, length: int) -> bool:
-        if "compare-lengths" in SWITCHES:
-            return length >= len(self.log)
-        return "vote-for-any-log" in SWITCHES or (last_term, length) >= (self.log[-1]["term"], len(self.log))
+        own_term: int = self.log[-1]["term"]
+        return last_term > own_term or (last_term == own_term and length >= len(self.log))
 
     def on_request_vote(self, request: Message) -> None:
-        can_vote = self.is_current(request) and self.voted_for in (None, request.src)
-        granted = can_vote and self.is_up_to_date(*request.body["last"])
+        is_eligible = self.is_current(request) and self.voted_for in (None, request.src)
+        granted = is_eligible and self.is_up_to_date(*request.body["last"])
         if granted:
             self.voted_for = request.src
             self.persist()
@@ -86,8 +84,7 @@ class Raft(Node):
             if len(self.votes) >= self.majority:
                 self.role, self.leader = "leader", self.id
                 self.next_index = dict.fromkeys(self.peers, len(self.log))
-                if "keep-match-index" not in SWITCHES:
-                    self.match_index = dict.fromkeys(self.peers, 0)
+                self.match_index = dict.fromkeys(self.peers, 0)
                 self.replicate()
 
     # Clients.
@@ -98,22 +95,12 @@ class Raft(Node):
                 self.forward(request, self.leader)
             else:
                 self.reply(request, error(TEMPORARILY_UNAVAILABLE, "no leader"))
-        elif request.body["type"] == "read" and "local-reads" in SWITCHES:
-            self.reply(request, execute(self.store, request.body))
         else:
             self.log.append({"term": self.term, "client": request.src, "request": request.body})
             self.persist()
             self.replicate()
-            if request.body["type"] == "write" and "respond-before-commit" in SWITCHES:
-                self.reply(request, {"type": "write_ok"})
 
     on_read = on_write = on_cas = on_request
-
-    def is_duplicate(self, client: str, msg_id: int) -> bool:
-        last = self.last_request.get(client, 0)
-        if "deduplicate-by-equality" in SWITCHES:
-            return msg_id == last
-        return msg_id <= last and "no-deduplication" not in SWITCHES
 
     def commit(self, index: int) -> None:
         self.commit_index = max(self.commit_index, index)
@@ -121,7 +108,7 @@ class Raft(Node):
             self.last_applied += 1
             entry = self.log[self.last_applied]
             client, request = entry["client"], entry["request"]
-            if not self.is_duplicate(client, request["msg_id"]):
+            if request["msg_id"] > self.last_request.get(client, 0):
                 self.last_request[client] = request["msg_id"]
                 response = execute(self.store, request)
                 if self.role == "leader":
@@ -141,20 +128,16 @@ class Raft(Node):
 
     def on_append(self, append: Message) -> None:
         index, term = append.body["previous"]
-        if not self.is_current(append) and "accept-old-appends" not in SWITCHES:
+        if not self.is_current(append):
             self.call(append.src, "appended", retry_from=index + 1)
             return
         self.role, self.leader = "follower", append.src
-        if "heartbeat-clears-vote" in SWITCHES:
-            self.voted_for = None
         self.reset_election_timer()
-        if index >= len(self.log) or (self.log[index]["term"] != term and "no-term-check" not in SWITCHES):
+        if index >= len(self.log) or self.log[index]["term"] != term:
             # Every committed entry matches the leader's log.
             self.call(append.src, "appended", retry_from=self.commit_index + 1)
             return
         entries = append.body["entries"]
-        if "always-truncate" in SWITCHES:
-            del self.log[index + 1 :]
         for offset, entry in enumerate(entries):
             position = index + 1 + offset
             if position >= len(self.log) or self.log[position]["term"] != entry["term"]:
@@ -165,18 +148,16 @@ class Raft(Node):
         self.call(append.src, "appended", match=index + len(entries))
 
     def on_appended(self, response: Message) -> None:
-        is_accepted = self.is_current(response) or "accept-old-responses" in SWITCHES
-        if not is_accepted or self.role != "leader":
+        if not self.is_current(response) or self.role != "leader":
             return
         peer = response.src
         if "match" not in response.body:
             self.next_index[peer] = min(self.next_index[peer], response.body["retry_from"])
             return
         self.match_index[peer] = max(self.match_index[peer], response.body["match"])
-        # With some mistakes, the match index can be beyond the end of the log.
-        self.next_index[peer] = min(self.match_index[peer] + 1, len(self.log))
+        self.next_index[peer] = self.match_index[peer] + 1
         index = sorted([len(self.log) - 1, *self.match_index.values()])[-self.majority]
-        if self.log[index]["term"] == self.term or "commit-earlier-terms" in SWITCHES:
+        if self.log[index]["term"] == self.term:
             self.commit(index)
 
 
