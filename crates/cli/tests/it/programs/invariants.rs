@@ -131,7 +131,7 @@ fn each_invariant_is_explained() {
 fn compacted_logs_need_a_first_index() {
     let script = |last_term| {
         [
-            state("n0", "leader", 2, 1, [1, 1, 2]),
+            with(state("n0", "leader", 2, 3, [1, 1, 2]), "first_index", 1),
             with(state("n0", "leader", 2, 4, [2, 2]), "first_index", 3),
             with(state("n1", "follower", 3, 3, [last_term]), "first_index", 4),
             with(state("n1", "leader", 4, 3, [last_term]), "first_index", 4),
