@@ -32,6 +32,14 @@ impl Supervisor {
         match self.0 {}
     }
 
+    pub fn suppress_stalls(&mut self, _: u64) {
+        match self.0 {}
+    }
+
+    pub fn is_stalled(&self) -> bool {
+        match self.0 {}
+    }
+
     pub fn take_stdout(&mut self) -> Vec<String> {
         match self.0 {}
     }

@@ -90,6 +90,8 @@ pub(crate) struct Scheduler {
     /// The arrival times of the last two input lines, oldest first.
     input_times: [Option<u64>; 2],
     stall_budget_ns: u64,
+    /// The monotonic time before which no stall starts.
+    no_stalls_until: u64,
     spin_weight: u64,
     /// The monotonic time at which the current busy-wait started.
     spinning_since: Option<u64>,
@@ -117,6 +119,7 @@ impl Scheduler {
             new_inputs: 0,
             input_times: [None; 2],
             stall_budget_ns: STALL_BURST_NS,
+            no_stalls_until: 0,
             spin_weight: 0,
             spinning_since: None,
             last_spin: 0,
@@ -199,6 +202,7 @@ impl Scheduler {
     /// Decides whether to stall a thread before `call`, and for how long.
     fn choose_stall(&mut self, call: &Syscall) -> Option<u64> {
         let odds = match call.number {
+            _ if self.now < self.no_stalls_until => return None,
             libc::SYS_write | libc::SYS_writev if self.is_contended(SHORT_STALL_NS) && self.one_in(4) => {
                 return Some(SHORT_STALL_NS);
             }
@@ -218,6 +222,17 @@ impl Scheduler {
 }
 
 impl Supervisor {
+    /// Starts no stall before the monotonic time `until`.
+    pub fn suppress_stalls(&mut self, until: u64) {
+        self.scheduler.no_stalls_until = until;
+    }
+
+    /// Returns whether the scheduler has stalled a thread, so that the program's work on its input is not finished.
+    pub fn is_stalled(&self) -> bool {
+        !self.scheduler.is_spinning()
+            && self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay))
+    }
+
     /// Handles or completes the system call of one runnable thread. Returns false if none is runnable.
     pub(crate) fn schedule(&mut self) -> bool {
         if let Some(index) = self.scheduler.current.take().and_then(|id| self.threads.position(id))
