@@ -12,7 +12,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 
 use crate::Supervisor;
 use crate::linux::buffers::{self, capacity, message_flags};
-use crate::linux::kernel::{FdSlot, Syscall};
+use crate::linux::kernel::{FdSlot, Response, Syscall};
 use crate::linux::scheduler::{MIN_SPIN_DELAY_NS, Spin};
 use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::{Decision, fail, succeed};
@@ -23,6 +23,9 @@ const RANDOM_DEVICES: [u64; 2] = [makedev(1, 8), makedev(1, 9)];
 
 /// The most random bytes that one call returns, which is also the limit of older kernels.
 const MAX_RANDOM_BYTES: u64 = (32 << 20) - 1;
+
+/// The number of calls after waking within which a thread that finds a pipe empty is not considered to be busy-waiting.
+const CALLS_AFTER_WAKING: u64 = 32;
 
 impl Supervisor {
     /// Handles one of the [read calls](crate::linux::filter::READ_CALLS).
@@ -89,11 +92,31 @@ impl Supervisor {
         }
         let is_nonblocking = message_flags(call) & libc::MSG_DONTWAIT != 0 || is_nonblocking(&file);
         let condition = Condition::Files(vec![WatchedFile { file, events: PollFlags::POLLIN }]);
-        Ok(if is_nonblocking {
-            self.handle_empty_read(condition)
-        } else {
+        Ok(if !is_nonblocking {
             Decision::Wait(condition, deadline)
+        } else if self.host.is_some() && stat.st_mode & libc::S_IFMT == libc::S_IFIFO {
+            self.handle_empty_pipe(thread, condition)
+        } else {
+            self.handle_empty_read(condition)
         })
+    }
+
+    /// Like [`handle_empty_read`](Self::handle_empty_read), for a pipe on a host.
+    ///
+    /// An Erlang thread drains a pipe whenever it wakes, and until it sleeps again, its peers may busy-wait for it by waking
+    /// themselves. Delaying one thread thus makes the others spin, and two that are delayed in turn keep each other spinning.
+    fn handle_empty_pipe(&mut self, thread: u32, condition: Condition) -> Decision {
+        let calls = self.threads.position(thread).map_or(0, |index| self.threads.all[index].busy_calls);
+        if calls < CALLS_AFTER_WAKING {
+            fail(Errno::EAGAIN)
+        } else if self.scheduler.count_spin(Spin::Attempt) {
+            // The threads that spin together also wake together.
+            let end = (self.clock.now().monotonic + 1).next_multiple_of(MIN_SPIN_DELAY_NS);
+            Decision::Wait(condition, Deadline::Monotonic(end))
+        } else {
+            self.scheduler.pass_over(thread);
+            Decision::Complete(Response::Error(Errno::EAGAIN))
+        }
     }
 
     /// Handles a read from the supervisor's input pipe.

@@ -8,8 +8,8 @@
 //!   takes the GIL from a thread after 5 ms, and Go preempts a goroutine after 10 ms. Stalls add latency, so
 //!   they are rationed, and happen only while inputs arrive close enough together to race.
 //!
-//! A program on a [host](super::host) is never preempted, because servers hold spin locks and a cluster makes many more calls.
-//! The seed still determines which thread runs when another blocks.
+//! A program on a [host](super::host) is preempted only if it busy-waits, because servers hold spin locks and a cluster makes
+//! many more calls. The seed still determines which thread runs when another blocks.
 //!
 //! The threads of a standalone program run in a fixed order until it first writes to standard output. During
 //! startup, a runtime reads caches and temporary directories, so its number of system calls differs between runs.
@@ -57,6 +57,11 @@ const IDLE_MONITOR_SLEEP_NS: u64 = 5 * MS;
 
 /// A time slice of at least this many function calls indicates a long computation.
 const LONG_TIME_SLICE: u64 = 1 << 16;
+
+/// The number of calls that a thread on a host may make without blocking before it is delayed, and between further delays. The
+/// first exceeds the calls of a runtime's startup, whose number depends on the machine.
+const FIRST_SLICE_CALLS: u64 = 50_000;
+const LATER_SLICE_CALLS: u64 = 1_000;
 
 /// An action that a busy-wait loop may repeat.
 #[derive(Clone, Copy)]
@@ -267,6 +272,10 @@ impl Supervisor {
         if matches!(call.number, libc::SYS_write | libc::SYS_writev) && call.args[0] == 1 {
             self.scheduler.has_started = true;
         }
+        if self.host.is_some() && self.has_used_time_slice(index) {
+            self.delay_spinning_thread(index, call);
+            return true;
+        }
         if self.threads.all.len() == 1 {
             return false;
         }
@@ -296,6 +305,14 @@ impl Supervisor {
             self.scheduler.pass_over(call.thread);
         }
         switches
+    }
+
+    /// Counts a call of a thread on a host. Returns whether the thread must let others run and time pass, because it may be
+    /// polling with a call such as `stat`.
+    fn has_used_time_slice(&mut self, index: usize) -> bool {
+        let calls = &mut self.threads.all[index].busy_calls;
+        *calls += 1;
+        *calls >= FIRST_SLICE_CALLS && calls.is_multiple_of(LATER_SLICE_CALLS)
     }
 
     /// Chooses a runnable thread. Also returns whether it is waiting for a file that is known to be ready.

@@ -284,6 +284,7 @@ impl Supervisor {
             virtual_id,
             state,
             short_sleeps: 0,
+            busy_calls: 0,
             is_idle_monitor: false,
             transferred: 0,
             deferred_signals: Vec::new(),
@@ -330,6 +331,7 @@ impl Supervisor {
             }
             Decision::Wait(..) if has_awaited_signal(&call) => self.respond(index, &call, Response::Continue),
             Decision::Wait(condition, deadline) => {
+                self.threads.all[index].busy_calls = 0;
                 let deadline = self.coalesce_short_sleeps(index, &call, &condition, deadline);
                 self.block(index, call, condition, deadline);
             }

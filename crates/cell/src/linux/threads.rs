@@ -26,6 +26,8 @@ pub(crate) struct Thread {
     pub(crate) state: State,
     /// The number of short sleeps since the thread last blocked in any other way.
     pub(crate) short_sleeps: u32,
+    /// On a host, the number of intercepted calls since the thread last waited for anything but a [delay](Condition::Delay).
+    pub(crate) busy_calls: u64,
     /// Whether this is Go's monitor thread, in a sleep that was extended because it has nothing to monitor.
     pub(crate) is_idle_monitor: bool,
     /// The number of bytes that an unfinished read or write has transferred.

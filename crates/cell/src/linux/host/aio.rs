@@ -25,7 +25,7 @@ use crate::linux::kernel::CLOCK_PAGE;
 use crate::linux::scheduler::Spin;
 use crate::linux::syscalls::{Decision, succeed};
 use crate::linux::threads::State;
-use crate::linux::wait::{Condition, Deadline};
+use crate::linux::wait::{Condition, Deadline, Wait};
 
 /// The IDs of queues. libaio treats an ID as an address, and makes a system call if it finds no ring buffer there, so these are
 /// addresses of zeros.
@@ -211,8 +211,7 @@ impl Context<'_> {
             self.program.clock.now(),
             timeout.map(Pointer::read_timespec).transpose()?,
         );
-        let has_expired =
-            matches!(&self.thread().state, State::Blocked(wait) if wait.deadline.has_expired(now));
+        let has_expired = matches!(&self.thread().state, State::Blocked(Wait { condition: Condition::Aio, deadline, .. }) if deadline.has_expired(now));
         let events = self.program.guest.aio.queues.entry(key).or_default();
         if events.len() < min as usize && timeout != Some(0) && !has_expired {
             let deadline = timeout.map_or(Deadline::Never, |timeout| Deadline::after(now, timeout));
