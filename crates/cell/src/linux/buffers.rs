@@ -103,11 +103,3 @@ pub(crate) fn has_extras(call: &Syscall) -> Result<bool, Errno> {
         || peer_address(call)?.0 != 0
         || call.number == libc::SYS_sendmsg && memory::read_u64(call.thread, call.args[1] + 40)? != 0)
 }
-
-/// Makes a `recvmsg` report these flags and no control messages. Does nothing for other calls.
-pub(crate) fn set_received_flags(call: &Syscall, flags: i32) -> Result<(), Errno> {
-    if call.number != libc::SYS_recvmsg {
-        return Ok(());
-    }
-    memory::write(call.thread, call.args[1] + 40, &[&[0; 8][..], &flags.to_ne_bytes()].concat())
-}

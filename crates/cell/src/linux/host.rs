@@ -6,7 +6,7 @@
 //! | Topic | Location |
 //! |---|---|
 //! | The class and handler of each system call | `table.rs`, `dispatch.rs` |
-//! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs` and `socket_options.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
+//! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs`, `socket_options.rs` and `control_messages.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
 //! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
@@ -18,6 +18,7 @@
 mod addresses;
 mod aio;
 mod channel;
+mod control_messages;
 mod directory_log;
 mod disk;
 mod dispatch;

@@ -73,6 +73,12 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
+    /// Handles `sched_setaffinity`, whose mask must include the only CPU.
+    pub(super) fn set_affinity(&mut self, pid: u32, length: u32, mask: Pointer) -> Outcome {
+        self.find_process(pid)?;
+        if length == 0 || mask.read_bytes(1)?[0] & 1 == 0 { Err(Errno::EINVAL) } else { Ok(succeed(0)) }
+    }
+
     /// Handles `adjtimex`, which reports a synchronized clock.
     pub(super) fn describe_clock(&mut self, state: Pointer) -> Outcome {
         if !matches!(state.read_u32()?, 0 | libc::ADJ_OFFSET_SS_READ) {

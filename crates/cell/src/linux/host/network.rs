@@ -13,7 +13,8 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::addresses::{Family, IPV6_LOOPBACK};
 use super::channel::Channel;
-use super::socket::{Socket, SocketState};
+use super::control_messages::IpFields;
+use super::socket::{Datagram, Socket, SocketState};
 use super::tcp::{Bytes, Connection, Segment, Timeouts};
 
 /// The latency of the loopback interface, without which two processes could exchange messages forever at one instant.
@@ -47,7 +48,7 @@ enum Body {
     /// A segment, and the key of the end that receives it. Keys are random, so that a host that has rebooted recognizes none
     /// of its old connections. The keys of a connection's two ends differ only in their lowest bit.
     Tcp(u64, Segment),
-    Udp(Bytes),
+    Udp(IpFields, Bytes),
     /// The ICMP reply to a datagram for a closed port.
     PortUnreachable,
 }
@@ -272,10 +273,11 @@ impl Network {
         &mut self,
         id: SocketId,
         to: SocketAddrV4,
+        fields: IpFields,
         bytes: &[u8],
     ) -> Result<(), Errno> {
         let [source, destination] = self.route(id, to)?;
-        self.transmit(Packet { source, destination, body: Body::Udp(Bytes(bytes.into())) });
+        self.transmit(Packet { source, destination, body: Body::Udp(fields, Bytes(bytes.into())) });
         Ok(())
     }
 
@@ -289,8 +291,11 @@ impl Network {
 
     pub(super) fn receive(&mut self, Packet { source, destination, body }: Packet) {
         match body {
-            Body::Udp(Bytes(bytes)) => match self.receiver(source, destination, true) {
-                Some(id) => self.has_events |= self.sockets[id].add_datagram(source, bytes),
+            Body::Udp(fields, Bytes(bytes)) => match self.receiver(source, destination, true) {
+                Some(id) => {
+                    self.has_events |=
+                        self.sockets[id].add_datagram(Datagram { source, destination, fields, bytes })
+                }
                 None => self.transmit(Packet {
                     source: destination,
                     destination: source,

@@ -11,6 +11,7 @@ use nix::sys::socket::{getsockopt, sockopt};
 
 use super::addresses::{Family, IPV6_LOOPBACK, UNBOUND};
 use super::channel::{Channel, take_token};
+use super::control_messages::IpFields;
 use super::network::SocketId;
 use super::tcp::{Connection, Keepalive, Timeouts};
 
@@ -29,8 +30,16 @@ pub(super) enum SocketState {
         key: u64,
         connection: Box<Connection>,
     },
-    /// The datagrams that wait to be read, with their senders.
-    Datagram(VecDeque<(SocketAddrV4, Arc<[u8]>)>),
+    /// The datagrams that wait to be read.
+    Datagram(VecDeque<Datagram>),
+}
+
+#[derive(Clone)]
+pub(super) struct Datagram {
+    pub(super) source: SocketAddrV4,
+    pub(super) destination: SocketAddrV4,
+    pub(super) fields: IpFields,
+    pub(super) bytes: Arc<[u8]>,
 }
 
 #[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]
@@ -122,10 +131,10 @@ impl Socket {
     }
 
     /// Queues a datagram. Returns false if it is dropped.
-    pub(super) fn add_datagram(&mut self, source: SocketAddrV4, bytes: Arc<[u8]>) -> bool {
+    pub(super) fn add_datagram(&mut self, datagram: Datagram) -> bool {
         match &mut self.state {
             SocketState::Datagram(queue) if queue.len() < MAX_QUEUED_DATAGRAMS => {
-                queue.push_back((source, bytes));
+                queue.push_back(datagram);
             }
             _ => return false,
         }

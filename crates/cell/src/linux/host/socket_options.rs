@@ -1,7 +1,8 @@
 //! Handles `getsockopt` and `setsockopt`.
 //!
 //! The kernel keeps the send and receive timeouts. Other options are stored in the socket. Those for address reuse, buffer
-//! sizes, the low-water mark, lingering, keepalive, the user timeout and `IPV6_V6ONLY` have an effect.
+//! sizes, the low-water mark, lingering, keepalive, the user timeout, `IPV6_V6ONLY` and
+//! [control messages](super::control_messages) have an effect.
 
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 use nix::errno::Errno;
@@ -141,6 +142,13 @@ impl Context<'_> {
             )
             | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK)
             | (IPPROTO_IPV6, libc::IPV6_V6ONLY) => Some(integer?.min(1)),
+            // -1 restores the default.
+            (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS)
+                if integer == Ok(u32::MAX) =>
+            {
+                Some(64)
+            }
+            (IPPROTO_IPV6, libc::IPV6_TCLASS) if integer == Ok(u32::MAX) => Some(0),
             (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) if !(1..=32_767).contains(&integer?) => {
                 return Err(Errno::EINVAL);
             }

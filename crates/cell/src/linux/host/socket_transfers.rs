@@ -10,10 +10,11 @@ use nix::sys::socket::{MsgFlags, recv};
 
 use super::addresses::{Family, UNBOUND};
 use super::channel::take_token;
+use super::control_messages::{ControlMessage, IpFields};
 use super::dispatch::{Context, Outcome};
 use super::file_calls::status_flags;
 use super::network::SocketId;
-use super::socket::SocketState;
+use super::socket::{Datagram, SocketState};
 use super::transfer_calls::Source;
 use crate::linux::arguments::Pointer;
 use crate::linux::buffers::{self, message_flags};
@@ -59,17 +60,23 @@ impl Context<'_> {
         let (bytes, socket) = (source.peek(u64::MAX)?, &self.host.network.sockets[id]);
         if socket.family == Family::Netlink {
             let reply = self.host.answer_netlink(&bytes)?;
-            self.host.network.sockets[id].add_datagram(UNBOUND, reply.into());
+            self.host.network.sockets[id].add_datagram(Datagram {
+                source: UNBOUND,
+                destination: UNBOUND,
+                fields: IpFields::default(),
+                bytes: reply.into(),
+            });
         } else {
             let destination = match buffers::peer_address(&self.call)? {
                 (0, _) | (_, 0) => socket.remote.ok_or(Errno::EDESTADDRREQ)?,
                 (address, length) => socket.family.read(self.pointer(address), length as u32)?,
             };
+            let fields = socket.ip_fields(destination, &self.read_control_messages()?)?;
             let socket = &mut self.host.network.sockets[id];
             if let Some(error) = socket.take_error(file).or(socket.is_write_shut.then_some(Errno::EPIPE)) {
                 return Err(error);
             }
-            self.host.network.send_datagram(id, destination, &bytes)?;
+            self.host.network.send_datagram(id, destination, fields, &bytes)?;
         }
         source.consume(source.len())?;
         Ok(succeed(bytes.len() as i64))
@@ -107,7 +114,7 @@ impl Context<'_> {
         let needs_more =
             bytes.len() < wanted && (bytes.is_empty() || flags & libc::MSG_WAITALL != 0 && !peeks);
         if !bytes.is_empty() || !needs_more || has_ended {
-            self.describe_message(&[], 0)?;
+            self.describe_message(&[], &[], 0)?;
         }
         if needs_more && !has_ended {
             return self.wait_to_read(file);
@@ -147,7 +154,7 @@ impl Context<'_> {
             return Err(error);
         }
         let SocketState::Datagram(queue) = &mut socket.state else { return Err(Errno::ENOTCONN) };
-        let Some((source, bytes)) = queue.front().cloned() else {
+        let Some(datagram) = queue.front().cloned() else {
             return if socket.is_read_shut && self.may_block(&file) {
                 Ok(succeed(0))
             } else {
@@ -160,17 +167,18 @@ impl Context<'_> {
                 take_token(&file);
             }
         }
-        let sender = socket.family.encode(source);
-        let copied = buffers::scatter(self.call.thread, &buffers::locate(&self.call)?, &bytes)?;
-        self.describe_message(&sender, if copied < bytes.len() { libc::MSG_TRUNC } else { 0 })?;
+        let (sender, messages, bytes) =
+            (socket.family.encode(datagram.source), socket.control_messages(&datagram), &datagram.bytes);
+        let copied = buffers::scatter(self.call.thread, &buffers::locate(&self.call)?, bytes)?;
+        self.describe_message(&sender, &messages, if copied < bytes.len() { libc::MSG_TRUNC } else { 0 })?;
         Ok(succeed(if flags & libc::MSG_TRUNC == 0 { copied } else { bytes.len() } as i64))
     }
 
-    /// Stores the sender and flags of a received message, if the call asks for them.
-    fn describe_message(&self, sender: &[u8], flags: i32) -> Result<(), Errno> {
+    /// Stores the sender, control messages and flags of a received message, if the call asks for them.
+    fn describe_message(&self, sender: &[u8], messages: &[ControlMessage], flags: i32) -> Result<(), Errno> {
         let (address, length) = buffers::peer_address(&self.call)?;
         memory::write_sized(self.call.thread, address, length, sender)?;
-        buffers::set_received_flags(&self.call, flags)
+        self.write_control_messages(messages, flags)
     }
 
     /// Like [`wait_until_ready`](Self::wait_until_ready), but lets time pass if a program keeps trying without blocking.
@@ -195,7 +203,7 @@ impl Context<'_> {
         let count = match (request, &self.host.network.sockets[id].state) {
             (INCOMING | OUTGOING, SocketState::Listening(_)) => return Err(Errno::EINVAL),
             (INCOMING, SocketState::Datagram(queue)) => {
-                queue.front().map_or(0, |(_, bytes)| bytes.len() as u64)
+                queue.front().map_or(0, |datagram| datagram.bytes.len() as u64)
             }
             (INCOMING, SocketState::Stream { connection, .. }) => {
                 rustix::io::ioctl_fionread(file).unwrap_or(0) + connection.inbox.len() as u64

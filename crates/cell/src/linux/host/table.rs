@@ -15,7 +15,7 @@ use nix::fcntl::OFlag;
 use super::dispatch::{Context, Outcome};
 use super::identity::USER_ID;
 use super::metadata_calls::TimeFormat;
-use crate::linux::arguments::{Argument, CWD};
+use crate::linux::arguments::{Argument, CWD, Pointer};
 use crate::linux::filter::is_always_intercepted;
 use crate::linux::syscalls::succeed;
 
@@ -66,7 +66,7 @@ pub(crate) fn classify(number: i64) -> Class {
         | SYS_setxattr..=SYS_fremovexattr => Class::PassThrough,
 
         // A host has one CPU, one scheduling policy and no swap.
-        SYS_sched_setaffinity | SYS_sched_setparam | SYS_sched_setscheduler | SYS_sched_getscheduler | SYS_setpriority
+        SYS_sched_setparam | SYS_sched_setscheduler | SYS_sched_getscheduler | SYS_setpriority
         | SYS_ioprio_set | SYS_ioprio_get | SYS_mbind | SYS_set_mempolicy | SYS_mlock..=SYS_munlockall | SYS_mlock2
         // It has one user.
         | SYS_getgroups | SYS_setuid | SYS_setgid | SYS_setreuid | SYS_setregid | SYS_setresuid | SYS_setresgid | SYS_setgroups
@@ -83,7 +83,7 @@ pub(crate) fn classify(number: i64) -> Class {
         | SYS_swapoff | SYS_acct | SYS_syslog | SYS_vhangup | SYS_iopl | SYS_ioperm | SYS_quotactl | SYS_quotactl_fd | SYS_bpf
         | SYS_fanotify_init | SYS_fanotify_mark | SYS_open_by_handle_at => Class::Privileged("system administration"),
 
-        SYS_statx | SYS_openat2 | SYS_preadv2 | SYS_close_range | SYS_copy_file_range | SYS_sendmmsg | SYS_recvmmsg | SYS_clone3
+        SYS_statx | SYS_openat2 | SYS_preadv2 | SYS_close_range | SYS_sendmmsg | SYS_recvmmsg | SYS_clone3
         | SYS_pidfd_open | SYS_pidfd_send_signal | SYS_fchmodat2 | SYS_futex_waitv | SYS_sched_setattr | SYS_sched_getattr
         // `io_pgetevents`, and `futex_wake` to `futex_requeue`.
         | 333 | 454..=456 => Class::HasFallback,
@@ -105,7 +105,6 @@ pub(crate) fn classify(number: i64) -> Class {
         SYS_migrate_pages | SYS_move_pages | SYS_set_mempolicy_home_node => Class::Unsupported("NUMA"),
         SYS_userfaultfd => Class::Unsupported("userfaultfd"),
         SYS_name_to_handle_at => Class::Unsupported("file handles"),
-        SYS_sched_rr_get_interval => Class::Unsupported("real-time scheduling"),
 
         _ if is_always_intercepted(number) => Class::Simulated(|cx| cx.program.decide(&cx.call)),
         _ => Class::Unsupported(UNKNOWN),
@@ -145,6 +144,7 @@ handlers! { file_handler(cx):
     SYS_pwrite64 | SYS_pwritev(fd, data: u64, count: u64, offset) => cx.write(fd, Some(offset), 0),
     SYS_pwritev2(fd, data: u64, count: u64, offset: i64, high: u64, flags) => cx.write(fd, (offset != -1).then_some(offset), flags),
     SYS_sendfile(output, input, offset, count) => cx.send_file(output, input, offset, count),
+    SYS_copy_file_range(input, from, output, to, count, flags) => cx.copy_range((input, from), (output, to), count, flags),
     // After this error, Go and Rust fall back to `read` and `write`.
     SYS_splice() => Err(cx.host.unsupported("splice", Errno::EINVAL)),
     SYS_truncate(path, size) => cx.truncate_path(path, size),
@@ -248,6 +248,9 @@ handlers! { other_handler(cx):
     SYS_getresuid | SYS_getresgid(real, effective, saved) => super::identity::fill(&[real, effective, saved], USER_ID),
     SYS_getcpu(cpu, node) => super::identity::fill(&[cpu, node], 0),
     SYS_sched_getparam(pid: u32, priority) => super::identity::fill(&[priority], 0),
+    SYS_sched_getaffinity(pid) => cx.find_process(pid).map(drop).and_then(|()| cx.program.decide(&cx.call)),
+    SYS_sched_setaffinity(pid, length, mask) => cx.set_affinity(pid, length, mask),
+    SYS_sched_rr_get_interval(pid: u32, output: Pointer) => output.write_words(&[0, 4_000_000]).map(|()| succeed(0)),
     SYS_capget(header, sets) => super::identity::describe_capabilities(header, sets),
     // The kernel returns 20 minus the nice value.
     SYS_getpriority() => Ok(succeed(20)),

@@ -29,13 +29,25 @@ const PIPE_ATOMIC_BYTES: u64 = 4_096;
 /// The most bytes that Linux transfers in one call.
 const MAX_TRANSFER_BYTES: u64 = 0x7fff_f000;
 
+/// The most bytes that one `copy_file_range` copies, which limits the supervisor's memory.
+const MAX_COPY_BYTES: u64 = 16 << 20;
+
+/// Returns the offset that is stored at `position`, or else that of the file.
+fn read_position(file: &File, position: Option<Pointer>) -> Result<u64, Errno> {
+    let offset = match position {
+        Some(position) => position.read_words::<1>()?[0].cast_signed(),
+        None => lseek(file, 0, Whence::SeekCur)?,
+    };
+    u64::try_from(offset).map_err(|_| Errno::EINVAL)
+}
+
 /// The data that a call has yet to write.
 pub(super) enum Source {
     Memory {
         thread: u32,
         buffers: Buffers,
     },
-    /// The input of `sendfile`. Its position is stored at `position`, or else in the file.
+    /// The input of `sendfile` or `copy_file_range`. Its position is stored at `position`, or else in the file.
     File {
         file: File,
         range: Range<u64>,
@@ -113,14 +125,43 @@ impl Context<'_> {
         } else if file_type(&metadata) != libc::S_IFREG || status_flags(&output)?.contains(OFlag::O_APPEND) {
             return Err(Errno::EINVAL);
         }
-        let start = match position {
-            Some(position) => position.read_words::<1>()?[0].cast_signed(),
-            None => lseek(&file, 0, Whence::SeekCur)?,
-        };
-        let start = u64::try_from(start).map_err(|_| Errno::EINVAL)?;
+        let start = read_position(&file, position)?;
         let end =
             start.saturating_add(count - self.thread().transferred).min(metadata.st_size.cast_unsigned());
         self.write_from(output, &Source::File { file, range: start..end, position }, None, 0)
+    }
+
+    /// Handles `copy_file_range`. Each file comes with a pointer to its position, unless the call uses the file's own.
+    pub(super) fn copy_range(
+        &mut self,
+        (input, position): (Fd, Option<Pointer>),
+        (output, output_position): (Fd, Option<Pointer>),
+        count: u64,
+        flags: u32,
+    ) -> Outcome {
+        let (file, output) = (self.file(input)?, self.file(output)?);
+        let (from, to) = (fstat(&file)?, fstat(&output)?);
+        if flags != 0 || file_type(&from) != libc::S_IFREG || file_type(&to) != libc::S_IFREG {
+            return Err(Errno::EINVAL);
+        } else if status_flags(&file)?.contains(OFlag::O_WRONLY)
+            || status_flags(&output)?.contains(OFlag::O_APPEND)
+        {
+            return Err(Errno::EBADF);
+        } else if !self.host.is_on_disk(&output) {
+            // The real result would depend on where the disk is stored. After this error, programs use `read` and `write`.
+            return Err(Errno::EXDEV);
+        }
+        let (start, target) = (read_position(&file, position)?, read_position(&output, output_position)?);
+        let count = count.min(from.st_size.cast_unsigned().saturating_sub(start));
+        if (from.st_dev, from.st_ino) == (to.st_dev, to.st_ino) && start.abs_diff(target) < count {
+            return Err(Errno::EINVAL);
+        }
+        let source = Source::File { file, range: start..start + count.min(MAX_COPY_BYTES), position };
+        let (count, scope) = self.write_to_disk(&output, &to, &source, output_position.map(|_| target), 0)?;
+        output_position
+            .map(|position| position.write_words(&[target + count.cast_unsigned()]))
+            .transpose()?;
+        Ok(scope.map_or(succeed(count), |scope| self.wait_for_sync(scope, count)))
     }
 
     fn write_from(&mut self, file: File, source: &Source, offset: Option<u64>, flags: i32) -> Outcome {

@@ -10,6 +10,19 @@ from cases import case, equal, fails, main
 
 
 @case
+def copy_a_range() -> None:
+    source, target = (os.open(name, os.O_CREAT | os.O_RDWR) for name in ("source", "target"))
+    os.pwrite(source, b"0123456789", 0)
+    equal(os.copy_file_range(source, target, 3), 3)
+    equal(os.copy_file_range(source, target, 99, 8, 4), 2)
+    equal(os.copy_file_range(source, target, 99, 10), 0)
+    equal([os.lseek(fd, 0, os.SEEK_CUR) for fd in (source, target)], [3, 3])
+    equal(os.pread(target, 99, 0), b"012\x0089")
+    with fails(errno.EINVAL):
+        os.copy_file_range(source, source, 5, 0, 4)
+
+
+@case
 def listing() -> None:
     names = {f"{index:0200}" for index in range(200)}
     os.mkdir("many")

@@ -21,6 +21,23 @@ def sleeper() -> int:
 
 
 @case
+def polling_lets_others_run() -> None:
+    child = fork(lambda: time.sleep(0.001), lambda: os.mkdir("ready"))
+    while not os.access("ready", os.F_OK):
+        pass
+    equal(join(child), 0)
+
+
+@case
+def affinity() -> None:
+    os.sched_setaffinity(0, os.sched_getaffinity(0))
+    with fails(errno.EINVAL):
+        os.sched_setaffinity(0, [])
+    with fails(errno.ESRCH):
+        os.sched_getaffinity(-1)
+
+
+@case
 def process_ids() -> None:
     reader, writer = os.pipe()
     child = fork(lambda: os.write(writer, f"{os.getpid()} {os.getppid()}".encode()))

@@ -14,7 +14,12 @@ from socket import (
     AF_INET,
     AF_INET6,
     AF_UNIX,
+    IP_RECVTOS,
+    IP_TOS,
+    IP_TTL,
+    IPPROTO_IP,
     IPPROTO_TCP,
+    MSG_CTRUNC,
     MSG_DONTWAIT,
     MSG_PEEK,
     MSG_TRUNC,
@@ -282,6 +287,27 @@ def datagrams() -> None:
         sender.sendto(bytes(65_508), receiver.getsockname())
     with fails(errno.EDESTADDRREQ):
         sender.send(b"")
+
+
+@case
+def control_messages() -> None:
+    ip_pktinfo, ip_recvttl = 8, 12
+    sender, receiver = bound(SOCK_DGRAM), bound(SOCK_DGRAM)
+    for option in ip_pktinfo, ip_recvttl, IP_RECVTOS:
+        receiver.setsockopt(IPPROTO_IP, option, 1)
+    sender.setsockopt(IPPROTO_IP, IP_TOS, 8)
+    hops = (IPPROTO_IP, IP_TTL, struct.pack("i", 7))
+    info = (IPPROTO_IP, ip_pktinfo, struct.pack("i", 1) + bytes([127, 0, 0, 1] * 2))
+    for capacity, messages, flags in [
+        (999, [info, hops, (IPPROTO_IP, IP_TOS, b"\x08")], 0),
+        (56, [info, hops], MSG_CTRUNC),
+        (50, [info, (IPPROTO_IP, IP_TTL, hops[2][:2])], MSG_CTRUNC),
+        (15, [], MSG_CTRUNC),
+    ]:
+        sender.sendmsg([b"x"], [hops], 0, receiver.getsockname())
+        equal(receiver.recvmsg(9, capacity)[1:3], (messages, flags))
+    with fails(errno.EINVAL):
+        sender.sendmsg([b"x"], [(IPPROTO_IP, IP_TTL, struct.pack("i", 256))], 0, receiver.getsockname())
 
 
 @case

@@ -63,7 +63,7 @@ cases! { "sockets.py":
     a_long_backlog_is_accepted: long_backlog;
     ports_are_shared_only_on_request: a_bound_port_is_in_use reuse_port;
     unconnected_reads_fail: unconnected_reads_fail;
-    udp: datagrams;
+    udp: datagrams control_messages;
     unix_sockets: unix_streams pass_a_connection a_socket_outside_the_disk_has_a_file;
     socket_options: options small_buffers_cause_short_sends;
     ended_connections: a_closed_connection_keeps_its_port connect_can_be_retried sigpipe;
@@ -73,7 +73,8 @@ cases! { "sockets.py":
 
 cases! { "processes.py":
     fork_and_wait: process_ids spawn wait_options orphans_get_another_parent;
-    process_information: proc_describes_a_child sleeping_takes_no_cpu_time;
+    process_information: proc_describes_a_child sleeping_takes_no_cpu_time affinity;
+    polling_lets_others_run: polling_lets_others_run;
     signals: sigchld blocked_signals process_groups stop_and_continue;
     communication_between_processes: named_pipe shared_memory locks_wait_for_their_holder;
     a_blocking_pipe_write_is_complete: a_blocking_pipe_write_is_complete;
@@ -81,6 +82,7 @@ cases! { "processes.py":
 
 cases! { "files.py":
     file_metadata: listing identity;
+    copy_file_range: copy_a_range;
     link_counts: link_counts;
     the_real_directory_stays_hidden: links_in_proc;
     the_disk_is_an_ordinary_directory: a_path_opens_one_component_at_a_time the_directory_survives_closing_every_file
