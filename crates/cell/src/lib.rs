@@ -61,7 +61,7 @@ use std::process::ExitStatus;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{DATA_DIRECTORY, DiskFaults, Host, Packet, PowerLossMode, Supervisor, Usage};
+pub use linux::{DATA_DIRECTORY, DiskFaults, DiskImage, Host, Packet, PowerLossMode, Supervisor, Usage};
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;

@@ -30,5 +30,5 @@ mod trace;
 mod wait;
 mod watchdog;
 
-pub use host::{DATA_DIRECTORY, DiskFaults, Host, Packet, PowerLossMode, Usage};
+pub use host::{DATA_DIRECTORY, DiskFaults, DiskImage, Host, Packet, PowerLossMode, Usage};
 pub use supervisor::Supervisor;

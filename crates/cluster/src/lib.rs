@@ -12,6 +12,7 @@
 //! |---|---|
 //! | The adapter from a host and its program to a replica | `linux/machine.rs` |
 //! | Faults that act on a host's processes or disk | `linux/faults.rs` |
+//! | Setup commands that run once for all seeds | `linux/setup.rs` |
 //! | Running the simulation, and collecting its trace | `linux.rs` |
 //!
 //! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
@@ -21,6 +22,7 @@ mod linux;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -46,6 +48,8 @@ pub struct HostSpec {
     pub name: String,
     /// A shell command that prepares the disk before the first start.
     pub setup: Option<String>,
+    /// If set, `setup` runs only once, for all runs that share this cache. It must not contact another host.
+    pub setup_cache: Option<SetupCache>,
     /// The shell command that runs at every boot.
     pub run: String,
     /// Whether the `run` command is started again if it exits.
@@ -55,6 +59,18 @@ pub struct HostSpec {
     /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
     /// erased, which happens before `setup` runs and in a crash that wipes the disk.
     pub files: &'static [(&'static str, &'static str)],
+}
+
+/// The disk that one host's setup command has left. Clones share it.
+#[derive(Clone, Default)]
+pub struct SetupCache(
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))] std::sync::Arc<linux::setup::Slot>,
+);
+
+impl fmt::Debug for SetupCache {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("SetupCache")
+    }
 }
 
 /// The reason that a run ended before the client had exited normally.

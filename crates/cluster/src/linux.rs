@@ -2,6 +2,7 @@
 
 mod faults;
 mod machine;
+pub(crate) mod setup;
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -10,11 +11,12 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use anachron_cell::Host;
+use anachron_cell::{DiskImage, Host};
 use anachron_sim::{Ending, Environment, Stage, simulate_in_stages};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::VirtualTime;
@@ -37,6 +39,8 @@ const MAX_EVENTS: usize = 500_000;
 struct Cluster {
     specs: Vec<HostSpec>,
     hosts: Vec<Host>,
+    /// For each host, the result of its cached setup, until the host first starts.
+    images: RefCell<Vec<Option<Arc<DiskImage>>>>,
     faults: RefCell<HostFaults>,
     progress: RefCell<Progress>,
 }
@@ -76,9 +80,15 @@ pub(crate) fn simulate(
     directory: &Path,
     interrupted: &AtomicBool,
 ) -> io::Result<Option<Outcome>> {
+    let addresses: Vec<_> =
+        specs.iter().enumerate().map(|(index, spec)| (spec.name.clone(), address(index))).collect();
+    let hosts = create_hosts(specs, &addresses, directory)?;
+    let image =
+        |(index, spec)| setup::cached_disk(spec, &addresses, index, &directory.join(SCRATCH), interrupted);
     let cluster = Rc::new(Cluster {
         specs: specs.to_vec(),
-        hosts: create_hosts(specs, directory)?,
+        hosts,
+        images: RefCell::new(specs.iter().enumerate().map(image).collect::<io::Result<_>>()?),
         faults: RefCell::new(HostFaults::new(environment)),
         progress: RefCell::new(Progress { starts: vec![0; specs.len()], ..Progress::default() }),
     });
@@ -133,13 +143,15 @@ fn with_interrupts<T>(hosts: &[Host], interrupted: &AtomicBool, run: impl FnOnce
     })
 }
 
-fn create_hosts(specs: &[HostSpec], directory: &Path) -> io::Result<Vec<Host>> {
-    let addresses: Vec<_> =
-        specs.iter().enumerate().map(|(index, spec)| (spec.name.clone(), address(index))).collect();
+fn create_hosts(
+    specs: &[HostSpec],
+    addresses: &[(String, Ipv4Addr)],
+    directory: &Path,
+) -> io::Result<Vec<Host>> {
     fs::create_dir(directory.join(SCRATCH))?;
     let create = |(index, spec): (usize, &HostSpec)| {
         let disk = directory.join(&spec.name);
-        let host = Host::new(&addresses, index, &disk, &directory.join(SCRATCH).join(&spec.name))?;
+        let host = Host::new(addresses, index, &disk, &directory.join(SCRATCH).join(&spec.name))?;
         for (name, contents) in spec.files {
             let path = disk.join(name);
             fs::create_dir_all(path.parent().unwrap_or(&disk))?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use anachron_cluster::SetupCache;
 use anachron_scenario::{ScenarioError, ScheduledFault, nearest, parse_duration};
 use anachron_vocabulary::VirtualDuration;
 use serde::Deserialize;
@@ -48,6 +49,8 @@ struct RawFile {
 struct RawServer {
     count: Option<Spanned<usize>>,
     setup: Option<String>,
+    #[serde(default)]
+    cache_setup: bool,
     run: String,
     #[serde(default)]
     restart: bool,
@@ -72,6 +75,7 @@ pub(super) struct Server {
     /// The position in its group, starting at 1.
     pub(super) number: usize,
     pub(super) setup: Option<String>,
+    pub(super) setup_cache: Option<SetupCache>,
     pub(super) run: String,
     pub(super) restarts: bool,
 }
@@ -311,7 +315,7 @@ fn resolve_servers(
     let mut groups: Vec<_> = groups.iter().collect();
     groups.sort_by_key(|(name, _)| name.span().start);
     let mut servers: Vec<Server> = Vec::new();
-    for (group, RawServer { count, setup, run, restart }) in groups {
+    for (group, RawServer { count, setup, cache_setup, run, restart }) in groups {
         let in_range = |&count: &usize| {
             let fits = count > 0 && count <= MAX_SERVERS.saturating_sub(servers.len());
             fits.then_some(count).ok_or(format!(
@@ -334,7 +338,14 @@ fn resolve_servers(
                 errors.add(group.span(), format!("the host name `{name}` is reserved or already in use"));
                 break;
             }
-            servers.push(Server { name, number, setup: setup.clone(), run: run.clone(), restarts: *restart });
+            servers.push(Server {
+                name,
+                number,
+                setup: setup.clone(),
+                setup_cache: cache_setup.then(SetupCache::default),
+                run: run.clone(),
+                restarts: *restart,
+            });
         }
     }
     servers

@@ -93,6 +93,7 @@ pub(super) fn specs(
     for server in &file.servers {
         let mut spec = host(&server.name, &server.run, &[variable("INDEX", &server.number.to_string())]);
         (spec.setup, spec.restarts) = (server.setup.clone(), server.restarts);
+        spec.setup_cache.clone_from(&server.setup_cache);
         specs.push(spec);
     }
     let names: Vec<&str> = file.servers.iter().map(|server| &*server.name).collect();

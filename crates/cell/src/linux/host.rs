@@ -10,6 +10,7 @@
 //! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
+//! | Copies of a disk | `image.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
@@ -26,6 +27,7 @@ mod entry_calls;
 mod file_calls;
 mod go;
 mod identity;
+mod image;
 mod interfaces;
 mod listing;
 mod locks;
@@ -66,6 +68,7 @@ pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
 pub(crate) use go::prepare_go_program;
 pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
+pub use image::DiskImage;
 use network::Network;
 pub use network::Packet;
 pub(crate) use sync_calls::PendingSync;

@@ -20,7 +20,7 @@ use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
 use super::{Cluster, FIRST_ADDRESS, address};
-use crate::{Command, EPOCH, Termination, UPTIME};
+use crate::{Command, EPOCH, HostSpec, Termination, UPTIME};
 
 /// The longest time between a boot and the start of the program. The delay is random, because servers that
 /// start together would split the vote.
@@ -67,6 +67,18 @@ fn remove_padding(mut line: String) -> String {
         line.replace_range(start..end, "/");
     }
     line
+}
+
+/// Returns the command that runs `script` on the host at `index`.
+pub(super) fn shell_command(spec: &HostSpec, index: usize, script: &str) -> process::Command {
+    let mut command = process::Command::new("/bin/sh");
+    command.arg("-c").arg(script).env_clear();
+    command.envs(["DATA", "HOME", "PWD", "TMPDIR"].map(|name| (name, DATA_DIRECTORY)));
+    command
+        .env("HOST", &spec.name)
+        .env("IP", address(index).to_string())
+        .envs(spec.environment.iter().cloned());
+    command
 }
 
 fn set_deadline(timer: Timer, deadline: Option<u64>, cx: Cx<'_, '_>) {
@@ -120,8 +132,13 @@ impl Machine {
             return Ok(());
         }
         let (spec, starts) = (&self.cluster.specs[index], self.cluster.progress.borrow().starts[index]);
+        // A host whose disk is wiped later runs its setup again, as a new machine would.
+        let image = self.cluster.images.borrow_mut()[index].take();
+        if let Some(image) = &image {
+            self.host.restore_disk(image)?;
+        }
         let (script, kind) = match &spec.setup {
-            Some(setup) if starts == 0 && !is_set_up => {
+            Some(setup) if starts == 0 && !is_set_up && image.is_none() => {
                 // Start from an empty disk, because a fault may have interrupted an earlier setup.
                 self.host.erase_disk()?;
                 (setup, Command::Setup)
@@ -133,13 +150,7 @@ impl Machine {
         };
         self.host.take_disk_error();
         self.host.set_write_through(kind == Command::Setup || Self::is_client(cx));
-        let mut command = process::Command::new("/bin/sh");
-        command.arg("-c").arg(script).env_clear();
-        command.envs(["DATA", "HOME", "PWD", "TMPDIR"].map(|name| (name, DATA_DIRECTORY)));
-        command
-            .env("HOST", &spec.name)
-            .env("IP", address(index).to_string())
-            .envs(spec.environment.iter().cloned());
+        let command = shell_command(spec, index, script);
         let supervisor = Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx));
         self.program = Some((supervisor.map_err(io::Error::other)?, kind));
         self.run(cx);

@@ -1,0 +1,131 @@
+//! Copies the contents of a disk, so that other hosts can start with them.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, Permissions};
+use std::io;
+use std::os::unix::fs::{FileExt as _, FileTypeExt as _, MetadataExt as _, symlink};
+use std::path::PathBuf;
+
+use nix::sys::stat::{Mode, SFlag, mknod};
+
+use super::disk::Inode;
+use super::real_files::{force_open, read_data};
+use super::unsynced::WHOLE_FILE;
+use super::{Host, Usage, create_private_directory};
+
+/// The files of a host's disk, without their extended attributes, and the host's [`Usage`]. The image is held in memory.
+pub struct DiskImage {
+    /// Each directory precedes its entries.
+    entries: Vec<Entry>,
+    usage: Usage,
+}
+
+struct Entry {
+    /// The path from the root of the disk.
+    path: PathBuf,
+    contents: Contents,
+    permissions: Permissions,
+    inode: Inode,
+}
+
+enum Contents {
+    Directory,
+    /// `chunks` holds the offset and bytes of each part that is not zero.
+    File {
+        size: u64,
+        chunks: Vec<(u64, Vec<u8>)>,
+    },
+    /// Another name for the earlier entry with this path.
+    HardLink(PathBuf),
+    Symlink(PathBuf),
+    /// A named pipe or a socket file.
+    Special(SFlag),
+}
+
+impl Host {
+    /// Returns a copy of the disk. No program may be running.
+    ///
+    /// # Errors
+    /// Fails if the real files cannot be read.
+    pub fn save_disk(&self) -> io::Result<DiskImage> {
+        let host = &mut *self.lock();
+        host.disk.confirm();
+        let (mut entries, mut first_names, mut pending) = (Vec::new(), BTreeMap::new(), vec![PathBuf::new()]);
+        while let Some(path) = pending.pop() {
+            let real = host.root().join(&path);
+            let metadata = fs::symlink_metadata(&real)?;
+            let first_name: &PathBuf = first_names.entry(metadata.ino()).or_insert_with(|| path.clone());
+            let contents = if *first_name != path {
+                Contents::HardLink(first_name.clone())
+            } else if metadata.is_dir() {
+                let names = fs::read_dir(&real)?.map(|entry| Ok(path.join(entry?.file_name())));
+                let mut children = names.collect::<io::Result<Vec<_>>>()?;
+                // The order determines the virtual inode numbers of the copy.
+                children.sort();
+                pending.extend(children);
+                Contents::Directory
+            } else if metadata.is_symlink() {
+                Contents::Symlink(fs::read_link(&real)?)
+            } else if metadata.is_file() {
+                let mut chunks = Vec::new();
+                read_data(&force_open(&real, false)?, WHOLE_FILE, |offset, bytes| {
+                    if bytes.iter().any(|byte| *byte != 0) {
+                        chunks.push((offset, bytes));
+                    }
+                })?;
+                Contents::File { size: metadata.len(), chunks }
+            } else {
+                Contents::Special(if metadata.file_type().is_fifo() {
+                    SFlag::S_IFIFO
+                } else {
+                    SFlag::S_IFSOCK
+                })
+            };
+            let inode = *host.disk.inode(metadata.ino());
+            entries.push(Entry { path, contents, permissions: metadata.permissions(), inode });
+        }
+        let mut usage = host.usage.clone();
+        usage.binaries.retain(|path| !path.starts_with(host.root()));
+        Ok(DiskImage { entries, usage })
+    }
+
+    /// Replaces the contents of the disk with an image. They are durable. No program may be running.
+    ///
+    /// # Errors
+    /// Fails if the real files cannot be written.
+    pub fn restore_disk(&self, DiskImage { entries, usage }: &DiskImage) -> io::Result<()> {
+        let host = &mut *self.lock();
+        host.disk.erase()?;
+        let root = host.root().to_owned();
+        for entry in entries {
+            let real = root.join(&entry.path);
+            match &entry.contents {
+                Contents::Directory if real == root => {}
+                Contents::Directory => create_private_directory(&real)?,
+                Contents::File { size, chunks } => {
+                    let file = File::create_new(&real)?;
+                    file.set_len(*size)?;
+                    chunks.iter().try_for_each(|(offset, bytes)| file.write_all_at(bytes, *offset))?;
+                }
+                Contents::HardLink(original) => fs::hard_link(root.join(original), &real)?,
+                Contents::Symlink(target) => {
+                    host.has_symlinks = true;
+                    symlink(target, &real)?;
+                }
+                Contents::Special(kind) => mknod(&real, *kind, Mode::S_IRWXU, 0)?,
+            }
+            let inode = host.disk.inode(fs::symlink_metadata(&real)?.ino());
+            *inode = Inode { number: inode.number, ..entry.inode };
+        }
+        // A directory may be read-only, so it gets its permissions after its entries.
+        for entry in entries.iter().rev() {
+            if !matches!(entry.contents, Contents::Symlink(_) | Contents::HardLink(_)) {
+                fs::set_permissions(root.join(&entry.path), entry.permissions.clone())?;
+            }
+        }
+        host.usage.binaries.extend(usage.binaries.iter().cloned());
+        host.usage.unsupported.extend(&usage.unsupported);
+        host.usage.outside_writes.extend(usage.outside_writes.iter().cloned());
+        Ok(())
+    }
+}

@@ -1,0 +1,89 @@
+//! Runs a cached setup command, and keeps the disk that it leaves.
+//!
+//! The command runs alone, with a fixed seed, before the simulation starts. A run is therefore the same whether it fills the cache
+//! or finds it filled.
+
+use std::ffi::OsString;
+use std::io;
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use anachron_cell::{Clocks, DiskImage, Host, RunStatus, Supervisor};
+
+use super::machine::shell_command;
+use super::with_interrupts;
+use crate::{EPOCH, HostSpec, START_LIMIT, UPTIME};
+
+/// The contents of a [`SetupCache`](crate::SetupCache).
+pub(crate) type Slot = Mutex<Option<(Inputs, Arc<DiskImage>)>>;
+
+/// What a setup command receives.
+#[derive(PartialEq, Eq)]
+pub(crate) struct Inputs {
+    script: String,
+    environment: Vec<(OsString, OsString)>,
+    hosts: Vec<(String, Ipv4Addr)>,
+    index: usize,
+}
+
+/// Returns the disk that the setup of the host at `index` leaves, if it is to be cached.
+///
+/// Also returns `None` if the command fails or does not finish alone. It then runs in the simulation, which reports a failure
+/// together with its log.
+pub(super) fn cached_disk(
+    spec: &HostSpec,
+    hosts: &[(String, Ipv4Addr)],
+    index: usize,
+    scratch: &Path,
+    interrupted: &AtomicBool,
+) -> io::Result<Option<Arc<DiskImage>>> {
+    let (Some(script), Some(cache)) = (&spec.setup, &spec.setup_cache) else { return Ok(None) };
+    let inputs = Inputs {
+        script: script.clone(),
+        environment: spec.environment.clone(),
+        hosts: hosts.to_vec(),
+        index,
+    };
+    // Concurrent runs wait here for the first one.
+    let mut slot = cache.0.lock().unwrap_or_else(PoisonError::into_inner);
+    if slot.as_ref().is_none_or(|(cached, _)| *cached != inputs) {
+        let [disk, scratch] =
+            ["setup", "setup-scratch"].map(|suffix| scratch.join(format!("{}.{suffix}", spec.name)));
+        let host = Host::new(hosts, index, &disk, &scratch)?;
+        let has_succeeded = with_interrupts(std::slice::from_ref(&host), interrupted, || {
+            run_alone(&host, spec, &inputs, interrupted)
+        })?;
+        *slot = if has_succeeded { Some((inputs, Arc::new(host.save_disk()?))) } else { None };
+        host.erase_disk()?;
+    }
+    Ok(slot.as_ref().map(|(_, image)| Arc::clone(image)))
+}
+
+/// Runs a setup command during the [`START_LIMIT`] that precedes a simulation. Returns whether it has succeeded.
+fn run_alone(host: &Host, spec: &HostSpec, inputs: &Inputs, interrupted: &AtomicBool) -> io::Result<bool> {
+    let clocks = |monotonic: u64| Clocks { monotonic, wall: EPOCH - (UPTIME - monotonic) };
+    // Hosts that generate an ID must get different ones.
+    let (seed, mut now) = (inputs.index as u64, clocks(UPTIME - START_LIMIT.0));
+    host.boot(seed)?;
+    host.set_write_through(true);
+    let command = shell_command(spec, inputs.index, &inputs.script);
+    let mut supervisor = Supervisor::start_on(host, command, seed, now).map_err(io::Error::other)?;
+    while !interrupted.load(Ordering::Relaxed) {
+        let status = supervisor.run(now);
+        if !host.take_packets().is_empty() {
+            return Err(io::Error::other(format!(
+                "the setup of {} contacts another host, so it cannot be cached\nhint: remove `cache_setup`",
+                spec.name
+            )));
+        } else if !matches!(status, RunStatus::Quiet) {
+            return Ok(matches!(status, RunStatus::Ended(status) if status.success()));
+        }
+        let next = supervisor.wakes_at(now).into_iter().chain(host.wakes_at()).min();
+        let Some(next) = next.filter(|next| *next < UPTIME) else { break };
+        now = clocks(next.max(now.monotonic));
+        host.advance(now);
+    }
+    Ok(false)
+}
