@@ -173,7 +173,8 @@ pub struct Outcome {
 /// subdirectory of `directory`, which must be empty. The disks are kept after the run.
 ///
 /// # Errors
-/// Fails if this machine cannot supervise programs, or if the directories cannot be written.
+/// Fails if this machine cannot supervise programs, or if the directories cannot be written. A cached setup that
+/// contacts another host gives an error of kind [`io::ErrorKind::InvalidInput`] that has no OS error code.
 pub fn simulate(
     hosts: &[HostSpec],
     environment: &Environment,

@@ -132,7 +132,11 @@ impl ClusterRun {
             (None, temporary) => temporary.as_ref().expect("created above").path().canonicalize()?,
         };
         let mut outcome =
-            simulate_with(&cluster.hosts(&scenario, seed), &environment, extras, &directory, interrupted)?
+            simulate_with(&cluster.hosts(&scenario, seed), &environment, extras, &directory, interrupted)
+                .map_err(|error| match (error.kind(), error.raw_os_error()) {
+                    (std::io::ErrorKind::InvalidInput, None) => Error::Invalid(error.to_string()),
+                    _ => Error::Simulation(error),
+                })?
                 .ok_or(Error::Interrupted)?;
         let scenario = plan.resolve(&outcome).labelled_scenario();
         for event in &mut outcome.events {

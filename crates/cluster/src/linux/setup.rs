@@ -73,10 +73,13 @@ fn run_alone(host: &Host, spec: &HostSpec, inputs: &Inputs, interrupted: &Atomic
     while !interrupted.load(Ordering::Relaxed) {
         let status = supervisor.run(now);
         if !host.take_packets().is_empty() {
-            return Err(io::Error::other(format!(
-                "the setup of {} contacts another host, so it cannot be cached\nhint: remove `cache_setup`",
-                spec.name
-            )));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidInput,
+                format!(
+                    "the setup of {} contacts another host, so it cannot be cached\nhint: remove `cache_setup`",
+                    spec.name
+                ),
+            ));
         } else if !matches!(status, RunStatus::Quiet) {
             return Ok(matches!(status, RunStatus::Ended(status) if status.success()));
         }
