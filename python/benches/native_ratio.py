@@ -3,7 +3,8 @@
     python python/benches/native_ratio.py target/release/anachron [etcd] [redis] [postgresql] [node]
 
 The cluster examples run without faults. Natively, each host gets its own loopback address, and its data is in memory. Both
-runs use one core. PostgreSQL does not start as root. This script needs Python 3.11.
+runs use one core, and each time is the median of three alternating runs. Other load inflates both times. PostgreSQL does not
+start as root. This script needs Python 3.11.
 """
 
 import json
@@ -19,11 +20,12 @@ import time
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
+from statistics import median
 
 import tomllib
 
 ROOT = Path(__file__).resolve().parents[2]
-SECONDS, RATE = 15, 50
+SECONDS, RATE, ROUNDS = 15, 50, 3
 NODE = [sys.executable, str(ROOT / "examples/nodes/raft.py")]
 
 
@@ -153,12 +155,16 @@ def main(program: str, *subjects: str) -> None:
     print("| Workload | Native CPU seconds | Simulated | Ratio |\n|---|---:|---:|---:|")
     for name in subjects or ("etcd", "redis", "postgresql", "node"):
         example = ROOT / "examples/clusters" / name
-        native = cpu_seconds(run_nodes if name == "node" else partial(run_cluster, example))
-        simulated = cpu_seconds(
-            partial(simulate_nodes, program)
+        if name == "postgresql" and os.geteuid() == 0:
+            print("warning: skipped postgresql, which does not start as root", file=sys.stderr)
+            continue
+        runs: list[Callable[[Path], object]] = (
+            [run_nodes, partial(simulate_nodes, program)]
             if name == "node"
-            else partial(simulate_cluster, program, example)
+            else [partial(run_cluster, example), partial(simulate_cluster, program, example)]
         )
+        rounds = [[cpu_seconds(run) for run in runs] for _ in range(ROUNDS)]
+        native, simulated = (median(times[index] for times in rounds) for index in range(2))
         print(f"| {name} | {native:.2f} | {simulated:.2f} | {simulated / native:.2f} |", flush=True)
 
 
