@@ -310,7 +310,7 @@ impl Network {
             Body::Udp(fields, Bytes(bytes)) => match self.receiver(source, destination, true) {
                 Some(id) => {
                     self.has_events |=
-                        self.sockets[id].add_datagram(Datagram { source, destination, fields, bytes })
+                        self.sockets[id].add_datagram(Datagram { source, destination, fields, bytes });
                 }
                 None => self.transmit(Packet {
                     source: destination,
