@@ -64,8 +64,8 @@ use std::process::ExitStatus;
 mod linux;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{
-    ChildCrash, DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, SDK_OUTPUT,
-    Supervisor, Usage,
+    ChildCrash, DATA_DIRECTORY, DiskFaults, DiskImage, Host, Packet, PacketEncoder, PowerLossMode,
+    SDK_OUTPUT, Supervisor, Usage,
 };
 
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

@@ -31,6 +31,7 @@ mod wait;
 mod watchdog;
 
 pub use host::{
-    ChildCrash, DATA_DIRECTORY, DiskFaults, Host, Packet, PacketEncoder, PowerLossMode, SDK_OUTPUT, Usage,
+    ChildCrash, DATA_DIRECTORY, DiskFaults, DiskImage, Host, Packet, PacketEncoder, PowerLossMode,
+    SDK_OUTPUT, Usage,
 };
 pub use supervisor::Supervisor;

@@ -346,7 +346,10 @@ impl Program {
     fn log(&mut self, line: String, cx: &mut Context<'_, Self>) {
         self.last_lines.push(&line);
         match line.strip_prefix(STATE_PREFIX).and_then(compact).filter(|json| Raw(json).is_object()) {
-            Some(state) => self.state = Some(Body(state.into())),
+            Some(state) => {
+                self.shared.lock().journal.report_state(cx.me(), &state);
+                self.state = Some(Body(state.into()));
+            }
             None => cx.note(|| truncate(&line)),
         }
         let inputs = self.unfinished_inputs.iter().filter(|_| line.starts_with(STATE_PREFIX));

@@ -6,10 +6,11 @@
 //! | Topic | Location |
 //! |---|---|
 //! | The class and handler of each system call | `table.rs`, `dispatch.rs` |
-//! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs` and `socket_options.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
+//! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs`, `socket_options.rs` and `control_messages.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
 //! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
+//! | Copies of a disk | `image.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
@@ -22,6 +23,7 @@ mod addresses;
 mod aio;
 mod call_trace;
 mod channel;
+mod control_messages;
 mod directory_log;
 mod disk;
 mod dispatch;
@@ -29,6 +31,7 @@ mod entry_calls;
 mod file_calls;
 mod go;
 mod identity;
+mod image;
 mod interfaces;
 mod listing;
 mod locks;
@@ -72,6 +75,7 @@ pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
 pub(crate) use go::prepare_go_program;
 pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
+pub use image::DiskImage;
 use network::Network;
 pub use network::Packet;
 use process_faults::ProcessFaults;

@@ -25,7 +25,7 @@ use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
 use super::{Cluster, FIRST_ADDRESS, TICK, address};
-use crate::{Command, EPOCH, PacketRecord, Termination, UPTIME};
+use crate::{Command, EPOCH, HostSpec, PacketRecord, Termination, UPTIME};
 
 /// The start of the line with which the client names the leader in its log.
 const LEADER_PREFIX: &str = "anachron: leader ";
@@ -104,6 +104,18 @@ fn remove_padding(mut line: String) -> String {
         line.replace_range(start..end, "/");
     }
     line
+}
+
+/// Returns the command that runs `script` on the host at `index`.
+pub(super) fn shell_command(spec: &HostSpec, index: usize, script: &str) -> process::Command {
+    let mut command = process::Command::new("/bin/sh");
+    command.arg("-c").arg(script).env_clear();
+    command.envs(["DATA", "HOME", "PWD", "TMPDIR"].map(|name| (name, DATA_DIRECTORY)));
+    command
+        .env("HOST", &spec.name)
+        .env("IP", address(index).to_string())
+        .envs(spec.environment.iter().cloned());
+    command
 }
 
 fn set_deadline(timer: Timer, deadline: Option<u64>, cx: Cx<'_, '_>) {
@@ -206,8 +218,13 @@ impl Machine {
             return Ok(());
         }
         let (spec, starts) = (&self.cluster.specs[index], self.cluster.progress.borrow().starts[index]);
+        // A host whose disk is wiped later runs its setup again, as a new machine would.
+        let image = self.cluster.images.borrow_mut()[index].take();
+        if let Some(image) = &image {
+            self.host.restore_disk(image)?;
+        }
         let (script, kind) = match &spec.setup {
-            Some(setup) if starts == 0 && !is_set_up => {
+            Some(setup) if starts == 0 && !is_set_up && image.is_none() => {
                 // Start from an empty disk, because a fault may have interrupted an earlier setup.
                 self.host.erase_disk()?;
                 (setup, Command::Setup)
@@ -227,14 +244,7 @@ impl Machine {
     }
 
     fn spawn(&self, script: &str, cx: Cx<'_, '_>) -> io::Result<Supervisor> {
-        let spec = &self.cluster.specs[self.node.index()];
-        let mut command = process::Command::new("/bin/sh");
-        command.arg("-c").arg(script).env_clear();
-        command.envs(["DATA", "HOME", "PWD", "TMPDIR"].map(|name| (name, DATA_DIRECTORY)));
-        command
-            .env("HOST", &spec.name)
-            .env("IP", address(self.node.index()).to_string())
-            .envs(spec.environment.iter().cloned());
+        let mut command = shell_command(&self.cluster.specs[self.node.index()], self.node.index(), script);
         // These override the cluster file, because a failed assertion that went to another file would be missed.
         command.envs([("ANTITHESIS_SDK_LOCAL_OUTPUT", SDK_OUTPUT), ("ANTITHESIS_OUTPUT_DIR", "/dev/shm")]);
         Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx)).map_err(io::Error::other)

@@ -42,7 +42,7 @@ impl PacketEncoder {
                 let segments = self.tcp(*key, segment, [source, destination]).into_iter();
                 segments.map(|segment| ip([source, destination], TCP, &segment)).collect()
             }
-            Body::Udp(Bytes(data)) => vec![udp([source, destination], data)],
+            Body::Udp(_, Bytes(data)) => vec![udp([source, destination], data)],
             Body::PortUnreachable => {
                 let mut message = [&[3, 3, 0, 0, 0, 0, 0, 0][..], &udp([destination, source], &[])].concat();
                 let sum = checksum(&message);
