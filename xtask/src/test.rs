@@ -206,9 +206,11 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
 /// Tools that the tests require on Linux.
 const REQUIRED_TOOLS: [Tool; 1] = [(&["python3"], "python3")];
 
-/// Tools that only some tests use: to run Go and JavaScript node programs, convert plots to PDF and trace
-/// disk writes.
-const OPTIONAL_TOOLS: [Tool; 4] = [
+/// Tools that only some tests use: to run Go and JavaScript node programs, convert plots to PDF, trace
+/// disk writes, and inspect a cluster's processes and packets.
+const OPTIONAL_TOOLS: [Tool; 6] = [
+    (&["gdb"], "gdb"),
+    (&["tshark"], "tshark"),
     (&["go"], "golang-go"),
     (&["node"], "nodejs"),
     (&["rsvg-convert"], "librsvg2-bin"),
