@@ -13,6 +13,7 @@ tied to a replica that rightly refuses writes.
 
 from __future__ import annotations
 
+import itertools
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -42,6 +43,8 @@ MAX_DELIVERIES = 10
 
 MAX_SHARED_READS = 100
 """The number of final reads above which the clients divide them, instead of each making all of them."""
+
+NO_LOCK_RESPONSE = "no lock could be acquired"
 
 
 class Client(Protocol):
@@ -140,17 +143,17 @@ class FinalPhase:
     def _drain(self, client: Client) -> None:
         ledger = self._workload.ledger
         f = min(self._workload.operations & REMOVALS)
-        emptied_at: float | None = None
+        emptied_at: dict[str, float] = {}
         remaining = MAX_DELIVERIES * (ledger.insertions + 1)
 
         def attempt(key: str) -> bool:
-            nonlocal remaining, emptied_at
+            nonlocal remaining
             while client.execute(Request(f, key, (key,), None)):
                 if client.result is None:
-                    if emptied_at is None:
-                        emptied_at = self.progressed_at = time.monotonic()
+                    if key not in emptied_at:
+                        emptied_at[key] = self.progressed_at = time.monotonic()
                     may_reappear = self._workload.is_at_least_once and ledger.backlog(key) > 0
-                    return not may_reappear or time.monotonic() >= emptied_at + REDELIVERY_WAIT
+                    return not may_reappear or time.monotonic() >= emptied_at[key] + REDELIVERY_WAIT
                 if (remaining := remaining - 1) <= 0 or self._aborted.is_set():
                     return True
                 self.progressed_at = time.monotonic()
@@ -164,22 +167,33 @@ class FinalPhase:
             client.execute(request)
 
     def _take_locks(self, client: Client) -> None:
+        def acquire(key: str) -> bool:
+            if client.execute(Request("acquire", key, (key,), None)):
+                self._reached.add(NO_LOCK_RESPONSE)
+            is_held = client.generator.release() is not None
+            self._release(client)
+            return is_held
+
         for key in self._workload.used_keys():
-            problem, refusals = f"the lock `{key}` could not be acquired", 0
+            problem, attempts = f"the lock `{key}` could not be acquired", 0
 
             def attempt(key: str = key, problem: str = problem) -> bool:
-                nonlocal refusals
-                if problem in self._reached:
+                nonlocal attempts
+                attempts += 1
+                if problem in self._reached or acquire(key):
                     return True
-                if not client.execute(Request("acquire", key, (key,), None)) and not client.has_failed:
-                    return False
-                if client.generator.release() is not None:
-                    self._release(client)
-                    return True
-                refusals += 1
-                return refusals >= FEW_ATTEMPTS and key in self._workload.ledger.uncertain_locks
+                return attempts >= FEW_ATTEMPTS and key in self._workload.ledger.uncertain_locks
 
             self._retry(client, problem, attempt, shared=True)
+
+        # A client that waits for a held lock times out, as it does if the server is dead. Only an unused lock tells them apart.
+        unused = (f"unused{client.index}-{number}" for number in itertools.count())
+        self._retry(
+            client,
+            NO_LOCK_RESPONSE,
+            lambda: NO_LOCK_RESPONSE in self._reached or acquire(next(unused)),
+            shared=True,
+        )
 
     def _watch(self, client: Client) -> None:
         """Requires a watch to deliver a new write. An open watch thereby reveals any change that it has skipped."""

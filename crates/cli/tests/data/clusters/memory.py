@@ -80,12 +80,14 @@ class Redelivering(Queue):
 
 class Lock(Client):
     def acquire(self, key: str) -> bool:
+        if (has("dead") and locks) or (has("blocking") and key in locks):
+            raise TimeoutError
         is_free = key not in locks
         locks.add(key)
         return is_free
 
     def release(self, key: str) -> None:
-        if once("interrupted"):
+        if once("interrupted") or (has("blocking") and key == "x") or has("dead"):
             raise ConnectionError
         if not once("stuck"):
             locks.remove(key)

@@ -73,7 +73,12 @@ fn an_at_least_once_queue_may_repeat_and_delay_messages_but_not_lose_one() {
 
 #[test]
 fn a_released_lock_must_be_available_at_the_end() {
-    let cases = [("interrupted", 0, " acquire"), ("stuck", 6, "could not be acquired")];
+    let cases = [
+        ("interrupted", 0, " acquire"),
+        ("stuck", 6, "could not be acquired"),
+        ("blocking", 0, " acquire"),
+        ("dead", 6, "no lock could be acquired"),
+    ];
     assert_results(&in_memory("Lock", ""), &cases);
 }
 
