@@ -34,7 +34,7 @@ jobs:
       - name: Install the tools and servers that tests use
         run: |
           sudo apt-get update
-          sudo apt-get install -y etcd-server librsvg2-bin nftables postgresql redis-sentinel redis-server strace
+          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y etcd-server gdb librsvg2-bin nftables postgresql redis-sentinel redis-server strace tshark
       - run: .ci/run
 
   platforms:

@@ -52,7 +52,7 @@ jobs:
       - name: Install the tools that tests use
         run: |
           sudo apt-get update
-          sudo apt-get install -y librsvg2-bin strace
+          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y gdb librsvg2-bin strace tshark
       - run: cargo xtask test --release
 
   build:

@@ -36,7 +36,11 @@ fn apt_install(packages: &[&str]) {
         let lock_file = File::create(env::temp_dir().join("anachron-installs"));
         let _ = lock_file.as_ref().map(File::lock);
         let apt = |arguments: &[&str]| {
-            let _ = Command::new("apt-get").args(arguments).stdout(Stdio::null()).status();
+            let _ = Command::new("apt-get")
+                .env("DEBIAN_FRONTEND", "noninteractive")
+                .args(arguments)
+                .stdout(Stdio::null())
+                .status();
         };
         apt(&["update", "-qq"]);
         apt(&[&["install", "-y", "-qq"], packages].concat());
