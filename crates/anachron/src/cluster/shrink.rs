@@ -46,13 +46,10 @@ impl ClusterRun {
         }
         let (mut cluster, limits) = (self.cluster.clone(), self.cluster.limits);
         cluster.limits = limits.per_thread();
-        // Faults that did not start have had no effect. The search sees each of the others with its index as its label.
-        let (resolved, started) = (self.plan.resolve(&self.outcome), self.started_faults());
-        let numbered = resolved
-            .faults
-            .iter()
-            .enumerate()
-            .filter(|(index, _)| started.iter().any(|fault| fault.index == *index));
+        // The search sees each fault with its index as its label. One that found no leader has no parts, and had no effect.
+        let resolved = self.plan.resolve(&self.outcome);
+        let numbered =
+            resolved.faults.iter().enumerate().filter(|(_, fault)| !fault.scheduled.fault.parts().is_empty());
         let numbered = numbered
             .map(|(index, fault)| ScheduledFault { label: index.to_string(), ..fault.scheduled.clone() });
         let first = Scenario { faults: numbered.collect(), ..resolved.scenario.clone() };

@@ -139,7 +139,9 @@ impl HostFaults {
         let mut simulated = environment.clone();
         for (scheduled, entry) in simulated.faults.iter_mut().zip(&self.schedule) {
             scheduled.fault = simulated_part(&entry.fault, entry.effect.is_some());
-            for node in entry.fault.nodes().into_iter().filter(|_| scheduled.fault != entry.fault) {
+            // If the leader is paused before its boot, only its host applies a fault that targets it.
+            let needs_host = scheduled.fault != entry.fault || matches!(entry.fault, Fault::AtLeader(_));
+            for node in entry.fault.nodes().into_iter().filter(|_| needs_host) {
                 // Any command will do: a machine responds to all of them by applying the active faults.
                 let wake = |at| OperatorAction { at, node, command: OperatorCommand::Promote };
                 simulated

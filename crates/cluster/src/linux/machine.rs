@@ -27,12 +27,17 @@ use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, 
 use super::{Cluster, FIRST_ADDRESS, TICK, address};
 use crate::{Command, EPOCH, HostSpec, PacketRecord, Termination, UPTIME};
 
+/// The start of the lines that a program addresses to Anachron, which are never part of the history.
+const REPORT_PREFIX: &str = "anachron: ";
+
 /// The start of the line with which the client names the leader in its log.
 const LEADER_PREFIX: &str = "anachron: leader ";
 
 /// The longest time between a boot and the start of the program. The delay is random, because servers that
 /// start together would split the vote.
 const MAX_START_DELAY: VirtualDuration = VirtualDuration::millis(50);
+
+const SIGTERM: i32 = 15;
 
 /// The delay before a server is restarted after a permitted exit.
 const RESTART_DELAY: VirtualDuration = VirtualDuration::secs(1);
@@ -195,9 +200,9 @@ impl Machine {
         }
     }
 
-    /// Crashes the host if a program has triggered an aimed crash. Returns whether it did.
-    fn crash_if_triggered(&mut self, cx: Cx<'_, '_>) -> bool {
-        let Some(index) = self.host.take_crash() else { return false };
+    /// Crashes the host if a program has triggered an aimed crash.
+    fn crash_if_triggered(&mut self, cx: Cx<'_, '_>) {
+        let Some(index) = self.host.take_crash() else { return };
         self.send_packets(cx);
         let (is_power_loss, downtime) = self.cluster.faults.borrow_mut().trigger(index, self.node);
         (self.program, self.action, self.has_power) = (None, None, !is_power_loss);
@@ -207,7 +212,6 @@ impl Machine {
         if let Some(downtime) = downtime {
             cx.set_timer(Timer::Recover(index), downtime);
         }
-        true
     }
 
     /// Starts the setup command or, if there is none or it is complete, the `run` command. Does nothing if a
@@ -255,10 +259,12 @@ impl Machine {
         // When a paused node resumes, its queued timers and packets arrive before the operator command that
         // reports a kill, so the kill may not have been applied yet.
         self.apply_new_faults(cx);
+        // No program runs once a crash has been triggered.
         self.run_program(cx);
-        while !self.crash_if_triggered(cx) && self.run_action(cx) {
+        while self.run_action(cx) {
             self.run_program(cx);
         }
+        self.crash_if_triggered(cx);
     }
 
     /// Runs the program until it is idle or exits, and handles its output and its exit.
@@ -269,7 +275,7 @@ impl Machine {
         let mut log = reports::without_banner(supervisor.take_stdout());
         if Self::is_client(cx) {
             let progress = &mut *self.cluster.progress.borrow_mut();
-            for line in log.drain(..) {
+            for line in log.extract_if(.., |line| !line.starts_with(REPORT_PREFIX)) {
                 progress.start.get_or_insert(cx.now());
                 progress.history.extend([&*line, "\n"]);
                 cx.append(line);
@@ -288,6 +294,9 @@ impl Machine {
         self.collect_reports(command, cx);
         let Some((code, description)) = describe_exit(status, has_daemonized) else { return };
         let exceeded_limit = matches!(status, RunStatus::Restless(_));
+        // A server that was asked to stop may exit with any code, or through the request itself, but must not crash.
+        self.is_stopping &=
+            code.is_some() || matches!(status, RunStatus::Ended(status) if status.signal() == Some(SIGTERM));
         self.program = None;
         self.host.advance(now);
         self.on_exit(

@@ -13,7 +13,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use super::directory_log::{DirectoryLog, EntryChange};
 use super::real_files::{force_open, proc_fd_path, unlock_directories};
-use super::unsynced::{Change, UnsyncedFile, WHOLE_FILE};
+use super::unsynced::{Change, Descriptor, UnsyncedFile, WHOLE_FILE};
 use crate::{Clocks, LostChange};
 
 /// The age at which Linux writes a change back without a sync, by default.
@@ -193,6 +193,14 @@ impl Disk {
         Ok(())
     }
 
+    /// Records the descriptor of the latest write to a file.
+    pub(super) fn record_writer(&mut self, inode: u64, writer: Descriptor) {
+        let number = self.inode(inode).number;
+        if let Some(file) = self.unsynced.get_mut(&number) {
+            file.record_writer(writer);
+        }
+    }
+
     /// Sets the length of a file.
     pub(super) fn resize(&mut self, file: &File, stat: &libc::stat, size: u64) -> io::Result<()> {
         let change = self.track(&proc_fd_path(file), stat.st_ino, |file, now| file.prepare_resize(now, size));
@@ -329,12 +337,16 @@ impl Disk {
 
     /// Ends a sync that has failed. Its data stays in the cache but is never written, as on ext4, XFS and Btrfs (Rebello et
     /// al. 2020).
-    pub(super) fn fail_sync(&mut self, StartedSync { scope, start }: &StartedSync) {
+    ///
+    /// Linux reports the error to every open file. Only `caller` gets it here, so pages that others have written stay dirty.
+    pub(super) fn fail_sync(&mut self, StartedSync { scope, start }: &StartedSync, caller: Descriptor) {
         // `syncfs` is rarely the only sync of a file, so its pages stay dirty.
         let SyncScope::Ranges(ranges) = scope else { return };
         let is_due = |timestamp: Timestamp| timestamp.sequence < start.sequence;
         for (inode, range) in ranges {
-            let last_resize = self.with_unsynced(*inode, |file, _| file.abandon(range, is_due));
+            let last_resize = self.with_unsynced(*inode, |file, _| {
+                if file.has_only_writer(caller) { file.abandon(range, is_due) } else { Ok(0) }
+            });
             self.log.commit(|timestamp| Some(timestamp.sequence) < last_resize);
         }
     }

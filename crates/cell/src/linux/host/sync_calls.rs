@@ -15,7 +15,7 @@ use super::disk::{StartedSync, SyncScope};
 use super::dispatch::{Context, Outcome};
 use super::file_calls::{file_type, status_flags};
 use super::real_files::{PAGE, force_open, proc_fd_path, to_errno};
-use super::unsynced::WHOLE_FILE;
+use super::unsynced::{Descriptor, WHOLE_FILE};
 use crate::CrashPoint;
 use crate::linux::arguments::Fd;
 use crate::linux::proc::{Mapping, mappings};
@@ -35,13 +35,14 @@ pub(crate) struct PendingSync {
     /// The result of the call if the sync succeeds.
     result: i64,
     can_fail: bool,
+    caller: Descriptor,
 }
 
 impl PendingSync {
     pub(crate) fn finish(&self, host: &mut HostState) -> Result<i64, Errno> {
         host.disk.confirm();
         if self.can_fail && host.disk.faults.fails_syncs {
-            host.disk.fail_sync(&self.sync);
+            host.disk.fail_sync(&self.sync, self.caller);
             return Err(host.inject_error(Errno::EIO));
         }
         host.disk.finish_sync(&self.sync);
@@ -141,6 +142,11 @@ impl Context<'_> {
         })
     }
 
+    /// Identifies the file descriptor of a write or a sync, which is the call's first argument.
+    pub(super) fn descriptor(&mut self) -> Descriptor {
+        (self.thread().process, self.call.args[0] as i32)
+    }
+
     /// Starts a sync, and returns it with the time at which it completes. Returns `None` if the disk is write-through.
     pub(super) fn start_sync(&mut self, scope: SyncScope, result: i64) -> Option<(PendingSync, Deadline)> {
         (!self.host.disk.is_write_through).then(|| {
@@ -149,7 +155,8 @@ impl Context<'_> {
             let deadline =
                 Deadline::after(self.program.clock.now(), latency + self.host.disk.faults.extra_sync_ns);
             let can_fail = self.call.number != libc::SYS_sync;
-            (PendingSync { sync: self.host.disk.start_sync(scope), result, can_fail }, deadline)
+            let caller = self.descriptor();
+            (PendingSync { sync: self.host.disk.start_sync(scope), result, can_fail, caller }, deadline)
         })
     }
 

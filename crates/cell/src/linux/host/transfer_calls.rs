@@ -186,6 +186,8 @@ impl Context<'_> {
                     return Ok(Decision::Wait(Condition::Time, Deadline::Never));
                 }
                 let (count, scope) = self.write_to_disk(&file, &metadata, source, offset, flags)?;
+                let writer = self.descriptor();
+                self.host.disk.record_writer(metadata.st_ino, writer);
                 Ok(scope.map_or(succeed(count), |scope| self.wait_for_sync(scope, count)))
             }
             _ => Ok(PassThrough),

@@ -8,7 +8,7 @@
 
 use std::cmp::Ordering;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
@@ -29,6 +29,9 @@ pub(super) const SECTOR: u64 = 512;
 pub(super) const WHOLE_FILE: Range<u64> = 0..1 << 63;
 
 static ZERO_PAGE: [u8; PAGE as usize] = [0; PAGE as usize];
+
+/// The real ID of a process, and one of its file descriptors.
+pub(super) type Descriptor = (u32, i32);
 
 pub(super) enum Change {
     /// `old_bytes` is shorter than `range` if the write extends the file.
@@ -61,6 +64,8 @@ pub(super) struct UnsyncedFile {
     copy: Option<BTreeMap<u64, Vec<u8>>>,
     /// The durable contents of the pages that a failed sync has marked clean, by offset.
     abandoned: BTreeMap<u64, Vec<u8>>,
+    /// The descriptors that have written since the file last had no unsynced changes.
+    writers: BTreeSet<Descriptor>,
 }
 
 fn whole_pages(range: &Range<u64>) -> Range<u64> {
@@ -89,7 +94,25 @@ fn merge(mut ranges: Vec<Range<u64>>) -> Vec<Range<u64>> {
 impl UnsyncedFile {
     pub(super) fn new(file: File) -> io::Result<Self> {
         let durable_size = file.metadata()?.len();
-        Ok(Self { durable_size, file, changes: VecDeque::new(), copy: None, abandoned: BTreeMap::new() })
+        Ok(Self {
+            durable_size,
+            file,
+            changes: VecDeque::new(),
+            copy: None,
+            abandoned: BTreeMap::new(),
+            writers: BTreeSet::new(),
+        })
+    }
+
+    pub(super) fn record_writer(&mut self, writer: Descriptor) {
+        if self.changes.len() <= 1 {
+            self.writers.clear();
+        }
+        self.writers.insert(writer);
+    }
+
+    pub(super) fn has_only_writer(&self, writer: Descriptor) -> bool {
+        self.writers.iter().all(|other| *other == writer)
     }
 
     pub(super) fn last_change(&self) -> Option<Timestamp> {

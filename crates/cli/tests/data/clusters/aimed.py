@@ -96,6 +96,20 @@ def a_failed_sync_leaves_pages_clean() -> None:
 
 
 @case
+def a_failed_sync_spares_another_writer() -> None:
+    if is_first_boot():
+        writer = os.open("old", os.O_WRONLY)
+        os.write(writer, b"new")
+        with fails(errno.EIO):
+            os.fsync(os.open("old", os.O_RDONLY))
+        sleep_until(1.7)
+        # Linux would report the error again. A success must mean that the data is durable.
+        os.fsync(writer)
+        time.sleep(30)
+    equal(files(), {"old": b"new"})
+
+
+@case
 def append() -> None:
     if is_first_boot():
         os.write(os.open("old", os.O_WRONLY | os.O_APPEND), b"n" * PAGE)

@@ -61,6 +61,7 @@ fn disk_errors_have_partial_effects() {
     let cases = [
         ("a_full_disk_accepts_the_rest_of_a_page", "{ at = '1s', until = '2s', disk-full = HOST }"),
         ("a_failed_sync_leaves_pages_clean", failed_sync),
+        ("a_failed_sync_spares_another_writer", failed_sync),
     ];
     assert_cases("", &cases);
 }
@@ -128,6 +129,15 @@ fn a_stop_sends_sigterm_and_kills_a_server_that_ignores_it() {
             "deaf    up",
         ],
     );
+}
+
+#[test]
+fn a_crash_during_a_stop_is_a_failure() {
+    let schedule = "duration = '3s'\nschedule = [{ at = '1s', until = '2s', stop = 's' }]";
+    let script = "import os, signal, time; signal.signal(15, lambda *_: os.abort()); time.sleep(99)";
+    let server = servers("s", "", &format!("exec {} -Sc '{script}'", super::PYTHON.display()));
+    let Some(output) = run(&cluster(&[schedule, &server, &client("")]), "") else { return };
+    output.assert_code(6).assert_stdout_has("terminated by signal 6");
 }
 
 #[test]

@@ -9,8 +9,9 @@ use crate::{Command, ServerState};
 /// The time between `SIGTERM` and `SIGKILL`, as in `docker stop`.
 const STOP_LIMIT: VirtualDuration = VirtualDuration::secs(10);
 
-/// The time after which the command of an action is killed.
-const ACTION_LIMIT: VirtualDuration = VirtualDuration::secs(60);
+/// The time after which the command of an action is killed. With [`STOP_LIMIT`], it leaves a server time to start within the minute
+/// that a client allows for recovery.
+const ACTION_LIMIT: VirtualDuration = VirtualDuration::secs(30);
 
 /// The interval at which an action checks whether another host's has finished.
 const RETRY_INTERVAL: VirtualDuration = VirtualDuration::millis(100);

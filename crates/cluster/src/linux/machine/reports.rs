@@ -35,6 +35,7 @@ impl Machine {
             let is_allowed = self.cluster.specs[cx.me().index()].restarts
                 || crash.last_disk_error.is_some_and(|time| clocks(cx).monotonic < time + DISK_ERROR_GRACE.0)
                 || !matches!(command, Command::FirstStart | Command::Restart)
+                || self.cluster.faults.borrow().has_left(self.node)
                 || Self::is_client(cx);
             cx.note(|| format!("[the host {description}]"));
             if !is_allowed {
