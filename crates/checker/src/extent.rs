@@ -36,6 +36,9 @@ const MAX_COLLECTION_CONFIGURATIONS: u64 = 2_000;
 /// as many as it took to find the first anomaly or [`CONFIGURATIONS_PER_OPERATION`], whichever is more.
 const EXTRA_CONFIGURATIONS: u64 = 3_000;
 const CONFIGURATIONS_PER_OPERATION: u64 = 8;
+/// A configuration's cost grows with the size of the state. The allowance for further anomalies is therefore divided
+/// by one plus the number of times that this many elements fit into the longest list that was read.
+const ELEMENTS_PER_CONFIGURATION: usize = 16;
 /// The memory limit of one checkpoint, in bytes.
 const MAX_MEMORY: usize = 1 << 24;
 
@@ -241,15 +244,25 @@ impl AnomalyFinder {
                         work_left /= 2;
                     }
                     if !is_register {
-                        let proportional =
-                            (2 * self.explored).max(CONFIGURATIONS_PER_OPERATION * total as u64);
-                        max_explored.get_or_insert(proportional + EXTRA_CONFIGURATIONS);
+                        max_explored.get_or_insert_with(|| self.explored + self.allowance());
                     }
                     checkpoints.retain(|&(fed, _)| fed <= culprit);
                 }
                 Some(Finding::Undecided(..)) => return false,
             }
         }
+    }
+
+    /// Returns the number of configurations that may be explored after the first anomaly.
+    fn allowance(&self) -> u64 {
+        let proportional =
+            (2 * self.explored).max(CONFIGURATIONS_PER_OPERATION * self.operations.len() as u64);
+        let lengths = self.operations.iter().filter_map(|operation| match &operation.answer {
+            Some((_, Reply::Value(Value::List(elements)))) => Some(elements.len()),
+            _ => None,
+        });
+        let cost = 1 + lengths.max().unwrap_or(0) / ELEMENTS_PER_CONFIGURATION;
+        (proportional + EXTRA_CONFIGURATIONS - self.explored) / cost as u64
     }
 
     /// Feeds the operations `from..to` to the checker, and returns the findings that are certain by the

@@ -140,11 +140,14 @@ impl History {
     /// duration. Otherwise it is 0. Times measured from the start of a test are thus preserved, while times
     /// measured from an arbitrary point, such as boot, are made relative.
     pub fn origin(&self) -> Timestamp {
+        if self.time_unit != TimeUnit::Nanoseconds {
+            return Timestamp(0);
+        }
         let times = || self.records.iter().flat_map(|record| [Some(record.call), record.end]).flatten();
         let (Some(Timestamp(first)), Some(Timestamp(last))) = (times().min(), times().max()) else {
             return Timestamp(0);
         };
-        let has_offset = self.time_unit == TimeUnit::Nanoseconds && first > last.saturating_sub(first);
+        let has_offset = first > last.saturating_sub(first);
         Timestamp(if has_offset { first } else { 0 })
     }
 

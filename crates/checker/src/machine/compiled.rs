@@ -57,6 +57,8 @@ struct Alphabet<'v> {
     elements: Interner<&'v Value>,
     /// Whether there are more distinct elements than available characters.
     is_exhausted: bool,
+    /// The last list that was encoded, and its characters. The next one usually shares a long prefix with it.
+    last: (&'v [Value], Vec<char>),
 }
 
 impl<'v> Alphabet<'v> {
@@ -71,10 +73,13 @@ impl<'v> Alphabet<'v> {
     }
 
     fn encode_list(&mut self, list: &'v Value) -> Value {
-        let text: String = match list {
-            Value::List(elements) => elements.iter().map(|element| self.encode_element(element)).collect(),
-            _ => String::new(),
-        };
+        let elements: &[Value] = if let Value::List(elements) = list { elements } else { &[] };
+        let (previous, mut characters) = std::mem::take(&mut self.last);
+        characters.truncate(previous.iter().zip(elements).take_while(|(a, b)| a == b).count());
+        let rest = &elements[characters.len()..];
+        characters.extend(rest.iter().map(|element| self.encode_element(element)));
+        let text: String = characters.iter().collect();
+        self.last = (elements, characters);
         Value::Text(text.into())
     }
 }

@@ -11,6 +11,7 @@
 //! takes O(n log n) time, except that the counter scan can be quadratic if operations overlap heavily. For
 //! lists, n is the total length of the reads.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
@@ -345,7 +346,7 @@ fn scan_list(subhistory: &Subhistory<'_>, budget: &mut Budget<'_>) -> Vec<Counte
         if budget.stopped() {
             return Vec::new();
         }
-        let counts = occurrences(read.elements);
+        let counts = LazyCell::new(|| occurrences(read.elements));
         let mut seen: BTreeSet<&Value> = BTreeSet::new();
         // Scan backwards, tracking the earliest return among the appends of later elements. An append that
         // was called after that return is out of order.
