@@ -78,6 +78,9 @@ impl Hints<'_> {
         else {
             return None;
         };
+        if results.iter().any(|value| self.is_aborted(value)) {
+            return None;
+        }
         let explains = |value: &&Value| {
             let options = self.options.clone().initial((*value).clone());
             !matches!(value, Value::Null | Value::List(_))
@@ -96,8 +99,19 @@ impl Hints<'_> {
         ))
     }
 
-    /// Returns whether the counterexample holds from any state, or starts after a write had completed.
-    fn is_initial_overwritten(&self) -> bool {
+    /// Returns whether a failed write or transaction tried to store `value`. Reading it is then far more likely to be
+    /// an aborted read than a sign of the initial value, unless it is 0.
+    fn is_aborted(&self, value: &Value) -> bool {
+        *value != Value::Integer(0)
+            && self.history.records.iter().any(|record| {
+                record.outcome == Outcome::Failed
+                    && matches!(record.operation, Operation::Write(_) | Operation::Transaction(_))
+                    && written_values(&record.operation).contains(value)
+            })
+    }
+
+    /// Returns whether the counterexample holds from any state, or starts after a write or a read had completed.
+    fn is_initial_irrelevant(&self) -> bool {
         let Some((subhistory, counterexample)) = self.verdict.first_violation(self.history) else {
             return false;
         };
@@ -107,8 +121,9 @@ impl Hints<'_> {
         let is_write = |record: &&Record| matches!(record.operation, Operation::Write(_));
         let records = counterexample.operations.iter().map(|operation| self.history.record(operation.id));
         let first = records.filter(|record| !is_write(record)).min_by_key(|record| record.call);
-        let mut writes = self.history.records.iter().filter(is_write);
-        first.is_some_and(|first| writes.any(|write| write.key == subhistory.key && write.precedes(first)))
+        let fixes_state = |record: &&Record| is_write(record) || record.operation == Operation::Read;
+        let mut earlier = self.history.records.iter().filter(fixes_state);
+        first.is_some_and(|first| earlier.any(|other| other.key == subhistory.key && other.precedes(first)))
     }
 
     /// Suggests an initial value that makes the history linearizable.
@@ -116,12 +131,15 @@ impl Hints<'_> {
         let model = self.options.model;
         let is_supported =
             model.has_initial() && !matches!(model, Model::MultiRegister | Model::Transactions);
-        if !self.assumed.initial || !is_supported || self.is_initial_overwritten() {
+        if !self.assumed.initial || !is_supported || self.is_initial_irrelevant() {
             return None;
         }
         let result = self.passing_verdict(self.history, &self.options.clone().any_initial())?;
         let (subhistory, _) = self.verdict.first_violation(self.history)?;
         let initial = result.parts.iter().find(|other| other.key == subhistory.key)?.initial.as_ref()?;
+        if self.is_aborted(&initial.value) {
+            return None;
+        }
         let is_mentioned = self.history.records.iter().any(|record| {
             let is_read =
                 matches!(&record.outcome, Outcome::Ok(Reply::Value(observed)) if *observed == initial.value);
@@ -160,7 +178,10 @@ impl Hints<'_> {
         let is_earlier_update = |other: &Record| {
             other.key == subhistory.key && !other.operation.is_read() && other.precedes(read)
         };
-        if Command::is_encoded_in(&read.operation) || self.history.records.iter().any(is_earlier_update) {
+        if Command::is_encoded_in(&read.operation)
+            || self.is_aborted(observed)
+            || self.history.records.iter().any(is_earlier_update)
+        {
             return None;
         }
         let result = self.checks.check(self.history, &self.options.clone().initial(observed.clone()))?;
@@ -202,7 +223,7 @@ impl Hints<'_> {
     /// violation when duplicated with the same call and return times.
     fn retries(&self) -> Option<String> {
         self.checks.remaining()?;
-        let mut history = self.history.clone();
+        let mut history = Cow::Borrowed(self.history);
         let mut verdict = Cow::Borrowed(self.verdict);
         let mut retried: Vec<OperationId> = Vec::new();
         while let Some((_, counterexample)) = verdict.first_violation(&history) {
@@ -215,13 +236,17 @@ impl Hints<'_> {
             }
             let found = updates.into_iter().find_map(|id| {
                 self.checks.remaining()?;
-                let mut extended = history.clone();
-                extended.records.push(history.record(id).clone());
-                let objects = anachron_checker::partition(&extended, self.options).ok()?;
-                let object = objects.iter().find(|object| object.key() == history.record(id).key)?;
-                if self.checks.is_violated_by(object, certain_at?) {
+                let update = history.record(id);
+                // Most candidates do not help, which shows without copying the other objects.
+                let records = history.records.iter().filter(|record| record.key == update.key);
+                let object =
+                    History { records: records.chain([update]).cloned().collect(), ..History::default() };
+                let objects = anachron_checker::partition(&object, self.options).ok()?;
+                if self.checks.is_violated_by(objects.first()?, certain_at?) {
                     return None;
                 }
+                let mut extended = History::clone(&history);
+                extended.records.push(update.clone());
                 let result = self.checks.check(&extended, self.options)?;
                 let first = result
                     .first_violation(&extended)
@@ -231,7 +256,7 @@ impl Hints<'_> {
             });
             let (id, extended, result) = found.filter(|_| retried.len() < MAX_RETRIES)?;
             retried.push(id);
-            history = extended;
+            history = Cow::Owned(extended);
             verdict = Cow::Owned(result);
         }
         let record = self.history.record(*retried.first()?);
