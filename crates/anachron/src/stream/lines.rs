@@ -56,14 +56,14 @@ impl LineParser {
         }
     }
 
-    /// Parses the last line if it has no line feed.
+    /// Parses the last line if it has no line feed, and judges the fields that were ignored.
     pub(super) fn finish(&mut self) -> Result<(), LineError> {
-        if self.partial.is_empty() {
-            return Ok(());
+        if !self.partial.is_empty() {
+            let line = self.take_line()?;
+            let record = self.reader.end(&line);
+            self.enqueue(record)?;
         }
-        let line = self.take_line()?;
-        let record = self.reader.end(&line);
-        self.enqueue(record)
+        self.reader.require_metadata().map_err(|error| syntax_error(self.reader.lines(), &error))
     }
 
     fn enqueue(&mut self, record: Result<ParsedLine, ParseError>) -> Result<(), LineError> {

@@ -4,7 +4,7 @@ use anachron::check::{Checker, Error, Model, ReadOptions, Report, Value, Verdict
 use anachron_history::LineReader;
 
 /// Expands `put 'arg':1; get 'ret':1` into sequential operations on one key.
-fn history(operations: &str) -> String {
+pub(crate) fn history(operations: &str) -> String {
     let line = |(index, operation): (usize, &str)| {
         let (f, fields) = operation.split_once(' ').unwrap_or((operation, "'node':'n1'"));
         let key = if fields.contains("'key'") { "" } else { "'key':'k'," };
@@ -27,7 +27,7 @@ fn events(operations: &str) -> String {
     operations.split("; ").map(pair).collect::<Vec<_>>().join("\n")
 }
 
-fn check(names: &str, operations: &str) -> Result<Report, Error> {
+pub(crate) fn check(names: &str, operations: &str) -> Result<Report, Error> {
     let mut options = ReadOptions::default();
     options.names = names.parse().unwrap();
     let text = if operations.contains(" => ") { events(operations) } else { history(operations) };
@@ -80,6 +80,9 @@ put 'arg':'p'; get 'ret':'p','etag':'t1'; delete 'if_match':'t1','status':<204|4
 put 'arg':'p','output':{'etag':'t1'}; get 'output':{'value':'p','etag':<'t1'|'t0'>}
 put 'arg':'p','ret':200; put 'arg':'q','ret':<409|200>; get 'ret':'p'
 put 'arg':'p','status_code':200; put 'arg':'q','status_code':<503|400>; get 'ret':'q'
+status=code: put 'arg':'p','code':200; put 'arg':'q','code':<412|200>; get 'ret':'p'
+put 'arg':'p','ret':201; put 'arg':'q','ret':<422|201>; get 'ret':'p'
+txn 'arg':[['w','x',1]],'ret':[null],'rowcount':1; txn 'arg':[['r','x',null]],'ret':[<1|null>],'rowcount':0
 put 'arg':'p'; cas 'arg':['z','q'],'outcome':'ok','output':{'applied':<false|true>}
 put 'arg':'p'; cas 'arg':['p','q'],'ok':true,'swapped':<true|false>
 if-version=version: put 'arg':'p','version':0,'err':null; put 'arg':'q','version':<1|0>,'err':null
@@ -128,6 +131,7 @@ fn a_field_that_cannot_be_checked_is_named_and_can_be_ignored() {
         ("overwrite", "put 'arg':'p','overwrite':false"),
         ("applied", "put 'arg':'p','applied':false"),
         ("condition", "txn 'arg':[['w','x',1]],'ret':[null],'condition':'x > 0'"),
+        ("if_seq_no", "put 'arg':'p','if_seq_no':0"),
         ("arg", "delete 'arg':'p'"),
         ("rejections", "acquire 'ret':false; acquire 'ret':true"),
         ("result", "write :value 1 => :value 1 :result 17"),
@@ -204,6 +208,17 @@ fn explanations_show_operations_and_times_as_recorded() {
     let table = "client,op,value,start,end\n0,write,1,7.5,8.25\n1,read,,9.125,12\n";
     let text = Checker::new().check_str(table).unwrap().to_string();
     assert!(text.contains("t=8.25") && text.contains("t=9.125") && !text.contains("0000"), "{text}");
+}
+
+#[test]
+fn an_aborted_read_is_not_blamed_on_the_initial_value() {
+    for operations in [
+        "put 'arg':7,'outcome':'fail'; get 'ret':7",
+        "txn 'arg':[['w','x',7]],'outcome':'fail'; txn 'arg':[['r','x',null]],'ret':[7]",
+    ] {
+        let report = check("", operations).unwrap();
+        assert!(report.verdict() == Verdict::Violation && report.hints().is_empty(), "{report}");
+    }
 }
 
 #[test]

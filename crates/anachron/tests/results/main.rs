@@ -4,3 +4,4 @@ mod examples;
 mod formats;
 mod properties;
 mod stores;
+mod unfamiliar;

@@ -140,6 +140,16 @@ pub(super) fn ranks(name: &str) -> Option<Ranks> {
     ranks.iter().any(Option::is_some).then_some(ranks)
 }
 
+/// Returns whether the readers interpret or validate a field with this name, even if another field takes precedence.
+pub(super) fn is_operation_field(name: &str) -> bool {
+    let Some(ranks) = ranks(name) else { return false };
+    let has_rank = |field: Field| ranks[field as usize].is_some();
+    [Field::Client, Field::Key, Field::Call, Field::Return, Field::Outcome].into_iter().any(has_rank)
+        || [Field::F, Field::Arg, Field::Ret, Field::Event]
+            .into_iter()
+            .any(|field| ranks[field as usize].is_some_and(|rank| !rank.is_weak))
+}
+
 /// Returns whether `name` is an alias of the call time or the return time.
 pub(super) fn is_call_or_return(name: &str) -> bool {
     let times =

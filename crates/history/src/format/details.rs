@@ -9,10 +9,11 @@
 //! Every reader passes its remaining fields to [`Details`], so that all formats follow one rule: a condition or
 //! a result is checked, or the user has ignored it, or it is an error that names the field. [`Role`] classifies
 //! a field by its name, `screen` handles what one operation can decide, and [`updates`](super::updates) handles
-//! what depends on the entire history.
+//! what depends on the entire history. If the name is unfamiliar, [`Survey`] judges the field by its values.
 
 mod role;
 mod screen;
+mod survey;
 
 use anachron_vocabulary::Value;
 
@@ -22,8 +23,10 @@ use super::error::{RawError, quoted};
 use super::keys::key_name;
 use super::naming::Naming;
 use super::verb::Verb;
-pub(super) use role::{Flag, ROLES, Role, Side};
+pub(super) use role::{Flag, ROLES, Role, Side, is_unfamiliar};
 pub(super) use screen::apply_status;
+pub(super) use survey::Survey;
+use survey::Unfamiliar;
 
 /// A field that holds a condition or a result.
 #[derive(Clone, Debug)]
@@ -43,13 +46,21 @@ impl Detail {
     pub(super) fn unchecked(&self, verb: Verb) -> RawError {
         let path = &self.path;
         let advice = match (self.role, verb) {
+            (Role::Result, Verb::Write | Verb::Delete) if matches!(self.value, Value::Integer(200..=599)) => {
+                format!(
+                    "if it is an HTTP status, pass `--names status={path}`; if it is the value that the key had \
+                     before, pass `--names previous={path}`; "
+                )
+            }
             (Role::Result, Verb::Write | Verb::Delete) => {
                 format!("if it is the value that the key had before, pass `--names previous={path}`; ")
             }
             (Role::Result | Role::Size | Role::Other, _) if verb.adds_elements() => {
                 format!("if it is the length after the operation, pass `--names length={path}`; ")
             }
-            (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent) => {
+            (Role::Other, Verb::CompareAndSet | Verb::WriteIfVersion | Verb::PutIfAbsent)
+                if as_bool(&self.value).is_some() =>
+            {
                 format!("if it says whether the value was written, pass `--names applied={path}`; ")
             }
             _ => String::new(),
@@ -69,6 +80,7 @@ pub(super) struct Details {
     /// The result of an update, if it may be a bare acknowledgement. For example, `null` is also the previous
     /// value of an absent key.
     pub(super) ack: Option<Value>,
+    pub(super) unfamiliar: Vec<Unfamiliar>,
 }
 
 impl Details {
@@ -81,8 +93,22 @@ impl Details {
             Some(role) if !(role == Role::Other && is_map(&value)) => {
                 self.fields.push(Detail { path: path.to_owned(), role, side, value, at });
             }
-            _ => self.add_nested(path, side.inside(path), &value, at, naming),
+            _ => {
+                self.add_nested(path, side.inside(path), &value, at, naming);
+                if !is_map(&value) && role::is_unfamiliar(path, side) {
+                    self.add_unfamiliar(path, value, at);
+                }
+            }
         }
+    }
+
+    /// Adds a field for the [`Survey`].
+    pub(super) fn add_unfamiliar(&mut self, path: &str, value: Value, at: usize) {
+        self.unfamiliar.push(Unfamiliar { path: path.to_owned(), value, at });
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.fields.is_empty() && self.unfamiliar.is_empty()
     }
 
     fn add_nested(&mut self, path: &str, side: Side, value: &Value, at: usize, naming: &Naming) {
@@ -137,9 +163,9 @@ impl Details {
     }
 }
 
-/// Returns whether a field whose value starts with `first` must be passed to [`Details::add`].
-pub(super) fn is_relevant(path: &str, side: Side, first: Option<u8>, naming: &Naming) -> bool {
-    is_container(first) || role::holds_options(path) || Role::classify(path, side, naming).is_some()
+/// Returns whether a field's name says that it is or may contain a condition or a result.
+pub(super) fn is_relevant(path: &str, side: Side, naming: &Naming) -> bool {
+    role::holds_options(path) || Role::classify(path, side, naming).is_some()
 }
 
 /// Returns whether a value that starts with `first` may contain other fields.

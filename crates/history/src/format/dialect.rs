@@ -22,7 +22,7 @@ mod remaining;
 mod resolve;
 
 use super::aliases::{Ranks, means_not_found, normalize_name, parse_outcome_word, ranks};
-use super::details::{self, Details, Role, Side};
+use super::details::{self, Details, Role, Side, Survey};
 use super::error::ParseResult;
 use super::json::Json;
 use super::json_fields::{Field, ReportedOutcome};
@@ -76,6 +76,7 @@ impl Scope {
 
 /// The cached classification of a non-standard field name.
 #[derive(Debug)]
+#[allow(clippy::struct_excessive_bools)] // the flags are independent
 struct NameInfo {
     /// The scope in which the name first appeared.
     scope: Scope,
@@ -89,6 +90,8 @@ struct NameInfo {
     role: Option<Role>,
     /// Whether the field may be a condition or a result even if its value is a scalar.
     is_relevant: bool,
+    /// Whether only the field's values can show that it is metadata.
+    is_unfamiliar: bool,
     /// Whether the field has held a condition or a result that is checked.
     was_checked: bool,
     /// The standard field that the name was mapped to, for reporting in a note.
@@ -178,6 +181,7 @@ pub(super) struct Dialect {
     pub(super) details: Details,
     /// Whether the reader takes `details` after each line. Otherwise, a line that has any is an error.
     pub(super) takes_details: bool,
+    pub(super) survey: Survey,
 }
 
 impl Dialect {
@@ -231,20 +235,24 @@ impl Dialect {
             let is_ignored = self.naming.ignores(path);
             let has_role = self.naming.role(path).is_some();
             let version = Version::classify(scope, name).filter(|_| !is_ignored && !has_role);
+            let is_relevant = details::is_relevant(path, scope.side(), &self.naming);
             self.name_info.push(NameInfo {
                 scope,
                 ranks,
                 nested_scope,
                 version,
                 role: Role::classify(path, scope.side(), &self.naming),
-                is_relevant: details::is_relevant(path, scope.side(), None, &self.naming),
+                is_relevant,
+                is_unfamiliar: !is_relevant
+                    && !self.naming.is_standard_field(path)
+                    && details::is_unfamiliar(path, scope.side()),
                 was_checked: false,
                 mapped_to: None,
                 was_ignored: false,
             });
         }
         let info = &mut self.name_info[id as usize];
-        if info.is_relevant || details::is_container(text.as_bytes().get(at).copied()) {
+        if info.is_relevant || info.is_unfamiliar || details::is_container(text.as_bytes().get(at).copied()) {
             self.remaining.push(ExtraField { name: id, name_at, at, is_used: false });
         }
         if info.version.is_some() {

@@ -23,11 +23,13 @@
 //! If the last event is truncated, for example because the test was killed, it is dropped with a note.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use anachron_vocabulary::Value;
 
 use super::aliases::timestamp_rank;
 use super::arguments::is_transaction;
+use super::details::is_container;
 use super::edn::{Edn, Pool, unclosed};
 use super::error::{ParseResult, RawError, count_newlines};
 use super::keys;
@@ -43,6 +45,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
         names: &options.names,
         events: EventCollector::default(),
         keys: Vec::new(),
+        wanted: BTreeMap::new(),
         pool: Pool::for_text(text),
     };
     edn.skip_blank()?;
@@ -121,6 +124,8 @@ struct Reader<'a> {
     events: EventCollector,
     /// The keys of the current map and their offsets. The buffer is reused between maps.
     keys: Vec<(Cow<'a, str>, usize)>,
+    /// The result of [`Extras::wants`] for each name so far, because classifying a name takes longer than reading an event.
+    wanted: BTreeMap<String, bool>,
     pool: Pool<'a>,
 }
 
@@ -202,7 +207,7 @@ impl<'a> Reader<'a> {
             let name = Edn::new(text, name_at).token().trim_start_matches(':');
             match Edn::new(text, at).value() {
                 Ok(value) => extras.add(name, side, value, name_at, self.names),
-                Err(error) if Extras::wants(name, None, self.names) => return Err(error),
+                Err(error) if Extras::interprets(name, self.names) => return Err(error),
                 // Metadata only needs to be well-formed.
                 Err(_) => {}
             }
@@ -273,8 +278,13 @@ impl<'a> Reader<'a> {
                 Some("time") => fields.time = offset,
                 Some("error" | "exception") => fields.has_reason |= edn.clone().token() != "nil",
                 Some(name) if fields.time.is_none() && timestamp_rank(name).is_some() => fields.time = offset,
-                Some(name) if !name.is_empty() && Extras::wants(name, edn.peek(), self.names) => {
-                    fields.extras.push((at, edn.at));
+                Some(name) if !name.is_empty() => {
+                    let is_wanted = self.wanted.get(name).copied().unwrap_or_else(|| {
+                        *self.wanted.entry(name.to_owned()).or_insert(Extras::wants(name, self.names))
+                    });
+                    if is_wanted || is_container(edn.peek()) && !self.names.ignores(name) {
+                        fields.extras.push((at, edn.at));
+                    }
                 }
                 _ => {}
             }

@@ -147,7 +147,7 @@ impl EventParser {
     /// Returns a note that lists the field names that match no event field, if there are any.
     fn unread_fields_note(&self) -> Option<Note> {
         let names = self.names.iter().zip(&self.ranks).filter(|(_, ranks)| ranks.iter().all(Option::is_none));
-        let names = names.filter(|(name, _)| !Extras::wants(name, None, &self.naming));
+        let names = names.filter(|(name, _)| !Extras::interprets(name, &self.naming));
         let names: Vec<String> = names.map(|(name, _)| name.to_owned()).collect();
         (!names.is_empty()).then_some(Note::NotRead(names))
     }
@@ -309,7 +309,7 @@ impl EventParser {
             let normalized = normalize_name(name);
             self.has_call_or_return |= is_call_or_return(name);
             let is_renamed = NAMES.iter().any(|(_, canonical, _)| self.naming.field(canonical) == Some(name));
-            self.is_extra.push(Extras::wants(name, None, &self.naming) && !is_renamed);
+            self.is_extra.push(Extras::wants(name, &self.naming) && !is_renamed);
             self.ranks.push(NAMES.map(|(field, _, names)| match field {
                 EventField::Time => timestamp_rank(name),
                 _ => names.iter().position(|alias| *alias == normalized),

@@ -282,6 +282,7 @@ impl<'a> Reader<'a> {
     }
 
     fn finish(mut self, truncated: bool) -> ParseResult<JsonFile> {
+        self.dialect.survey.require_metadata()?;
         if self.needs_validation {
             match self.history.validate() {
                 Ok(()) => {}

@@ -151,10 +151,15 @@ pub(super) struct Extras {
 }
 
 impl Extras {
-    /// Returns whether a field, whose value starts with `first`, should be passed to [`Self::add`].
-    pub(super) fn wants(name: &str, first: Option<u8>, naming: &Naming) -> bool {
+    /// Returns whether a field with this name should be passed to [`Self::add`] even if it contains no other fields.
+    pub(super) fn wants(name: &str, naming: &Naming) -> bool {
+        Self::interprets(name, naming) || !naming.ignores(name) && details::is_unfamiliar(name, Side::Line)
+    }
+
+    /// Returns whether a field's name gives it a meaning.
+    pub(super) fn interprets(name: &str, naming: &Naming) -> bool {
         !naming.ignores(name)
-            && (name.starts_with("rebalance") || details::is_relevant(name, Side::Line, first, naming))
+            && (name.starts_with("rebalance") || details::is_relevant(name, Side::Line, naming))
     }
 
     pub(super) fn add(&mut self, name: &str, side: Side, value: Value, at: usize, naming: &Naming) {
@@ -351,7 +356,7 @@ impl EventCollector {
         if event.kind == EventType::Invoke {
             *last_invoked = Some(verb);
         }
-        if !event.extras.details.fields.is_empty() {
+        if !event.extras.details.is_empty() {
             self.details.insert(event.at, event.extras.details);
         }
         let consumer = self.consumers.get(&*process).copied().unwrap_or_default();

@@ -25,6 +25,9 @@ use super::verb::Verb;
 use super::{Note, ReadOptions, json_events};
 use crate::ParseError;
 
+/// The number of lines after which a stream's unfamiliar fields are judged again.
+const SURVEY_INTERVAL: u64 = 1_024;
+
 /// The content of one line of a stream.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ParsedLine {
@@ -130,6 +133,9 @@ impl LineReader {
     /// # Errors
     /// If the line is invalid. Earlier lines remain valid, but no further lines should be read.
     pub fn read(&mut self, bytes: &[u8]) -> Result<ParsedLine, ParseError> {
+        if self.lines.is_multiple_of(SURVEY_INTERVAL) {
+            self.require_metadata()?;
+        }
         self.lines += 1;
         let bytes =
             if self.lines == 1 { bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes) } else { bytes };
@@ -139,6 +145,16 @@ impl LineReader {
         };
         result
             .map_err(|error| ParseError { line: usize::try_from(self.lines).unwrap_or(usize::MAX), ..error })
+    }
+
+    /// Requires the fields that were ignored so far to look like metadata. Call this once the stream has ended.
+    ///
+    /// # Errors
+    /// If the values of an ignored field suggest that it is a condition or a result.
+    pub fn require_metadata(&self) -> Result<(), ParseError> {
+        let line = usize::try_from(self.lines).unwrap_or(usize::MAX);
+        // The line that contained the field is gone.
+        self.dialect.survey.require_metadata().map_err(|error| ParseError { line, ..error.locate("") })
     }
 
     /// Returns the number of lines read.

@@ -1,6 +1,6 @@
 //! Classifies a field as a condition, a result or metadata, by its name and its position.
 
-use crate::format::aliases::normalize_name;
+use crate::format::aliases::{is_operation_field, normalize_name};
 use crate::format::conditions::Condition;
 use crate::format::naming::Naming;
 use crate::format::verb::Verb;
@@ -98,7 +98,7 @@ impl Flag {
 }
 
 /// The roles that `--names` can assign to a field.
-pub(in crate::format) const ROLES: [(&str, Role); 9] = [
+pub(in crate::format) const ROLES: [(&str, Role); 10] = [
     ("if-absent", Role::IfAbsent),
     ("if-value", Role::IfValue),
     ("if-match", Role::IfMatch),
@@ -108,6 +108,7 @@ pub(in crate::format) const ROLES: [(&str, Role); 9] = [
     ("etag", Role::Tag),
     ("applied", Role::Flag(Flag::Applied)),
     ("existed", Role::Flag(Flag::Existed)),
+    ("status", Role::Status),
 ];
 
 const CONDITIONS: [(Role, &str); 5] = [
@@ -151,7 +152,20 @@ const METADATA: &str = "id uuid node server host hostname addr address endpoint 
     member shard region zone dc term raft client session seq request req trace span latency duration elapsed \
     took rtt time timestamp ts date at by to ms us ns micros millis nanos attempt attempts retry retries hops \
     timeout key op type kind method msg message note debug meta metadata header headers lease ttl \
-    coordinator from source via origin instance pod worker thread cluster consistency cached bytes tries redirects";
+    coordinator from source via origin instance pod worker thread cluster consistency cached bytes tries redirects \
+    correlation";
+
+/// Further such words, for the fields outside a response.
+const CONTEXT: &str = "index idx line step round run test seed iteration sequence number num no tag tags label \
+    labels name comment description desc level logger log phase stage workload scenario schema env pid tid gid conn \
+    connection target dest destination rack az datacenter partition primary follower master role quorum lamport \
+    clock hlc wall wait delay cost priority weight user tenant payload checksum hash crc sync fsync synced async \
+    durable flush compressed encrypted tls ssl batch batched pipelined retried retriable retryable resent \
+    forwarded redirected proxied local remote stale linearizable serializable read readonly idempotent sampled \
+    traced verbose slow fast warmup final dry nemesis fault faults partitioned healthy";
+
+/// Names that suggest a condition or a result without saying which.
+const UNCHECKED_DATA: &str = "displaced overwrote evicted saw assume depth remaining rows";
 
 impl Role {
     /// Returns the role of the field at `path`, or `None` if it is metadata.
@@ -169,8 +183,10 @@ impl Role {
                 &name,
                 "if onlyif unless precondition preconditions cond condition conditions conditionexpression guard predicate",
             );
-        let condition =
-            Condition::from_name(&name).or(is_explicit.then_some(Condition::Other)).map(Self::Unsupported);
+        // Unlike a flag, a required sequence number is a condition even if it is 0.
+        let is_numbered = words.last().is_some_and(|word| is_one_of(word, "no number seq sequence term"));
+        let explicit = is_explicit.then_some(if is_numbered { Condition::Version } else { Condition::Other });
+        let condition = Condition::from_name(&name).or(explicit).map(Self::Unsupported);
         let names_result = words
             .iter()
             .any(|word| is_one_of(word, "prev previous old prior before result returned replaced"))
@@ -212,8 +228,54 @@ fn is_metadata(path: &str) -> bool {
         && words.first().into_iter().chain(words.last()).any(|word| is_one_of(word, METADATA))
 }
 
+/// Returns whether the name of a field without a [`Role`] leaves open whether it is metadata.
+pub(in crate::format) fn is_unfamiliar(path: &str, side: Side) -> bool {
+    let is_context = |name: &str| {
+        let words = words(name);
+        // Next to a write, `from` may be the value that it replaces.
+        is_metadata(name) && name != "from"
+            || words.first().into_iter().chain(words.last()).any(|word| is_one_of(word, CONTEXT))
+    };
+    match side {
+        Side::Response => false,
+        Side::Metadata => {
+            let name = last_name(path);
+            let is_result = |(role, names): &(Role, &str)| {
+                matches!(role, Role::Previous | Role::Flag(Flag::Removed | Flag::Existed))
+                    && is_one_of(&name, names)
+            };
+            RESULTS.iter().any(is_result) || !path.split('.').any(is_context)
+        }
+        _ => {
+            let name = path.rsplit('.').next().unwrap_or(path);
+            !is_operation_field(name) && (names_error(name) || !is_context(name))
+        }
+    }
+}
+
+/// Returns whether a field is named like the description of an error, such as `error_code`.
+pub(super) fn names_error(path: &str) -> bool {
+    is_one_of(
+        &last_name(path),
+        "errno errcode errorcode errmsg errormsg errormessage errortype errorkind failurereason sqlstate",
+    )
+}
+
+pub(super) fn names_unchecked_data(path: &str) -> bool {
+    is_one_of(&last_name(path), UNCHECKED_DATA)
+}
+
+/// Returns whether a string, such as a policy or the text of a command, makes a write conditional.
+pub(super) fn states_condition(text: &str) -> bool {
+    let name = normalize_name(text);
+    is_one_of(&name, "create insert insertonly")
+        || CONDITIONS.iter().any(|(_, names)| is_one_of(&name, names))
+        || text.split(' ').skip(1).any(|word| is_one_of(word, "NX XX nx xx IF IFEQ"))
+}
+
 fn is_one_of(name: &str, names: &str) -> bool {
-    names.split(' ').any(|other| other == name)
+    // The substring search is vectorized, and rules out most names.
+    names.contains(name) && names.split(' ').any(|other| other == name)
 }
 
 fn last_name(path: &str) -> String {

@@ -104,6 +104,11 @@ impl Screen<'_> {
         self.verb.result_shape() == ResultShape::Ack
     }
 
+    /// Returns whether the user assigned the field's role.
+    fn is_declared(&self, detail: &Detail) -> bool {
+        self.naming.role(&detail.path).is_some()
+    }
+
     fn reported(&self, value: &Value) -> Option<ReportedOutcome> {
         let text = key_name(value);
         parse_outcome_word(self.naming.translate(text.trim_start_matches(':')).trim_start_matches("200 "))
@@ -160,7 +165,6 @@ impl Screen<'_> {
 
     fn result(&mut self, detail: &mut Detail) -> ParseResult<bool> {
         let verb = self.verb;
-        let is_guessed = self.naming.role(&detail.path).is_none();
         match detail.role {
             Role::Rejected => Ok(true),
             Role::Error if is_zero_value(&detail.value) => Ok(false),
@@ -169,7 +173,7 @@ impl Screen<'_> {
             Role::Result if self.is_update() => self.update_result(detail),
             Role::Result if self.reported(&detail.value) == Some(ReportedOutcome::Ok) => Ok(false),
             Role::Previous | Role::Current if self.is_update() => Ok(true),
-            Role::Size if !is_guessed || detail.side == Side::Response => {
+            Role::Size if self.is_declared(detail) || detail.side == Side::Response => {
                 if self.is_update() {
                     Ok(detail.value != Value::Null)
                 } else {
@@ -226,6 +230,7 @@ impl Screen<'_> {
         let is_update =
             self.verb.takes_conditions() || matches!(self.verb, Verb::CompareAndSet | Verb::MultiWrite);
         match (self.verb, &detail.value) {
+            (_, Value::Text(text)) if is_release_number(text) => Ok(false),
             (verb, value) if may_be_condition && is_update && Condition::Version.affects(verb, value) => {
                 Err(self.reject(Condition::Version, detail))
             }
@@ -249,6 +254,9 @@ impl Screen<'_> {
             }
             (Some(reported), _) => OutcomeHint::Outcome(reported),
             (None, Some(hint)) => hint,
+            (None, None) if self.is_declared(detail) && detail.value != Value::Null => {
+                return Err(detail.unchecked(self.verb));
+            }
             (None, None) if detail.side == Side::Response || matches!(detail.value, Value::Integer(_)) => {
                 return self.other(detail);
             }
@@ -288,6 +296,9 @@ impl Screen<'_> {
         let is_index = detail.side == Side::Metadata && matches!(detail.value, Value::Integer(_));
         let Some(is_set) = as_bool(&detail.value).filter(|_| !is_index) else {
             // Fields such as `created` and `applied` also hold times and log indices.
+            if self.is_declared(detail) && !is_zero_value(&detail.value) {
+                return Err(detail.unchecked(verb));
+            }
             let is_result = detail.side == Side::Response || matches!(flag, Flag::Existed | Flag::Removed);
             return if is_result { self.other(detail) } else { Ok(false) };
         };
@@ -310,6 +321,12 @@ impl Screen<'_> {
         }
         Ok(false)
     }
+}
+
+/// Returns whether a version is that of a program, such as `3.5.1`.
+fn is_release_number(text: &str) -> bool {
+    let parts = || text.trim_start_matches('v').split('.');
+    parts().count() == 3 && parts().all(|part| part.parse::<u8>().is_ok())
 }
 
 /// Applies the status in `detail` to a completed operation. Returns whether the field, whose role may have

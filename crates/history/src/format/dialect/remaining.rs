@@ -3,7 +3,7 @@
 use anachron_vocabulary::{Operation, Outcome, Value};
 
 use super::Dialect;
-use crate::format::details::{Detail, Role, Side};
+use crate::format::details::{Detail, Role, Side, is_container};
 use crate::format::error::ParseResult;
 use crate::format::json::Json;
 use crate::format::json_fields::{Field, Fields};
@@ -15,6 +15,7 @@ impl Dialect {
     pub(in crate::format) fn start_line(&mut self) {
         self.remaining.clear();
         self.details.fields.clear();
+        self.details.unfamiliar.clear();
         (self.details.ack, self.result_name) = (None, None);
     }
 
@@ -53,6 +54,9 @@ impl Dialect {
                         at: field.name_at,
                     });
                 }
+                None if info.is_unfamiliar && !is_container(text.as_bytes().get(field.at).copied()) => {
+                    self.details.add_unfamiliar(path, value, field.name_at);
+                }
                 _ => self.details.add(path, side, value, field.name_at, &self.naming),
             }
             let is_checked = |detail: &Detail| {
@@ -88,10 +92,13 @@ impl Dialect {
         operation: &Operation,
         outcome: &mut Outcome,
     ) -> ParseResult<()> {
-        if self.details.fields.is_empty() {
-            return Ok(());
+        if !self.details.fields.is_empty() {
+            self.details.screen(verb, operation, outcome, &self.naming, true)?;
+            if !self.takes_details {
+                self.details.require_streamable(verb)?;
+            }
         }
-        self.details.screen(verb, operation, outcome, &self.naming, true)?;
-        if self.takes_details { Ok(()) } else { self.details.require_streamable(verb) }
+        self.survey.record(verb, operation, outcome, &mut self.details.unfamiliar);
+        Ok(())
     }
 }

@@ -8,7 +8,7 @@ use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 use super::{ClientEvent, EventType, FailedCas, PairedHistory, Span};
 use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result};
 use crate::format::bank::{self, Transfers};
-use crate::format::details::{Details, Role};
+use crate::format::details::{Details, Role, Survey};
 use crate::format::disambiguate::{disambiguate_results, has_ambiguous_result};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::order::Order;
@@ -67,6 +67,7 @@ pub(super) struct HistoryBuilder {
     has_ambiguous_results: bool,
     rewriter: Rewriter,
     updates: Updates,
+    survey: Survey,
     /// The value of each pending delete that was invoked with one, which its completion may echo.
     delete_arguments: BTreeMap<usize, Value>,
     naming: Naming,
@@ -103,6 +104,7 @@ impl HistoryBuilder {
     ) -> ParseResult<()> {
         const MISSING: &str = "an `:invoke` before each completion";
         let PairedHistory { history, faults, notes, initial_hint } = paired;
+        self.survey.require_metadata()?;
         *history = self.history;
         if !self.cas_failures_without_reason.is_empty() {
             notes.push(Note::FailedCas(self.cas_failures_without_reason));
@@ -203,6 +205,7 @@ impl HistoryBuilder {
             // In a file without invocations, the completion has the same offset and needs the same fields.
             let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
             details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
+            self.survey.record(verb, &operation, &Outcome::Unknown, &mut details.unfamiliar);
             self.updates.record(self.history.records.len(), verb, offsets.event, &mut details);
             self.spans.push(Span { call: offsets.event, end: offsets.event });
             let key = Key(self.history.keys.intern(&objects.name(key)));
@@ -274,7 +277,7 @@ impl HistoryBuilder {
         value: Option<Value>,
         offsets: EventOffsets,
     ) -> ParseResult<()> {
-        let Self { history, workload, naming, updates, .. } = self;
+        let Self { history, workload, naming, updates, survey, .. } = self;
         let record = &mut history.records[index];
         let mut details = self.details.remove(&offsets.event).unwrap_or_default();
         if let Some(version) = workload.version(verb, value.as_ref()).filter(|_| !naming.ignores("version")) {
@@ -303,6 +306,7 @@ impl HistoryBuilder {
             parse_result(verb, &record.operation, value, offsets, self.spans[index].call, workload)?
         };
         details.screen(verb, &record.operation, &mut record.outcome, naming, false)?;
+        survey.record(verb, &record.operation, &record.outcome, &mut details.unfamiliar);
         updates.record(index, verb, offsets.event, &mut details);
         Ok(())
     }

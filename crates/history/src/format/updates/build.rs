@@ -176,7 +176,9 @@ impl Results {
             (Role::Size, _) => agree(&mut self.value, &(Returns::Size, value)),
             // Without a condition, `false` is either a rejection or a field that only other operations set.
             (Role::Flag(Flag::Applied | Flag::Swapped), Some(false)) if *guard == Guard::Always => {
-                entry.verb == Verb::Transaction && agree(&mut self.applied, &false)
+                // A transaction that changed no rows has still committed, so its reads count.
+                entry.verb == Verb::Transaction
+                    && (detail.role == Role::Flag(Flag::Swapped) || agree(&mut self.applied, &false))
             }
             (Role::Flag(Flag::Applied | Flag::Swapped), Some(flag)) => agree(&mut self.applied, &flag),
             (Role::Flag(Flag::Existed), Some(flag)) => agree(&mut self.existed, &flag),

@@ -38,8 +38,8 @@ pub(super) fn group(entry: &Entry) -> Group {
 }
 
 /// The statuses that HTTP stores commonly return. Other numbers are more likely to be data.
-const STATUSES: [i64; 17] =
-    [200, 201, 204, 400, 401, 403, 404, 408, 409, 412, 423, 429, 500, 502, 503, 504, 507];
+const STATUSES: [i64; 21] =
+    [200, 201, 202, 204, 400, 401, 403, 404, 408, 409, 412, 413, 422, 423, 428, 429, 500, 502, 503, 504, 507];
 
 /// Returns the meaning of the results of each kind of update, after applying those that are HTTP statuses.
 pub(super) fn infer_all(

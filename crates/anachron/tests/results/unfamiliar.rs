@@ -1,0 +1,92 @@
+//! Fields whose names say nothing, so that only their values show whether they are metadata.
+
+use anachron::check::{Checker, Verdict};
+use anachron_history::LineReader;
+
+use crate::examples::{check, history};
+
+/// Reads sequential operations as a stream, and returns the first error.
+fn stream_error(operations: &str) -> Option<String> {
+    let mut reader = LineReader::default();
+    let read = history(operations).lines().try_for_each(|line| reader.read(line.as_bytes()).map(drop));
+    read.and_then(|()| reader.require_metadata()).err().map(|error| format!("{error:?}"))
+}
+
+/// Each line has the role that a hint must suggest for the field `zq`, or `-`, and a history that is wrong only in `zq`.
+const HIDDEN_VIOLATIONS: &str = "\
+previous put 'arg':'p'; put 'arg':'q','zq':'p'; put 'arg':'r','zq':'p'; get 'ret':'r'
+previous put 'arg':5,'zq':null; put 'arg':6,'zq':5; put 'arg':7,'zq':5
+if-value put 'arg':'p'; put 'arg':'q','zq':'p'; put 'arg':'r','zq':'p'
+if-absent put 'arg':'p','zq':true; put 'arg':'q','zq':true; get 'ret':'q','zq':false
+existed put 'arg':'p'; delete 'zq':true; delete 'zq':true
+existed put 'arg':'p'; delete 'zq':1; delete 'zq':1
+existed put 'arg':'p'; get 'ret':'p','zq':true; delete 'zq':false; get 'ret':null,'zq':false
+length enqueue 'arg':'p','zq':1; enqueue 'arg':'q','zq':1; dequeue 'ret':'p'
+current append 'arg':'p','zq':'p'; append 'arg':'q','zq':'ppq'
+status put 'arg':'p','zq':200; put 'arg':'q','zq':412; get 'ret':'q','zq':200
+- incr 'arg':1,'zq':1; incr 'arg':1,'zq':1; get 'ret':2
+- put 'arg':'p','zq':'SET k p NX'; put 'arg':'q','zq':'SET k q NX'
+- put 'arg':'p'; delete 'zq':{'n':1}; delete 'zq':{'n':1}
+previous write :value 5 => :value 5; write :value 6 => :value 6 :zq 5; write :value 7 => :value 7 :zq 5
+if-absent write :value 5 :zq true => :value 5; write :value 6 :zq true => :value 6";
+
+#[test]
+fn a_field_that_behaves_like_a_result_prevents_a_pass() {
+    for line in HIDDEN_VIOLATIONS.lines() {
+        let (role, operations) = line.split_once(' ').unwrap();
+        let error = format!("{:?}", check("", operations).expect_err(operations));
+        assert!(error.contains("--names ignore=zq"), "{operations}: {error}");
+        check("ignore=zq", operations).expect(operations).assert();
+        if role != "-" {
+            let names = format!("{role}=zq");
+            assert!(error.contains(&names), "{operations}: {error}");
+            assert_eq!(check(&names, operations).expect(line).verdict(), Verdict::Violation, "{line}");
+        }
+        if !operations.contains(" => ") {
+            assert!(stream_error(operations).is_some_and(|error| error.contains("ignore=zq")), "{line}");
+        }
+    }
+}
+
+#[test]
+fn tables_and_porcupine_histories_follow_the_same_rule() {
+    let create = |value, call: u8| {
+        let input = format!(r#"{{"Op":"put","Key":"k","Value":"{value}","Zq":true}}"#);
+        format!(r#"{{"Input":{input},"Call":{call},"Output":{{}},"Return":{}}}"#, call + 1)
+    };
+    for (field, text) in [
+        ("zq", "client,op,value,zq,start,end\n0,put,p,,0,1\n0,put,q,p,2,3\n0,put,r,p,4,5\n".to_owned()),
+        ("Input.Zq", [create("p", 0), create("q", 2)].join("\n")),
+    ] {
+        let error = format!("{:?}", Checker::new().check_str(&text).expect_err(&text));
+        assert!(error.contains(&format!("ignore={field}`")), "{error}");
+    }
+}
+
+#[test]
+fn an_error_code_beside_a_successful_update_causes_no_false_alarm() {
+    let operations = |code| format!("put 'arg':'p'; put 'arg':'q','error_code':{code}; get 'ret':'p'");
+    assert!(format!("{:?}", check("", &operations(11)).unwrap_err()).contains("ignore=error_code"));
+    assert_eq!(check("", &operations(0)).unwrap().verdict(), Verdict::Violation);
+}
+
+#[test]
+fn a_field_that_behaves_like_metadata_passes() {
+    for operations in [
+        "put 'arg':'p','zq':'r-1'; put 'arg':'q','zq':'r-2'; get 'ret':'q'",
+        "put 'arg':'p','zq':'p'; put 'arg':'q','zq':'q'; get 'ret':'q'",
+        "put 'arg':1,'zq':1; put 'arg':2,'zq':1; get 'ret':2,'zq':1",
+        "put 'arg':1,'zq':2; put 'arg':2,'zq':1; get 'ret':2",
+        "put 'arg':'p','zq':true; get 'ret':'p','zq':true",
+        "put 'arg':'p','zq':true; put 'arg':'q','zq':false; get 'ret':'q','zq':true; get 'ret':'q','zq':false",
+        "put 'arg':'p'; get 'ret':'p','zq':true",
+        "put 'arg':'p','zq':412; get 'ret':'p','zq':97",
+        "enqueue 'arg':'p','zq':1; dequeue 'ret':'p','zq':2",
+        "incr 'zq':1700000000; incr 'zq':2.5; get 'ret':2",
+        "incr 'attempt':1,'retried':false,'fsync':true,'version':'3.5.1'; get 'ret':1",
+        "write :value 5 :zq 1 => :value 5 :zq 1; read :value nil :zq 2 => :value 5 :zq 2",
+    ] {
+        check("", operations).expect(operations).assert();
+        assert!(operations.contains(" => ") || stream_error(operations).is_none(), "{operations}");
+    }
+}
