@@ -190,8 +190,10 @@ pub(crate) fn json_lines_options(checker: &Checker) -> ReadOptions {
 /// Determines the model and initial value from the complete lines of `prefix`, or explains why an incremental check is impossible.
 fn infer_options(checker: &Checker, prefix: &[u8]) -> Result<CheckOptions, String> {
     let end = prefix.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
-    let parsed = parse_with(&prefix[..end], &json_lines_options(checker)).ok().filter(|_| end > 0);
-    let mut parsed = parsed.ok_or("the start of the input is not a valid JSON Lines history")?;
+    let mut parsed = parse_with(&prefix[..end], &json_lines_options(checker)).map_err(|error| {
+        let reason = lines::syntax_error(1, &error).message;
+        format!("the start of the input is not a valid JSON Lines history: {reason}")
+    })?;
     let recorded = parsed.history.records.clone();
     let options = checker.prepare(&mut parsed).map_err(|error| error.to_string())?;
     // Normalizing, or trying several initial values, needs the entire history.
