@@ -38,6 +38,9 @@ use super::pairing::{Event, EventCollector, EventType, Extras, PairedHistory, Pr
 use super::verb::Verb;
 use super::{Note, ReadOptions};
 
+/// Events with more distinct keys than this use data as keys, so further unfamiliar ones count as metadata.
+const MAX_NAMES: usize = 1_024;
+
 /// Reads an entire file.
 pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHistory> {
     let mut edn = Edn::new(text, 0);
@@ -279,9 +282,13 @@ impl<'a> Reader<'a> {
                 Some("error" | "exception") => fields.has_reason |= edn.clone().token() != "nil",
                 Some(name) if fields.time.is_none() && timestamp_rank(name).is_some() => fields.time = offset,
                 Some(name) if !name.is_empty() => {
-                    let is_wanted = self.wanted.get(name).copied().unwrap_or_else(|| {
-                        *self.wanted.entry(name.to_owned()).or_insert(Extras::wants(name, self.names))
-                    });
+                    let is_wanted = match self.wanted.get(name) {
+                        Some(&is_wanted) => is_wanted,
+                        None if self.wanted.len() >= MAX_NAMES => Extras::interprets(name, self.names),
+                        None => {
+                            *self.wanted.entry(name.to_owned()).or_insert(Extras::wants(name, self.names))
+                        }
+                    };
                     if is_wanted || is_container(edn.peek()) && !self.names.ignores(name) {
                         fields.extras.push((at, edn.at));
                     }

@@ -225,7 +225,7 @@ fn has_fractional_timestamp(text: &str) -> bool {
 /// Returns whether a field has a non-native name, which may be an alias. `aliases.rs` tests that case.
 fn has_non_native_field(text: &str) -> bool {
     const NAMES: [&str; 10] =
-        ["client", "key", "f", "arg", "ret", "call", "return", "outcome", "event", "extra"];
+        ["client", "key", "f", "arg", "ret", "call", "return", "outcome", "event", "debug"];
     let Ok(Json::Object(fields)) = serde_json::from_str::<Json>(text) else { return false };
     fields.keys().any(|name| !NAMES.contains(&name.as_str()))
 }
@@ -352,7 +352,7 @@ fn any_line() -> impl Strategy<Value = String> {
         prop::option::of(one_of(&["\"ok\"", "\"fail\"", "\"unknown\"", "null", "\"?\""])),
         prop::option::of(any_json()),
     );
-    let named = fields.prop_map(|(client, key, f, arg, ret, call, end, outcome, extra)| {
+    let named = fields.prop_map(|(client, key, f, arg, ret, call, end, outcome, debug)| {
         [
             ("client", Some(client)),
             ("key", key),
@@ -362,7 +362,7 @@ fn any_line() -> impl Strategy<Value = String> {
             ("call", Some(call)),
             ("return", end),
             ("outcome", outcome),
-            ("extra", extra),
+            ("debug", debug),
         ]
         .into_iter()
         .filter_map(|(name, value)| Some(format!("\"{name}\":{}", value?)))
