@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::model::{Operation, REGISTERS, State};
+use crate::stores;
 
 /// The number of operations whose effects a faulty object loses.
 pub const FORGOTTEN: i64 = 21;
@@ -66,15 +67,22 @@ impl Workload {
     }
 
     /// Writes a history. A faulty object rolls back once, three quarters of the way through.
-    pub fn write(&self, seed: u64, is_faulty: bool, mut out: impl Write) -> io::Result<()> {
+    pub fn write(&self, seed: u64, is_faulty: bool, out: impl Write) -> io::Result<()> {
         let rng = &mut Rng::with_seed(seed);
         let mut ready: BinaryHeap<_> =
             (0..self.clients).map(|client| Reverse((delay(rng), 0, client))).collect();
         let (mut states, mut saved, mut lines) = (vec![State::default(); self.keys], Vec::new(), Vec::new());
+        let mut lost = 0..0;
         for step in 1..=self.operations {
             match self.operations * 3 / 4 - step {
-                FORGOTTEN => saved.clone_from(&states),
-                0 if is_faulty => states.clone_from(&saved),
+                FORGOTTEN if is_faulty => {
+                    saved.clone_from(&states);
+                    lost.start = lines.len();
+                }
+                0 if is_faulty => {
+                    states.clone_from(&saved);
+                    lost.end = lines.len();
+                }
                 _ => {}
             }
             let Reverse((now, call, client)) = ready.pop().expect("every client is queued");
@@ -98,11 +106,21 @@ impl Workload {
             let client = if returns { client } else { client + self.clients };
             ready.push(Reverse((end + 5 + delay(rng), end + 5, client)));
         }
-        lines.sort_by_key(|line| line.call);
-        for line in lines {
-            serde_json::to_writer(&mut out, &line)?;
-            out.write_all(b"\n")?;
+        match self.model {
+            "etcd" => write_lines(&stores::etcd(&lines, &lost), out),
+            "watch" => write_lines(&stores::watch(&lines, &lost), out),
+            _ => {
+                lines.sort_by_key(|line| line.call);
+                write_lines(&lines, out)
+            }
         }
-        out.flush()
     }
+}
+
+fn write_lines(lines: &[impl Serialize], mut out: impl Write) -> io::Result<()> {
+    for line in lines {
+        serde_json::to_writer(&mut out, line)?;
+        out.write_all(b"\n")?;
+    }
+    out.flush()
 }

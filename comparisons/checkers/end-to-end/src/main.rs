@@ -8,6 +8,7 @@
 mod history;
 mod model;
 mod peer;
+mod stores;
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -30,6 +31,10 @@ const MARGIN: Duration = Duration::from_millis(100);
 const RUNS: usize = 3;
 /// The number of seeds to try for a rollback that the clients can observe.
 const MAX_SEEDS: u64 = 20;
+/// The model that is written in Python, as a file in this crate.
+const PYTHON_MODEL: &str = "register.py";
+/// The models that the peer has no equivalent of.
+const WITHOUT_PEER: [&str; 3] = ["etcd", "watch", PYTHON_MODEL];
 
 fn workloads() -> Vec<Workload> {
     let base = |model, names, values| Workload {
@@ -75,6 +80,9 @@ fn workloads() -> Vec<Workload> {
         base("stack", &["push", "pop"], None),
         base("priority-queue", &["insert", "extract-min"], None),
         Workload { operations: 500, clients: 3, ..deque },
+        Workload { model: "etcd", keys: 10, ..register },
+        Workload { model: "watch", keys: 10, ..register },
+        Workload { model: PYTHON_MODEL, ..register },
     ]
 }
 
@@ -136,17 +144,22 @@ fn measure(program: &Path, arguments: &[&str], file: &Path, limit: u64) -> Resul
     Ok(fastest)
 }
 
-/// Times Anachron and the peer on one history. Returns `None` if no seed makes the fault observable.
+/// Times Anachron and any peer on one history. Returns `None` if no seed makes the fault observable.
 fn compare(
     anachron: &Path,
     workload: &Workload,
     is_faulty: bool,
     file: &Path,
-) -> Result<Option<[Measurement; 2]>> {
+) -> Result<Option<(Measurement, Option<Measurement>)>> {
     let permits = model::PERMITS.to_string();
-    let mut arguments = vec!["check", "--threads", "1", "--model", workload.model];
-    if workload.model == "semaphore" {
-        arguments.extend(["--initial", &permits]);
+    let model_file = format!("{}/{PYTHON_MODEL}", env!("CARGO_MANIFEST_DIR"));
+    let mut arguments = vec!["check", "--threads", "1"];
+    match workload.model {
+        // The history's format or operations select these models.
+        "etcd" | "watch" => {}
+        PYTHON_MODEL => arguments.extend(["--model-file", &model_file]),
+        "semaphore" => arguments.extend(["--model", "semaphore", "--initial", &permits]),
+        model => arguments.extend(["--model", model]),
     }
     for seed in 1..=MAX_SEEDS {
         workload.write(seed, is_faulty, BufWriter::new(File::create(file)?))?;
@@ -157,8 +170,9 @@ fn compare(
         // The peer always gets longer than Anachron took, and enough for the rows that the README quotes.
         let is_quoted = workload.model == "register" || workload.keys > 1;
         let limit = ours.time.as_secs() + if is_quoted { 8 } else { 1 };
-        let peer = measure(&std::env::current_exe()?, &["--peer", workload.model], file, limit)?;
-        if [ours.passes, peer.passes].contains(&Some(is_faulty)) {
+        let measure_peer = || measure(&std::env::current_exe()?, &["--peer", workload.model], file, limit);
+        let peer = (!WITHOUT_PEER.contains(&workload.model)).then(measure_peer).transpose()?;
+        if [ours.passes, peer.as_ref().and_then(|peer| peer.passes)].contains(&Some(is_faulty)) {
             return Err(format!(
                 "wrong or conflicting verdicts on `{}` as {}",
                 file.display(),
@@ -166,7 +180,7 @@ fn compare(
             )
             .into());
         }
-        return Ok(Some([ours, peer]));
+        return Ok(Some((ours, peer)));
     }
     Ok(None)
 }
@@ -181,7 +195,7 @@ fn describe_machine() -> String {
 /// Measures the rows that contain `filter`, printing each, and returns the section of the report.
 fn benchmark(anachron: &Path, filter: &str) -> Result<String> {
     let file = std::env::temp_dir().join(format!("end-to-end-benchmark-{}.jsonl", std::process::id()));
-    let (mut table, mut within) = (String::new(), 0);
+    let (mut table, mut compared, mut within) = (String::new(), 0, 0);
     for workload in workloads() {
         for (is_faulty, verdict) in [(false, "passes"), (true, "fails")] {
             let label = format!("{} {verdict} |", describe(&workload));
@@ -190,12 +204,17 @@ fn benchmark(anachron: &Path, filter: &str) -> Result<String> {
             if !label.contains(filter) || is_faulty && hides_faults {
                 continue;
             }
-            let [ours, peer] = compare(anachron, &workload, is_faulty, &file)?
+            let (ours, peer) = compare(anachron, &workload, is_faulty, &file)?
                 .ok_or_else(|| format!("no seed gives a violation for {label}"))?;
             fs::remove_file(&file)?;
-            let is_within = ours.passes.is_some() && ours.time <= peer.time + MARGIN;
-            within += usize::from(is_within);
-            let row = format!("{label} {ours} | {peer} | {} |", if is_within { "yes" } else { "**no**" });
+            let row = if let Some(peer) = peer {
+                let is_within = ours.passes.is_some() && ours.time <= peer.time + MARGIN;
+                compared += 1;
+                within += usize::from(is_within);
+                format!("{label} {ours} | {peer} | {} |", if is_within { "yes" } else { "**no**" })
+            } else {
+                format!("{label} {ours} | no peer | |")
+            };
             println!("{row}");
             writeln!(table, "{row}")?;
         }
@@ -209,12 +228,12 @@ fn benchmark(anachron: &Path, filter: &str) -> Result<String> {
          porcupine-rs 0.3.0 with `serde_json`, prints only a verdict. It stops at the first key that fails, whereas Anachron \
          checks every key to find the earliest violation. A time under 0.1 s is the fastest of {RUNS} runs, and `>` marks a process that was stopped without a verdict.\n\n\
          The histories come from an atomic object, with unique values unless a row says otherwise. In a failing history, the \
-         object forgets its last {FORGOTTEN} operations once, three quarters of the way through.\n\n\
-         Anachron takes at most 0.1 s longer than the peer on {within} of {} histories.\n\n\
+         object forgets its last {FORGOTTEN} operations once, three quarters of the way through. The `etcd` and `watch` \
+         histories end with a watch on every key. `{PYTHON_MODEL}` is a model in Python, whose time includes the interpreter's.\n\n\
+         Anachron takes at most 0.1 s longer than the peer on {within} of {compared} histories.\n\n\
          | model | operations | clients | history | anachron | porcupine-rs | within 0.1 s |\n\
          |---|---|---|---|---|---|---|\n{table}",
-        describe_machine(),
-        table.lines().count()
+        describe_machine()
     ))
 }
 

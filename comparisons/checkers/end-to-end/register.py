@@ -1,0 +1,13 @@
+"""A register, for the rows that measure a model written in Python."""
+
+from typing import Any
+
+initial = None
+
+
+def step(value: int | None, op: Any) -> tuple[int | None, int | None]:
+    return (op.arg, None) if op.f == "write" else (value, value)
+
+
+def read_only(op: Any) -> bool:
+    return bool(op.f == "read")
