@@ -211,8 +211,8 @@ pub(crate) struct InputArgs {
     /// for nested fields, as in `arg=input.value`.
     ///
     /// A condition or result that cannot be checked is an error. To declare what a field holds, pass `if-version`, `if-match`,
-    /// `if-value`, `if-absent`, `previous`, `current`, `length`, `etag`, `applied` or `existed`, as in `previous=old`. To check
-    /// the history without a field, pass `ignore=FIELD`.
+    /// `if-value`, `if-absent`, `previous`, `current`, `length`, `etag`, `applied`, `existed` or `status`, as in `previous=old`.
+    /// To check the history without a field, pass `ignore=FIELD`.
     #[arg(long, value_name = "NAMES", default_value = "", hide_default_value = true, help_heading = "Input")]
     pub names: Naming,
     /// Whether Jepsen values are `[key value]` pairs: auto, tuples or none
