@@ -24,6 +24,7 @@ existed put 'arg':'p'; get 'ret':'p','zq':true; delete 'zq':false; get 'ret':nul
 length enqueue 'arg':'p','zq':1; enqueue 'arg':'q','zq':1; dequeue 'ret':'p'
 current append 'arg':'p','zq':'p'; append 'arg':'q','zq':'ppq'
 status put 'arg':'p','zq':200; put 'arg':'q','zq':412; get 'ret':'q','zq':200
+existed put 'arg':'p','zq':true; delete 'zq':true; delete 'zq':true; get 'ret':null
 - incr 'arg':1,'zq':1; incr 'arg':1,'zq':1; get 'ret':2
 - put 'arg':'p','zq':'SET k p NX'; put 'arg':'q','zq':'SET k q NX'
 - put 'arg':'p'; delete 'zq':{'n':1}; delete 'zq':{'n':1}
@@ -88,5 +89,68 @@ fn a_field_that_behaves_like_metadata_passes() {
     ] {
         check("", operations).expect(operations).assert();
         assert!(operations.contains(" => ") || stream_error(operations).is_none(), "{operations}");
+    }
+}
+
+#[test]
+fn a_suggestive_name_needs_less_evidence() {
+    for (field, operations) in [
+        ("extra.previous", "put 'arg':'p'; put 'arg':'q','extra':{'previous':'z'}"),
+        ("num_removed", "put 'arg':'p'; delete 'num_removed':1; delete 'num_removed':1"),
+        ("index", "append 'arg':'p','index':0; append 'arg':'q','index':0"),
+        ("value_len", "append 'arg':'p','value_len':1; append 'arg':'q','value_len':1"),
+        ("size", "enqueue 'arg':'p'; dequeue 'ret':'p','size':4"),
+    ] {
+        let error = format!("{:?}", check("", operations).expect_err(operations));
+        assert!(error.contains(&format!("ignore={field}`")), "{operations}: {error}");
+        check(&format!("ignore={field}"), operations).expect(operations).assert();
+    }
+    for operations in [
+        "put 'arg':'p'; put 'arg':'q','raft':{'prev':7}",
+        "append 'arg':'p','index':0; append 'arg':'q','index':1",
+        "append 'arg':'p','index':0; append 'arg':'q','index':0; get 'ret':'pq','index':0",
+        "enqueue 'arg':'pq'; dequeue 'ret':'pq','size':2",
+        "incr 'acks':1,'replicas':3,'txid':7,'wal':true,'producer':2,'value_size':1; get 'ret':1",
+    ] {
+        check("", operations).expect(operations).assert();
+    }
+}
+
+/// Returns the operations for the steps 1 to 40.
+fn repeat(step: impl Fn(usize) -> String) -> String {
+    (1..=40).map(step).collect::<Vec<_>>().join("; ")
+}
+
+#[test]
+fn long_histories_tell_metadata_on_updates_from_results() {
+    let counter = |zq: fn(usize) -> usize| repeat(|n| format!("incr 'zq':{}", zq(n))) + "; get 'ret':40";
+    let register = |zq: fn(usize) -> usize| {
+        let put = |n| format!("put 'arg':{},'zq':{}; get 'ret':{0}", n % 7 + 1, zq(n));
+        format!("put 'arg':1; {}", repeat(put))
+    };
+    let deletes = |zq: fn(usize) -> usize| repeat(|n| format!("put 'arg':'p'; delete 'zq':{}", zq(n)));
+    let queue =
+        |zq: fn(usize) -> usize| repeat(|n| format!("enqueue 'arg':{n},'zq':{}; dequeue 'ret':{n}", zq(n)));
+    for operations in [
+        counter(|n| n % 3),
+        register(|n| n % 3),
+        deletes(|n| n % 4),
+        queue(|_| 3),
+        queue(|n| n),
+        repeat(|_| "put 'arg':'p','zq':true; get 'ret':'p'; delete 'zq':true".to_owned()),
+        repeat(|n| format!("put 'arg':'n{}','zq':'n{}'", n % 3, n % 2)),
+    ] {
+        check("", &operations).expect(&operations).assert();
+        assert_eq!(stream_error(&operations), None, "{operations}");
+    }
+    // Each of these results is wrong at step 30 only.
+    for operations in [
+        counter(|n| if n == 30 { 29 } else { n }),
+        register(|n| if n == 30 { 99 } else { (n - 1) % 7 + 1 }),
+        deletes(|n| if n == 30 { 2 } else { 1 }),
+        queue(|n| if n == 30 { 2 } else { 1 }),
+    ] {
+        let error = format!("{:?}", check("", &operations).expect_err(&operations));
+        assert!(error.contains("ignore=zq") && stream_error(&operations).is_some(), "{operations}: {error}");
     }
 }

@@ -11,6 +11,7 @@
 //! a field by its name, `screen` handles what one operation can decide, and [`updates`](super::updates) handles
 //! what depends on the entire history. If the name is unfamiliar, [`Survey`] judges the field by its values.
 
+mod resemblance;
 mod role;
 mod screen;
 mod survey;
@@ -23,10 +24,10 @@ use super::error::{RawError, quoted};
 use super::keys::key_name;
 use super::naming::Naming;
 use super::verb::Verb;
-pub(super) use role::{Flag, ROLES, Role, Side, is_unfamiliar};
+pub(super) use role::{Flag, ROLES, Role, Side, is_unfamiliar, names_index};
 pub(super) use screen::apply_status;
-pub(super) use survey::Survey;
 use survey::Unfamiliar;
+pub(super) use survey::{MAX_NAMES, Survey};
 
 /// A field that holds a condition or a result.
 #[derive(Clone, Debug)]
@@ -95,7 +96,7 @@ impl Details {
             }
             _ => {
                 self.add_nested(path, side.inside(path), &value, at, naming);
-                if !is_map(&value) && role::is_unfamiliar(path, side) {
+                if self.unfamiliar.len() < MAX_NAMES && !is_map(&value) && role::is_unfamiliar(path, side) {
                     self.add_unfamiliar(path, value, at);
                 }
             }

@@ -22,7 +22,7 @@ mod remaining;
 mod resolve;
 
 use super::aliases::{Ranks, means_not_found, normalize_name, parse_outcome_word, ranks};
-use super::details::{self, Details, Role, Side, Survey};
+use super::details::{self, Details, MAX_NAMES, Role, Side, Survey};
 use super::error::ParseResult;
 use super::json::Json;
 use super::json_fields::{Field, ReportedOutcome};
@@ -244,8 +244,9 @@ impl Dialect {
                 role: Role::classify(path, scope.side(), &self.naming),
                 is_relevant,
                 is_unfamiliar: !is_relevant
+                    && self.name_info.len() < MAX_NAMES
                     && !self.naming.is_standard_field(path)
-                    && details::is_unfamiliar(path, scope.side()),
+                    && (details::names_index(path) || details::is_unfamiliar(path, scope.side())),
                 was_checked: false,
                 mapped_to: None,
                 was_ignored: false,

@@ -29,7 +29,7 @@ use anachron_vocabulary::Value;
 
 use super::aliases::timestamp_rank;
 use super::arguments::is_transaction;
-use super::details::is_container;
+use super::details::{MAX_NAMES, is_container};
 use super::edn::{Edn, Pool, unclosed};
 use super::error::{ParseResult, RawError, count_newlines};
 use super::keys;
@@ -37,9 +37,6 @@ use super::naming::Naming;
 use super::pairing::{Event, EventCollector, EventType, Extras, PairedHistory, Process};
 use super::verb::Verb;
 use super::{Note, ReadOptions};
-
-/// Events with more distinct keys than this use data as keys, so further unfamiliar ones count as metadata.
-const MAX_NAMES: usize = 1_024;
 
 /// Reads an entire file.
 pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHistory> {

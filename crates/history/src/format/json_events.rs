@@ -20,7 +20,7 @@ use super::aliases::{
     timestamp_rank,
 };
 use super::arguments::is_transaction;
-use super::details::is_container;
+use super::details::{MAX_NAMES, is_container};
 use super::error::{ParseResult, RawError};
 use super::json::Json;
 use super::json_fields::{ReportedOutcome, find, for_each_member};
@@ -309,7 +309,8 @@ impl EventParser {
             let normalized = normalize_name(name);
             self.has_call_or_return |= is_call_or_return(name);
             let is_renamed = NAMES.iter().any(|(_, canonical, _)| self.naming.field(canonical) == Some(name));
-            self.is_extra.push(Extras::wants(name, &self.naming) && !is_renamed);
+            let wants = if id < MAX_NAMES { Extras::wants } else { Extras::interprets };
+            self.is_extra.push(wants(name, &self.naming) && !is_renamed);
             self.ranks.push(NAMES.map(|(field, _, names)| match field {
                 EventField::Time => timestamp_rank(name),
                 _ => names.iter().position(|alias| *alias == normalized),

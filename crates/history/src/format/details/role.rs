@@ -155,17 +155,31 @@ const METADATA: &str = "id uuid node server host hostname addr address endpoint 
     coordinator from source via origin instance pod worker thread cluster consistency cached bytes tries redirects \
     correlation";
 
-/// Further such words, for the fields outside a response.
+/// Words that also mark a field as metadata, unless it is in a response.
 const CONTEXT: &str = "index idx line step round run test seed iteration sequence number num no tag tags label \
     labels name comment description desc level logger log phase stage workload scenario schema env pid tid gid conn \
     connection target dest destination rack az datacenter partition primary follower master role quorum lamport \
     clock hlc wall wait delay cost priority weight user tenant payload checksum hash crc sync fsync synced async \
     durable flush compressed encrypted tls ssl batch batched pipelined retried retriable retryable resent \
     forwarded redirected proxied local remote stale linearizable serializable read readonly idempotent sampled \
-    traced verbose slow fast warmup final dry nemesis fault faults partitioned healthy";
+    traced verbose slow fast warmup final dry nemesis fault faults partitioned healthy \
+    nodes servers hosts peers replicas replication rf shards vnode broker gateway proxy site machine container \
+    cpu core goroutine fiber task job proc process threads writer producer consumer publisher sender caller agent \
+    db database table bucket namespace backend driver protocol proto transport socket fd pool channel \
+    lat dur sec secs seconds msec usec nsec micro milli nano deadline jitter lag skew rtts inflight \
+    txid xid lsn rid reqid opid msgid guid nonce nbytes kb \
+    acks w dw pw concern wal journal journaled persist persistent durability compress compression keepalive \
+    backoff resend resends reconnect reconnects reconnected redirect failover hedge hedged hinted speculative \
+    try echo echoed ctx context";
+
+/// Last words that describe the effect of an update whatever precedes them, as in `num_removed`.
+const EFFECTS: &str = "deleted removed inserted affected matched";
 
 /// Names that suggest a condition or a result without saying which.
-const UNCHECKED_DATA: &str = "displaced overwrote evicted saw assume depth remaining rows";
+const UNCHECKED_DATA: &str = "displaced overwrote evicted saw assume eq equals depth remaining rows";
+
+/// A longer path is data that is used as a name.
+const MAX_PATH_BYTES: usize = 256;
 
 impl Role {
     /// Returns the role of the field at `path`, or `None` if it is metadata.
@@ -228,23 +242,29 @@ fn is_metadata(path: &str) -> bool {
         && words.first().into_iter().chain(words.last()).any(|word| is_one_of(word, METADATA))
 }
 
+/// Returns whether a name outside a response is typical of metadata.
+fn is_context(name: &str) -> bool {
+    let words = words(name);
+    let is_typical = |word: &String| is_one_of(word, CONTEXT);
+    // Next to a write, `from` may be the value that it replaces.
+    (is_metadata(name) && name != "from" || words.first().into_iter().chain(words.last()).any(is_typical))
+        && !words.last().is_some_and(|word| is_one_of(word, EFFECTS))
+}
+
+/// Returns the role that the last name of `path` would have in a response.
+fn result_role(path: &str) -> Option<Role> {
+    let name = last_name(path);
+    RESULTS.iter().find(|(_, names)| is_one_of(&name, names)).map(|(role, _)| *role)
+}
+
 /// Returns whether the name of a field without a [`Role`] leaves open whether it is metadata.
 pub(in crate::format) fn is_unfamiliar(path: &str, side: Side) -> bool {
-    let is_context = |name: &str| {
-        let words = words(name);
-        // Next to a write, `from` may be the value that it replaces.
-        is_metadata(name) && name != "from"
-            || words.first().into_iter().chain(words.last()).any(|word| is_one_of(word, CONTEXT))
-    };
     match side {
+        _ if path.len() > MAX_PATH_BYTES => false,
         Side::Response => false,
         Side::Metadata => {
-            let name = last_name(path);
-            let is_result = |(role, names): &(Role, &str)| {
-                matches!(role, Role::Previous | Role::Flag(Flag::Removed | Flag::Existed))
-                    && is_one_of(&name, names)
-            };
-            RESULTS.iter().any(is_result) || !path.split('.').any(is_context)
+            matches!(result_role(path), Some(Role::Previous | Role::Flag(Flag::Removed | Flag::Existed)))
+                || !path.split('.').any(is_context)
         }
         _ => {
             let name = path.rsplit('.').next().unwrap_or(path);
@@ -261,8 +281,22 @@ pub(super) fn names_error(path: &str) -> bool {
     )
 }
 
+/// Returns whether the name of an unfamiliar field suggests stored data, whatever values it holds.
 pub(super) fn names_unchecked_data(path: &str) -> bool {
+    // Inside an object such as `raft`, `prev` may be a log index.
     is_one_of(&last_name(path), UNCHECKED_DATA)
+        || result_role(path) == Some(Role::Previous) && !path.split('.').any(is_context)
+}
+
+/// Returns whether a field's name may denote either the number of a line or the position of an added element.
+pub(in crate::format) fn names_index(path: &str) -> bool {
+    path.eq_ignore_ascii_case("index") || path.eq_ignore_ascii_case("idx")
+}
+
+/// Returns whether a field is named like the size of a value, such as `value_len`.
+pub(super) fn names_value_size(path: &str) -> bool {
+    matches!(&words(path)[..], [subject, measure]
+        if is_one_of(subject, "value val arg data item element body") && is_one_of(measure, "size len length bytes"))
 }
 
 /// Returns whether a string, such as a policy or the text of a command, makes a write conditional.

@@ -5,6 +5,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 use super::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_map, is_zero_value, word};
 use crate::format::aliases::{OutcomeHint, http_outcome, means_not_found, parse_outcome_word};
 use crate::format::conditions::Condition;
+use crate::format::disambiguate::returns_element;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::keys::key_name;
@@ -28,7 +29,8 @@ impl Details {
         if self.fields.is_empty() {
             return Ok(());
         }
-        let mut screen = Screen { verb, arguments: operation.arguments(), outcome, naming, can_rename };
+        let mut screen =
+            Screen { verb, operation, arguments: operation.arguments(), outcome, naming, can_rename };
         // A map is a response object, unless the stored values may be maps.
         let stores_maps = screen.arguments.iter().any(is_map) || verb.returns_previous_value();
         let is_response = |detail: &Detail| detail.role == Role::Result && is_map(&detail.value);
@@ -93,6 +95,7 @@ impl Details {
 /// One operation whose fields are being interpreted. Each method returns whether to keep its field.
 struct Screen<'a> {
     verb: Verb,
+    operation: &'a Operation,
     arguments: Vec<Value>,
     outcome: &'a mut Outcome,
     naming: &'a Naming,
@@ -125,6 +128,15 @@ impl Screen<'_> {
                         || self.reported(value) == Some(ReportedOutcome::Ok)
                 }
             }
+    }
+
+    /// Returns whether `size` is the length or the number of the elements that the operation returned.
+    fn measures_result(&self, size: &Value) -> bool {
+        let (Outcome::Ok(Reply::Value(result)), Value::Integer(size)) = (&*self.outcome, size) else {
+            return false;
+        };
+        let length = if let Value::List(items) = result { items.len() } else { key_name(result).len() };
+        *result != Value::Null && (*size == 1 || usize::try_from(*size) == Ok(length))
     }
 
     fn reject(&self, condition: Condition, detail: &Detail) -> RawError {
@@ -181,6 +193,9 @@ impl Screen<'_> {
                 }
             }
             Role::Size if verb.adds_elements() || verb == Verb::Delete || verb.sign().is_some() => {
+                self.other(detail)
+            }
+            Role::Size if returns_element(self.operation) && !self.measures_result(&detail.value) => {
                 self.other(detail)
             }
             // Next to any other operation, a size is that of the payload.

@@ -14,22 +14,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 
-use super::role::{names_error, names_unchecked_data, states_condition};
+use super::resemblance::{Occurrence, Resemblance, Suggestion, advice, is_observer};
 use super::{is_zero_value, word};
-use crate::format::aliases::parse_outcome_word;
-use crate::format::disambiguate::{is_acquire, returns_element};
 use crate::format::error::{ParseResult, RawError, quoted};
-use crate::format::json_fields::ReportedOutcome;
 use crate::format::verb::Verb;
 
-/// The number of fields that are tracked. A history has more only if data is used as field names.
-const MAX_FIELDS: usize = 256;
-/// The number of operations whose written values are remembered.
+/// The number of field names that are judged. A history has more only if it uses data as names.
+pub(in crate::format) const MAX_NAMES: usize = 1_024;
+/// The number of calls and completions whose written values are remembered.
 const MAX_WRITTEN: usize = 4_096;
-/// The number of each field's values that are compared with the written values.
+/// The number of each field's distinct values that are remembered.
 const MAX_SAMPLES: usize = 32;
-/// Larger integers are timestamps or IDs rather than counts.
-const MAX_COUNT: u64 = 100_000_000;
+/// On this many updates, a field's values show a pattern that a few wrong results cannot explain.
+const MANY_UPDATES: usize = 8;
 
 /// A scalar field whose name is typical of neither metadata, conditions nor results.
 #[derive(Clone, Debug)]
@@ -37,22 +34,6 @@ pub(in crate::format) struct Unfamiliar {
     pub(super) path: String,
     pub(super) value: Value,
     pub(super) at: usize,
-}
-
-/// What a value resembles.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Resemblance {
-    /// The name suggests stored data, but not its meaning.
-    Data,
-    Error,
-    Status,
-    Condition,
-    Flag,
-    Count,
-    /// A string that ends with what was appended.
-    Concatenation,
-    StoredText,
-    StoredInteger,
 }
 
 /// A set of verbs.
@@ -63,32 +44,59 @@ impl Verbs {
     fn insert(&mut self, verb: Verb) {
         self.0 |= 1 << verb as u64;
     }
+
+    fn has_several(self) -> bool {
+        self.0.count_ones() > 1
+    }
+}
+
+/// The occurrences of a field that resemble one thing.
+#[derive(Debug)]
+struct Matches {
+    count: usize,
+    /// The verb, abbreviated value and offset of the first.
+    first: (Verb, String, usize),
 }
 
 /// What is known about one field.
 #[derive(Debug, Default)]
 struct Profile {
+    suggestion: Suggestion,
     verbs: Verbs,
     is_on_observer: bool,
-    /// Whether the field has been `false` and `true`: anywhere, and next to a value that was observed.
+    /// Whether the field has been `false` and `true` anywhere.
     flags: [bool; 2],
+    /// Whether it has been `false` and `true` next to a value that was observed.
     flags_beside_values: [bool; 2],
-    /// The number of successful updates on which the field was set.
-    updates: usize,
     has_other_than_statuses: bool,
-    /// The fingerprints of the first values on updates.
-    samples: BTreeSet<u64>,
-    /// The first occurrence of each resemblance: its verb, abbreviated value and offset.
-    examples: BTreeMap<Resemblance, (Verb, String, usize)>,
+    /// The number of updates that have the field.
+    updates: usize,
+    /// The number of successful updates on which it is not a zero value.
+    set_updates: usize,
+    /// The number of updates on which it equals the last argument.
+    echoes: usize,
+    /// The largest magnitude of an integer on an update.
+    largest: u64,
+    /// The fingerprints of the first distinct values on updates.
+    values: BTreeSet<u64>,
+    /// The number of updates on which the value was already in `values`.
+    repeats: usize,
+    /// The fingerprints of the first distinct values that another operation may have stored.
+    candidates: BTreeSet<u64>,
+    matches: BTreeMap<Resemblance, Matches>,
 }
 
 /// The evidence on a history's unfamiliar fields.
 #[derive(Debug, Default)]
 pub(in crate::format) struct Survey {
     verbs: Verbs,
+    has_overwrites: bool,
     /// The number of successful updates.
     updates: usize,
-    operations: usize,
+    /// The number of calls and completions.
+    events: usize,
+    /// The largest count or list length that a read returned.
+    largest_read: u64,
     /// The fingerprints of the first written values.
     written: BTreeSet<u64>,
     profiles: BTreeMap<String, Profile>,
@@ -105,17 +113,26 @@ impl Survey {
         fields: &mut Vec<Unfamiliar>,
     ) {
         self.verbs.insert(verb);
+        self.has_overwrites |= matches!(operation, Operation::Write(_));
         self.updates += usize::from(matches!(outcome, Outcome::Ok(_)) && !is_observer(operation));
-        self.operations += 1;
-        if self.operations <= MAX_WRITTEN {
+        if let (Operation::Read, Outcome::Ok(Reply::Value(value))) = (operation, outcome) {
+            self.largest_read = self.largest_read.max(magnitude(value));
+        }
+        self.events += 1;
+        if self.events <= MAX_WRITTEN {
             self.written.extend(operation.arguments().last().map(fingerprint));
         }
-        while let Some(field) = fields.pop() {
-            if self.profiles.len() < MAX_FIELDS || self.profiles.contains_key(&field.path) {
-                let Unfamiliar { path, value, at } = field;
-                let occurrence = Occurrence { verb, operation, outcome, value, at };
-                let named = occurrence.resemblance_by_name(&path);
-                self.profiles.entry(path).or_default().add(&occurrence, named);
+        if fields.is_empty() {
+            return;
+        }
+        let arguments = &operation.arguments();
+        for Unfamiliar { path, value, at } in fields.drain(..) {
+            if self.profiles.len() < MAX_NAMES || self.profiles.contains_key(&path) {
+                let profile = self.profiles.entry(path).or_insert_with_key(|path| Profile {
+                    suggestion: Suggestion::from_path(path),
+                    ..Profile::default()
+                });
+                profile.add(&Occurrence { verb, operation, arguments, outcome, value, at });
             }
         }
     }
@@ -126,8 +143,9 @@ impl Survey {
     /// If a field may be a condition or a result.
     pub(in crate::format) fn require_metadata(&self) -> ParseResult<()> {
         for (path, profile) in &self.profiles {
-            let found = profile.examples.iter().find(|(kind, _)| self.confirms(profile, **kind));
-            if let Some((&kind, (verb, value, at))) = found {
+            let found =
+                profile.matches.iter().find(|(kind, matches)| self.confirms(profile, **kind, matches.count));
+            if let Some((&kind, Matches { first: (verb, value, at), .. })) = found {
                 return Err(RawError::expected(*at, "only metadata in the fields that are not checked")
                     .found(format!("{value} in the field {} of `{verb}`", quoted(path)))
                     .note(format!(
@@ -139,144 +157,127 @@ impl Survey {
         Ok(())
     }
 
-    /// Returns whether the field's other values fit what one of them resembles.
-    fn confirms(&self, profile: &Profile, kind: Resemblance) -> bool {
-        let is_general =
-            profile.is_on_observer || profile.verbs == self.verbs && self.verbs.0.count_ones() > 1;
-        let stored = profile.samples.intersection(&self.written).count();
+    /// Returns whether a field as a whole fits what `count` of its values resemble.
+    fn confirms(&self, profile: &Profile, kind: Resemblance, count: usize) -> bool {
         match kind {
             Resemblance::Data | Resemblance::Error => true,
-            Resemblance::Status => !profile.has_other_than_statuses,
+            // A rejection matters only to the operations that could observe the update.
+            Resemblance::Status => !profile.has_other_than_statuses && self.events > 1,
+            // Reads that lack a condition may still have its field, as `false`.
             Resemblance::Flag if profile.flags == [true; 2] => profile.flags_beside_values != [true; 2],
-            Resemblance::Flag | Resemblance::Condition | Resemblance::Count | Resemblance::Concatenation => {
-                !is_general
+            _ if profile.is_on_observer || profile.verbs == self.verbs && self.verbs.has_several() => false,
+            Resemblance::Condition | Resemblance::Concatenation => true,
+            Resemblance::Flag => {
+                let (verb, ..) = profile.matches[&kind].first;
+                let is_unconditional =
+                    verb.sign().is_some() || verb.adds_elements() && !verb.takes_conditions();
+                // A condition or a result would not be the same on many updates of different kinds.
+                let is_setting = profile.verbs.has_several() && profile.updates >= MANY_UPDATES;
+                !is_setting && !is_unconditional
             }
-            Resemblance::StoredText => !is_general && stored > 0,
-            // Small integers equal stored values by chance. The first update of a key has no previous value.
-            Resemblance::StoredInteger => {
-                !is_general && 2 * stored > profile.samples.len() && profile.updates < self.updates
-            }
+            // Other small integers are 0 or 1 some of the time.
+            Resemblance::Affected if profile.largest > 1 => 4 * count >= 3 * profile.updates,
+            Resemblance::Affected => !profile.is_echo(),
+            Resemblance::Count => self.confirms_count(profile),
+            Resemblance::StoredText | Resemblance::StoredInteger => self.confirms_stored(profile, kind),
+        }
+    }
+
+    /// Returns whether a field may be a counter's value, a length, a position or a fencing token.
+    fn confirms_count(&self, profile: &Profile) -> bool {
+        // A line number or a log index does not repeat.
+        if profile.suggestion == Suggestion::Index {
+            return profile.repeats > 0 && profile.values.first().is_some_and(|&least| least <= 1);
+        }
+        if profile.updates < MANY_UPDATES {
+            return true;
+        }
+        let is_setting = profile.values.len() == 1 && profile.largest > 1 && profile.echoes < profile.updates;
+        // An object that was never overwritten has reached its size through the updates.
+        let stays_behind = !self.has_overwrites
+            && 2 * profile.updates > self.updates
+            && self.largest_read > profile.largest.saturating_add(1).saturating_mul(2);
+        !is_setting && !stays_behind && !profile.is_echo()
+    }
+
+    /// Returns whether a field may hold the values that other operations stored.
+    fn confirms_stored(&self, profile: &Profile, kind: Resemblance) -> bool {
+        let stored = profile.candidates.intersection(&self.written).count();
+        // Over many updates, previous or required values range over what was written. IDs keep to a few values.
+        let expected = self.written.len().min(profile.set_updates / 4).min(MAX_SAMPLES / 4);
+        let is_varied = stored + 2 >= expected;
+        // The first update of a key has no previous value, unless a placeholder stands for it.
+        let is_always_set = profile.set_updates >= self.updates;
+        if kind == Resemblance::StoredInteger {
+            // Small integers equal stored values by chance.
+            is_varied && !is_always_set && 2 * stored > profile.candidates.len()
+        } else {
+            let has_placeholder = stored < profile.candidates.len();
+            is_varied && stored > 0 && (!is_always_set || has_placeholder || profile.updates < MANY_UPDATES)
         }
     }
 }
 
 impl Profile {
-    fn add(&mut self, occurrence: &Occurrence<'_>, named: Option<Resemblance>) {
-        let Occurrence { verb, operation, outcome, ref value, at } = *occurrence;
+    fn add(&mut self, occurrence: &Occurrence<'_>) {
+        let Occurrence { verb, operation, outcome, ref value, at, .. } = *occurrence;
         if *value == Value::Null || word(value) == Some("") || *outcome == Outcome::Failed {
             return;
         }
         self.verbs.insert(verb);
+        self.is_on_observer |= is_observer(operation);
+        if !self.suggestion.may_be_result_of(verb) {
+            return;
+        }
         self.has_other_than_statuses |= !matches!(value, Value::Integer(200..=206 | 400..=429 | 500..=507));
         if let Some(flag) = occurrence.flag() {
             self.flags[usize::from(flag)] = true;
             self.flags_beside_values[usize::from(flag)] |= is_observer(operation) && occurrence.succeeded();
         }
-        let is_rejection = matches!(value, Value::Integer(400..=507)) && occurrence.succeeded();
-        let by_value = if is_observer(operation) {
-            self.is_on_observer = true;
-            None
-        } else {
-            self.updates += usize::from(matches!(outcome, Outcome::Ok(_)) && !is_zero_value(value));
-            occurrence.resemblance()
-        };
-        if matches!(by_value, Some(Resemblance::StoredText | Resemblance::StoredInteger))
-            && self.samples.len() < MAX_SAMPLES
+        let is_rejection = matches!(value, Value::Integer(400..=507))
+            && occurrence.succeeded()
+            && self.suggestion != Suggestion::Index;
+        let by_value = if is_observer(operation) { None } else { self.add_update(occurrence) };
+        let by_name = occurrence.resemblance_by_name(self.suggestion);
+        for kind in [by_name, is_rejection.then_some(Resemblance::Status), by_value].into_iter().flatten() {
+            let start = || Matches { count: 0, first: (verb, quoted(&value.to_string()), at) };
+            self.matches.entry(kind).or_insert_with(start).count += 1;
+        }
+    }
+
+    /// Records the field's value on an update, and returns what it resembles.
+    fn add_update(&mut self, occurrence: &Occurrence<'_>) -> Option<Resemblance> {
+        let Occurrence { arguments, outcome, ref value, .. } = *occurrence;
+        let (kind, fingerprint) = (occurrence.resemblance(), fingerprint(value));
+        self.updates += 1;
+        self.set_updates += usize::from(matches!(outcome, Outcome::Ok(_)) && !is_zero_value(value));
+        self.echoes += usize::from(arguments.last() == Some(value));
+        self.largest = self.largest.max(magnitude(value));
+        self.repeats += usize::from(self.values.contains(&fingerprint));
+        if self.values.len() < MAX_SAMPLES {
+            self.values.insert(fingerprint);
+        }
+        if matches!(kind, Some(Resemblance::StoredText | Resemblance::StoredInteger))
+            && self.candidates.len() < MAX_SAMPLES
         {
-            self.samples.insert(fingerprint(value));
+            self.candidates.insert(fingerprint);
         }
-        for kind in [named, is_rejection.then_some(Resemblance::Status), by_value].into_iter().flatten() {
-            self.examples.entry(kind).or_insert_with(|| (verb, quoted(&value.to_string()), at));
-        }
+        kind
+    }
+
+    /// Returns whether the field follows an argument that varies.
+    fn is_echo(&self) -> bool {
+        self.echoes == self.updates && self.values.len() > 1
     }
 }
 
-/// A field's value on one operation.
-struct Occurrence<'a> {
-    verb: Verb,
-    operation: &'a Operation,
-    outcome: &'a Outcome,
-    value: Value,
-    at: usize,
-}
-
-impl Occurrence<'_> {
-    fn flag(&self) -> Option<bool> {
-        match word(&self.value)? {
-            "true" | "True" | "TRUE" => Some(true),
-            "false" | "False" | "FALSE" => Some(false),
-            _ => None,
-        }
+/// Returns the absolute value of an integer or the length of a list, or else 0.
+fn magnitude(value: &Value) -> u64 {
+    match value {
+        Value::Integer(number) => number.unsigned_abs(),
+        Value::List(elements) => elements.len() as u64,
+        _ => 0,
     }
-
-    /// Returns whether the operation is recorded as having taken effect or found a value.
-    fn succeeded(&self) -> bool {
-        matches!(self.outcome, Outcome::Ok(reply) if !matches!(reply, Reply::Answer(false) | Reply::Value(Value::Null)))
-    }
-
-    fn repeats_result(&self) -> bool {
-        match self.outcome {
-            Outcome::Ok(Reply::Value(result)) => *result == self.value,
-            Outcome::Ok(Reply::Answer(answer)) => self.flag() == Some(*answer),
-            _ => false,
-        }
-    }
-
-    fn resemblance_by_name(&self, path: &str) -> Option<Resemblance> {
-        if self.operation.is_read() || self.repeats_result() {
-            return None;
-        }
-        let is_ok = word(&self.value).and_then(parse_outcome_word) == Some(ReportedOutcome::Ok);
-        if names_error(path) {
-            return (self.succeeded() && !is_ok && !is_zero_value(&self.value)).then_some(Resemblance::Error);
-        }
-        let is_ack = is_ok || self.verb == Verb::Write && self.value == Value::Integer(1);
-        (!is_ack && names_unchecked_data(path)).then_some(Resemblance::Data)
-    }
-
-    /// Returns what the value resembles, given that the operation is an update.
-    fn resemblance(&self) -> Option<Resemblance> {
-        let (verb, arguments) = (self.verb, self.operation.arguments());
-        match (&self.value, word(&self.value)) {
-            _ if self.repeats_result() => None,
-            _ if self.flag().is_some() => Some(Resemblance::Flag),
-            // A count that equals the argument is exactly what a lost update produces.
-            (Value::Integer(number), _) if self.may_count(*number) => Some(Resemblance::Count),
-            _ if arguments.contains(&self.value) || self.value == Value::Integer(0) => None,
-            (Value::Integer(_), _) => Some(Resemblance::StoredInteger),
-            (_, Some(text)) if verb.takes_conditions() && states_condition(text) => {
-                Some(Resemblance::Condition)
-            }
-            (_, Some(text)) if self.is_concatenation(text) => Some(Resemblance::Concatenation),
-            (_, Some(_)) => Some(Resemblance::StoredText),
-            _ => None,
-        }
-    }
-
-    fn is_concatenation(&self, text: &str) -> bool {
-        let Operation::Append(Value::Text(suffix)) = self.operation else { return false };
-        // A description such as `append k x` also ends with the argument.
-        text.strip_suffix(&**suffix)
-            .is_some_and(|rest| !suffix.is_empty() && !rest.ends_with([' ', '=', '-']))
-    }
-
-    /// Returns whether the update could have returned `number` as a count, a position or a fencing token.
-    fn may_count(&self, number: i64) -> bool {
-        let verb = self.verb;
-        if verb.sign().is_some() || verb.adds_elements() || is_acquire(self.operation) {
-            return number.unsigned_abs() < MAX_COUNT;
-        }
-        matches!(number, 0 | 1)
-            && matches!(
-                verb,
-                Verb::Delete | Verb::CompareAndSet | Verb::PutIfAbsent | Verb::Add | Verb::Remove
-            )
-    }
-}
-
-/// Returns whether an operation's standard result already shows what it found.
-fn is_observer(operation: &Operation) -> bool {
-    operation.is_read() || returns_element(operation)
 }
 
 /// Hashes a value with FNV-1a, so that large values need not be kept.
@@ -285,43 +286,5 @@ fn fingerprint(value: &Value) -> u64 {
     match value {
         Value::Integer(number) => number.cast_unsigned(),
         _ => word(value).unwrap_or_default().bytes().fold(0xcbf2_9ce4_8422_2325, step),
-    }
-}
-
-/// Returns how to have the field checked.
-fn advice(kind: Resemblance, verb: Verb, path: &str) -> String {
-    let option = |meaning: &str, role: &str| format!("if it {meaning}, pass `--names {role}={path}`");
-    match kind {
-        Resemblance::Error => {
-            "if the operation failed or may have failed, record that as its outcome".to_owned()
-        }
-        Resemblance::Status => option("is an HTTP status", "status"),
-        Resemblance::Concatenation => option("is the value after the operation", "current"),
-        Resemblance::Condition => "record a conditional write as a `cas` or a `put-if-absent`".to_owned(),
-        Resemblance::Flag if verb == Verb::Write => [
-            option("says that the key must be absent", "if-absent"),
-            option("says whether the key existed", "existed"),
-            option("says whether the value was written", "applied"),
-        ]
-        .join("; "),
-        Resemblance::Flag | Resemblance::Count if verb == Verb::Delete => {
-            option("says whether the key existed", "existed")
-        }
-        Resemblance::Count | Resemblance::Data if verb.adds_elements() => {
-            option("is the length after the operation", "length")
-        }
-        Resemblance::Flag if matches!(verb, Verb::CompareAndSet | Verb::PutIfAbsent | Verb::Transaction) => {
-            option("says whether the operation took effect", "applied")
-        }
-        Resemblance::Data | Resemblance::StoredText | Resemblance::StoredInteger
-            if verb.takes_conditions() =>
-        {
-            [
-                option("is the value that the key had before", "previous"),
-                option("is the value that the key must have", "if-value"),
-            ]
-            .join("; ")
-        }
-        _ => "if it is the operation's result, record it as such".to_owned(),
     }
 }
