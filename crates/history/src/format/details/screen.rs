@@ -5,6 +5,7 @@ use anachron_vocabulary::{Operation, Outcome, Reply, Value};
 use super::{Detail, Details, Flag, Role, Side, as_bool, boolean, is_map, is_zero_value, word};
 use crate::format::aliases::{OutcomeHint, http_outcome, means_not_found, parse_outcome_word};
 use crate::format::conditions::Condition;
+use crate::format::disambiguate::returns_element;
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::json_fields::ReportedOutcome;
 use crate::format::keys::key_name;
@@ -28,7 +29,8 @@ impl Details {
         if self.fields.is_empty() {
             return Ok(());
         }
-        let mut screen = Screen { verb, arguments: operation.arguments(), outcome, naming, can_rename };
+        let mut screen =
+            Screen { verb, operation, arguments: operation.arguments(), outcome, naming, can_rename };
         // A map is a response object, unless the stored values may be maps.
         let stores_maps = screen.arguments.iter().any(is_map) || verb.returns_previous_value();
         let is_response = |detail: &Detail| detail.role == Role::Result && is_map(&detail.value);
@@ -93,6 +95,7 @@ impl Details {
 /// One operation whose fields are being interpreted. Each method returns whether to keep its field.
 struct Screen<'a> {
     verb: Verb,
+    operation: &'a Operation,
     arguments: Vec<Value>,
     outcome: &'a mut Outcome,
     naming: &'a Naming,
@@ -102,6 +105,11 @@ struct Screen<'a> {
 impl Screen<'_> {
     fn is_update(&self) -> bool {
         self.verb.result_shape() == ResultShape::Ack
+    }
+
+    /// Returns whether the user assigned the field's role.
+    fn is_declared(&self, detail: &Detail) -> bool {
+        self.naming.role(&detail.path).is_some()
     }
 
     fn reported(&self, value: &Value) -> Option<ReportedOutcome> {
@@ -120,6 +128,15 @@ impl Screen<'_> {
                         || self.reported(value) == Some(ReportedOutcome::Ok)
                 }
             }
+    }
+
+    /// Returns whether `size` is the length or the number of the elements that the operation returned.
+    fn measures_result(&self, size: &Value) -> bool {
+        let (Outcome::Ok(Reply::Value(result)), Value::Integer(size)) = (&*self.outcome, size) else {
+            return false;
+        };
+        let length = if let Value::List(items) = result { items.len() } else { key_name(result).len() };
+        *result != Value::Null && (*size == 1 || usize::try_from(*size) == Ok(length))
     }
 
     fn reject(&self, condition: Condition, detail: &Detail) -> RawError {
@@ -160,7 +177,6 @@ impl Screen<'_> {
 
     fn result(&mut self, detail: &mut Detail) -> ParseResult<bool> {
         let verb = self.verb;
-        let is_guessed = self.naming.role(&detail.path).is_none();
         match detail.role {
             Role::Rejected => Ok(true),
             Role::Error if is_zero_value(&detail.value) => Ok(false),
@@ -169,7 +185,7 @@ impl Screen<'_> {
             Role::Result if self.is_update() => self.update_result(detail),
             Role::Result if self.reported(&detail.value) == Some(ReportedOutcome::Ok) => Ok(false),
             Role::Previous | Role::Current if self.is_update() => Ok(true),
-            Role::Size if !is_guessed || detail.side == Side::Response => {
+            Role::Size if self.is_declared(detail) || detail.side == Side::Response => {
                 if self.is_update() {
                     Ok(detail.value != Value::Null)
                 } else {
@@ -177,6 +193,9 @@ impl Screen<'_> {
                 }
             }
             Role::Size if verb.adds_elements() || verb == Verb::Delete || verb.sign().is_some() => {
+                self.other(detail)
+            }
+            Role::Size if returns_element(self.operation) && !self.measures_result(&detail.value) => {
                 self.other(detail)
             }
             // Next to any other operation, a size is that of the payload.
@@ -226,6 +245,7 @@ impl Screen<'_> {
         let is_update =
             self.verb.takes_conditions() || matches!(self.verb, Verb::CompareAndSet | Verb::MultiWrite);
         match (self.verb, &detail.value) {
+            (_, Value::Text(text)) if is_release_number(text) => Ok(false),
             (verb, value) if may_be_condition && is_update && Condition::Version.affects(verb, value) => {
                 Err(self.reject(Condition::Version, detail))
             }
@@ -249,6 +269,9 @@ impl Screen<'_> {
             }
             (Some(reported), _) => OutcomeHint::Outcome(reported),
             (None, Some(hint)) => hint,
+            (None, None) if self.is_declared(detail) && detail.value != Value::Null => {
+                return Err(detail.unchecked(self.verb));
+            }
             (None, None) if detail.side == Side::Response || matches!(detail.value, Value::Integer(_)) => {
                 return self.other(detail);
             }
@@ -288,6 +311,9 @@ impl Screen<'_> {
         let is_index = detail.side == Side::Metadata && matches!(detail.value, Value::Integer(_));
         let Some(is_set) = as_bool(&detail.value).filter(|_| !is_index) else {
             // Fields such as `created` and `applied` also hold times and log indices.
+            if self.is_declared(detail) && !is_zero_value(&detail.value) {
+                return Err(detail.unchecked(verb));
+            }
             let is_result = detail.side == Side::Response || matches!(flag, Flag::Existed | Flag::Removed);
             return if is_result { self.other(detail) } else { Ok(false) };
         };
@@ -310,6 +336,12 @@ impl Screen<'_> {
         }
         Ok(false)
     }
+}
+
+/// Returns whether a version is that of a program, such as `3.5.1`.
+fn is_release_number(text: &str) -> bool {
+    let parts = || text.trim_start_matches('v').split('.');
+    parts().count() == 3 && parts().all(|part| part.parse::<u8>().is_ok())
 }
 
 /// Applies the status in `detail` to a completed operation. Returns whether the field, whose role may have
