@@ -39,6 +39,11 @@ def cluster(file: Path, *options: str) -> tuple[int, dict[str, Any]]:
     return code, record
 
 
+def at_fixed_times(faults: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Omits the aimed crashes, whose times depend on what the servers do."""
+    return [fault for fault in faults if not {"before", "during", "after"} & set(fault["label"].split())]
+
+
 @pytest.mark.parametrize(("name", "server", "options", "unsafe"), EXAMPLES, ids=[row[0] for row in EXAMPLES])
 def test_only_the_unsafe_configuration_fails(
     root: Path, name: str, server: str, options: list[str], unsafe: str
@@ -50,7 +55,7 @@ def test_only_the_unsafe_configuration_fails(
     assert (code, failure["status"], failure["deterministic"]) == (1, "violation", True)
     code, safe = cluster(file, *options, "--seed", str(failure["seed"]))
     assert (code, safe["status"]) == (0, "pass")
-    assert safe["faults"] == failure["faults"]
+    assert at_fixed_times(safe["faults"]) == at_fixed_times(failure["faults"])
 
 
 def test_concurrent_runs_do_not_affect_each_other(root: Path) -> None:

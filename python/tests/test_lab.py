@@ -254,6 +254,8 @@ def test_unresponsive_database_does_not_pass(lab: an.Lab, monkeypatch: pytest.Mo
 
 def test_failed_connections_do_not_count_as_operations(lab: an.Lab, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("anachron._lab.clients.RETRY_DELAY", 0.001)
+    monkeypatch.setattr("anachron._lab.clients.FINAL_READ_TIMEOUT", 2)
+    monkeypatch.setattr("anachron._lab.final_phase.STEP_WAIT", 0.5)
     server = start(lab.node("server"))
 
     def connect(index: int) -> Connection:
