@@ -56,7 +56,7 @@ WEIGHTS = {
 WEIGHT_FACTORS = (0.5, 1, 1, 2)
 """Every seed except 0 multiplies each weight by one of these."""
 
-KEY_COUNTS = (1, 3, 3, 10, 25, 50)
+KEY_COUNTS = (1, 3, 3, 10, 26, 26)
 """The seed picks the number of registers from these. Few cause contention, and many keep a write from being overwritten."""
 
 FEW_KEY_COUNTS = (1, 2, 3, 3)
@@ -110,8 +110,11 @@ class Request(NamedTuple):
 
 
 def key_names(count: int) -> list[str]:
-    """Returns `x`, `y`, `z`, `k4`, `k5` and so on."""
-    return [*DEFAULT_KEYS, *(f"k{number}" for number in range(4, count + 1))][:count]
+    """Returns `x`, `y`, `z`, `a` to `w`, and then `k27`, `k28` and so on.
+
+    A test that was written for the first three may rely on one-letter keys, so the seed never chooses more than 26.
+    """
+    return [*"xyzabcdefghijklmnopqrstuvw", *(f"k{number}" for number in range(27, count + 1))][:count]
 
 
 class Workload:
