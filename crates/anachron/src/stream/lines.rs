@@ -56,7 +56,7 @@ impl LineParser {
         }
     }
 
-    /// Parses the last line if it has no line feed, and judges the fields that were ignored.
+    /// Parses the last line if it has no line feed, and classifies the fields that were ignored.
     pub(super) fn finish(&mut self) -> Result<(), LineError> {
         if !self.partial.is_empty() {
             let line = self.take_line()?;

@@ -9,7 +9,7 @@
 //! Every reader passes its remaining fields to [`Details`], so that all formats follow one rule: a condition or
 //! a result is checked, or the user has ignored it, or it is an error that names the field. [`Role`] classifies
 //! a field by its name, `screen` handles what one operation can decide, and [`updates`](super::updates) handles
-//! what depends on the entire history. If the name is unfamiliar, [`Survey`] judges the field by its values.
+//! what depends on the entire history. If the name is unfamiliar, [`Survey`] classifies the field by its values.
 
 mod resemblance;
 mod role;

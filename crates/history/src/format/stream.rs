@@ -25,7 +25,7 @@ use super::verb::Verb;
 use super::{Note, ReadOptions, json_events};
 use crate::ParseError;
 
-/// The number of lines after which a stream's unfamiliar fields are judged again.
+/// The number of lines after which a stream's unfamiliar fields are classified again.
 const SURVEY_INTERVAL: u64 = 1_024;
 
 /// The content of one line of a stream.

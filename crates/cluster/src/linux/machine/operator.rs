@@ -60,7 +60,7 @@ impl Machine {
             cx.note(|| format!("[action] {}", remove_padding(line)));
         }
         let has_run = supervisor.syscall_count() > calls || status != RunStatus::Quiet;
-        // Like a setup command, an action is judged by its exit code.
+        // Like a setup command, an action reports failure through its exit code.
         self.collect_reports(Command::Setup, cx);
         if let Some((code, description)) = describe_exit(status, false) {
             self.finish_action(code == Some(0), &description, cx);

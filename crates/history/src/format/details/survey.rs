@@ -19,7 +19,7 @@ use super::{is_zero_value, word};
 use crate::format::error::{ParseResult, RawError, quoted};
 use crate::format::verb::Verb;
 
-/// The number of field names that are judged. A history has more only if it uses data as names.
+/// The number of field names that are classified. A history has more only if it uses data as names.
 pub(in crate::format) const MAX_NAMES: usize = 1_024;
 /// The number of calls and completions whose written values are remembered.
 const MAX_WRITTEN: usize = 4_096;
