@@ -45,7 +45,7 @@ impl TestRun<'_> {
             }
             let mut view = report.view(command);
             view.ruling = property_verdict;
-            // The notes on a strategy's run judge liveness by other rules than the test does.
+            // The notes on a strategy's run define liveness differently from the test.
             view.telling.beside = &view.telling.beside[..1];
             view.summary.clear();
             if let Verdict::ConsistencyViolation(Some(ViolatedModel {

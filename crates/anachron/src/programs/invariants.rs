@@ -119,7 +119,7 @@ struct Checker<'a> {
     names: &'a [String],
     /// Each node's last report that had a log.
     previous: BTreeMap<NodeId, &'a Report<'a>>,
-    /// Each committed entry, with the first report that said so.
+    /// Each committed entry, with the first report of its commit.
     committed: BTreeMap<u64, (Entry, &'a Report<'a>)>,
     /// The first report of a node that restarted without an entry that it had committed, and the entry's index.
     /// That is legal if a majority has stored the entry, so it only explains a later violation.
@@ -136,7 +136,7 @@ fn first_violation(reports: &[Report<'_>], names: &[String]) -> Option<Invariant
     };
     let has_logs = reports.iter().any(|report| report.log.is_some());
     let position = reports.iter().position(|report| {
-        // Without its log, a leader would be judged by the log of an earlier report.
+        // Without its log, a leader would be checked against the log of an earlier report.
         if has_logs && !checker.observe_log(report) {
             return false;
         }

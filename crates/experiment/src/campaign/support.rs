@@ -45,7 +45,7 @@ pub(super) struct Support {
     /// scenarios with several keys.
     pub(super) operations: Option<Vec<Operations>>,
     /// The models whose operations it accepts, but with results that are not linearizable even without faults. That is either a
-    /// bug or a different meaning of the operations, and only the strategy's author can tell which.
+    /// bug or a different meaning of the operations, and only the strategy's author knows which.
     pub(super) untested: Vec<Model>,
     pub(super) tolerates_disk_loss: bool,
 }

@@ -209,7 +209,7 @@ impl Survey {
         // The first update of a key has no previous value, unless a placeholder stands for it.
         let is_always_set = profile.set_updates >= self.updates;
         if kind == Resemblance::StoredInteger {
-            // Small integers equal stored values by chance.
+            // Small integers often coincide with stored values.
             is_varied && !is_always_set && 2 * stored > profile.candidates.len()
         } else {
             let has_placeholder = stored < profile.candidates.len();
