@@ -1,7 +1,7 @@
 """Drives etcd's JSON gateway, and prints the history in the format of etcd's robustness tests.
 
-Each client sends reads, puts, transactions, deletes and compactions to one member. Each member also has two
-watchers: one that stays open as long as it can, and one that keeps starting new watches.
+Each client sends reads, puts, transactions, deletes and maintenance requests to one member. Each member also
+has two watchers: one that stays open as long as it can, and one that keeps starting new watches.
 """
 
 import itertools
@@ -12,14 +12,15 @@ import sys
 import threading
 import time
 from base64 import b64decode, b64encode
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from http.client import HTTPConnection, HTTPException, HTTPResponse
 from typing import Any
 
 Json = dict[str, Any]
 
 MEMBERS = os.environ["ANACHRON_SERVERS"].split()[: int(os.environ["MEMBERS"])]
-FEATURES = {name for name in os.environ["FEATURES"].split() if random.random() < 0.5}
+CHANCE = float(os.environ["CHANCE"])
+FEATURES = {name for name in os.environ["FEATURES"].split() if random.random() < CHANCE}
 KEYS = ["k1", "k2", "k3", "k4"]
 ALL_KEYS = {"key": b64encode(b"k").decode(), "range_end": b64encode(b"l").decode()}
 ERRORS = (OSError, HTTPException, ValueError)
@@ -27,7 +28,7 @@ UNAVAILABLE = 75
 
 values = itertools.count(1)
 output = threading.Lock()
-open_watches: dict[int, Json] = {}
+open_watches: dict[int, list[Json]] = {}
 
 
 class Seen:
@@ -61,12 +62,27 @@ def to_entry(pair: Json) -> Json:
     return {"Value": value, "ModRevision": int(pair["mod_revision"]), "Version": int(pair["version"])}
 
 
+def recent_revision() -> int:
+    return max(1, Seen.revision - random.randint(0, 10))
+
+
+def read_request(revision: int) -> Json:
+    return {"Type": "range", "Range": {"Start": "k", "End": "l", "Revision": revision}}
+
+
 class Client:
     def __init__(self, index: int) -> None:
         self.index, self.member = index, MEMBERS[index % len(MEMBERS)]
         self.http = HTTPConnection(self.member, 2379, timeout=1)
 
-    def call(self, request: Json, path: str, message: Json, decode: Callable[[Json], Json]) -> bool:
+    def call(
+        self,
+        request: Json,
+        path: str,
+        message: Json,
+        decode: Callable[[Json], Json],
+        if_rejected: Json | None = None,
+    ) -> bool:
         """Sends one request and records it. Returns whether it succeeded."""
         try:
             if self.http.sock is None:
@@ -80,20 +96,15 @@ class Client:
             Seen.revision = max(Seen.revision, result["Revision"])
         except ERRORS as error:
             self.http.close()
-            is_rejection = "has been compacted" in str(error) or "future revision" in str(error)
-            result = {"ClientError" if is_rejection else "Error": str(error) or repr(error)}
-        times = {"Call": start, "Return": time.monotonic_ns()}
-        emit(
-            {
-                "ClientId": self.index,
-                "Input": request,
-                "Output": {**result, "member-id": self.member},
-                **times,
-            }
-        )
+            if "has been compacted" in str(error) or "future revision" in str(error):
+                request, result = if_rejected or request, {"ClientError": str(error)}
+            else:
+                result = {"Error": str(error) or repr(error)}
+        record = {"ClientId": self.index, "Input": request, "Output": {**result, "member-id": self.member}}
+        emit({**record, "Call": start, "Return": time.monotonic_ns()})
         return "Revision" in result
 
-    def read(self) -> bool:
+    def read(self, revision: int = 0) -> bool:
         def decode(reply: Json) -> Json:
             pairs = [
                 {"Key": b64decode(pair["key"]).decode(), **to_entry(pair)} for pair in reply.get("kvs", [])
@@ -101,9 +112,10 @@ class Client:
             Seen.modified.update({pair["Key"]: pair["ModRevision"] for pair in pairs})
             return {"Range": {"KVs": pairs, "Count": int(reply.get("count", 0))}}
 
-        return self.call({"Type": "range", "Range": {"Start": "k", "End": "l"}}, "kv/range", ALL_KEYS, decode)
+        return self.call(read_request(revision), "kv/range", {**ALL_KEYS, "revision": revision}, decode)
 
-    def put(self, is_conditional: bool = False) -> bool:
+    def put(self, is_conditional: bool = False, read_revision: int = 0) -> bool:
+        """Puts a new value in a transaction, which may also compare the key or read an old revision."""
         key, value = random.choice(KEYS), str(next(values))
         step = {"Type": "put-operation", "Put": {"Key": key, "Value": {"Value": value}}}
         txn: Json = {"OperationsOnSuccess": [step]}
@@ -111,11 +123,16 @@ class Client:
         if is_conditional:
             txn["Conditions"] = [{"Key": key, "ExpectedRevision": Seen.modified[key]}]
             message["compare"] = [{"key": encode(key), "target": "MOD", "mod_revision": Seen.modified[key]}]
+        if read_revision:
+            message["success"].insert(0, {"request_range": {**ALL_KEYS, "revision": read_revision}})
 
         def decode(reply: Json) -> Json:
             return {"Txn": {"Results": [{}]} if reply.get("succeeded") else {"Failure": True}}
 
-        return self.call({"Type": "txn", "Txn": txn}, "kv/txn", message, decode)
+        # The format has no old revisions in transactions, so the history gets only the put. A rejected
+        # transaction must have no effect, so the history then gets only the read that caused the rejection.
+        if_rejected = read_request(read_revision)
+        return self.call({"Type": "txn", "Txn": txn}, "kv/txn", message, decode, if_rejected)
 
     def delete(self) -> bool:
         def decode(reply: Json) -> Json:
@@ -130,19 +147,27 @@ class Client:
         request = {"Type": "compact", "Compact": {"Revision": revision}}
         return self.call(request, "kv/compaction", {"revision": revision}, lambda _: {"Compact": {}})
 
+    def defragment(self) -> None:
+        try:
+            post(self.http, "maintenance/defragment", {}).read()
+        except ERRORS:
+            self.http.close()
+
     def run(self, end: float) -> None:
         rate = float(os.environ["ANACHRON_RATE"]) / int(os.environ["ANACHRON_CLIENTS"])
-        operations: list[Callable[[], bool]] = [
-            self.read,
-            self.put,
-            lambda: self.put(True),
-            self.delete,
-            self.compact,
-        ]
-        weights = [6, 4, 1, 4 * ("delete" in FEATURES), "compact" in FEATURES]
+        weights: dict[Callable[[], object], int] = {
+            self.read: 6,
+            self.put: 3,
+            lambda: self.put(is_conditional=True): 1,
+            self.delete: 4 * ("delete" in FEATURES),
+            self.compact: 3 * ("compact" in FEATURES),
+            self.defragment: 2 * ("defragment" in FEATURES),
+            lambda: self.read(recent_revision()): "past-read" in FEATURES,
+            lambda: self.put(read_revision=recent_revision()): "past-read-txn" in FEATURES,
+        }
         while time.monotonic() < end:
             time.sleep(random.expovariate(rate))
-            random.choices(operations, weights)[0]()
+            random.choices(list(weights), list(weights.values()))[0]()
         while not (self.read() and self.put()):
             time.sleep(0.2)
 
@@ -156,19 +181,28 @@ def to_event(event: Json) -> Json:
     return {"Type": "put-operation", "Value": entry["Value"], "IsCreate": entry["Version"] == 1, **fields}
 
 
-def watch(member: str, revision: int, timeout: float, asks_progress: bool) -> Iterator[Json]:
-    """Yields the responses to a watch of all keys, until it ends or is silent for `timeout` seconds."""
-    http = HTTPConnection(member, 2379, timeout=timeout)
-    messages: list[Json] = [{"create_request": {**ALL_KEYS, "start_revision": revision}}]
+def watch(member: str, start: int, records: list[Json], is_brief: bool) -> None:
+    """Opens one stream with a watch of all keys for each record, and adds the responses to the records."""
+    http = HTTPConnection(member, 2379, timeout=5 if is_brief else 60)
+    messages: list[Json] = [{"create_request": {**ALL_KEYS, "start_revision": start}}] * len(records)
+    if is_brief and len(records) == 1 and "progress" in FEATURES and random.random() < 0.5:
+        messages.append({"progress_request": {}})
+    canceled = 0
     try:
-        for line in post(http, "watch", *messages, *[{"progress_request": {}}] * asks_progress):
-            result = json.loads(line).get("result", {"canceled": True})
-            if result.get("canceled"):
+        for line in post(http, "watch", *messages):
+            result = json.loads(line).get("result")
+            if result is None:
                 return
-            if not result.get("created"):
+            # A progress notification has the ID -1, because it is for the whole stream.
+            responses = records[int(result.get("watch_id", 0))]["Responses"]
+            if result.get("canceled"):
+                canceled += 1
+            elif not result.get("created"):
                 events = [to_event(event) for event in result.get("events", [])]
                 header = {"Revision": int(result["header"]["revision"]), "Time": time.monotonic_ns()}
-                yield {"Events": events, "IsProgressNotify": not events, **header}
+                responses.append({"Events": events, "IsProgressNotify": not events, **header})
+            if canceled == len(records) or (is_brief and len(responses) > 2):
+                return
     except ERRORS:
         return
     finally:
@@ -178,20 +212,26 @@ def watch(member: str, revision: int, timeout: float, asks_progress: bool) -> It
 def run_watcher(member: str, is_brief: bool) -> None:
     while True:
         time.sleep(random.expovariate(2 if is_brief else 10))
-        starts = [0]
-        if is_brief and "past-watch" in FEATURES:
-            starts += [Seen.compacted, random.randint(Seen.compacted, Seen.revision)]
-        if is_brief and "future-watch" in FEATURES:
-            starts += [Seen.revision + random.randint(2, 20)] * 2
+        starts = [0] if "watch" in FEATURES else []
+        if "past-watch" in FEATURES:
+            starts += [Seen.compacted, recent_revision()]
+        if "future-watch" in FEATURES:
+            starts += [Seen.revision + random.randint(2, 100)]
+        if not starts:
+            return
         start = random.choice(starts)
-        record: Json = {"Request": {"Key": "k", "WithPrefix": True, "Revision": start}, "Responses": []}
-        open_watches[threading.get_ident()] = record
-        asks_progress = is_brief and "progress" in FEATURES and random.random() < 0.5
-        for response in watch(member, start, 5 if is_brief else 60, asks_progress):
-            record["Responses"].append(response)
-            if is_brief and len(record["Responses"]) > 3:
-                break
-        if open_watches.pop(threading.get_ident())["Responses"]:
+        # Client libraries multiplex all the watches of a process on one stream.
+        count = 200 if is_brief and "shared-stream" in FEATURES and random.random() < 0.05 else 1
+        request = {"Key": "k", "WithPrefix": True, "Revision": start}
+        records = [{"Request": request, "Responses": []} for _ in range(count)]
+        open_watches[threading.get_ident()] = records
+        watch(member, start, records, is_brief)
+        emit_watches(open_watches.pop(threading.get_ident()))
+
+
+def emit_watches(records: list[Json]) -> None:
+    for record in records:
+        if record["Responses"]:
             emit(record)
 
 
@@ -231,8 +271,8 @@ def main() -> int:
         thread.start()
     for thread in threads:
         thread.join(max(0, end + 30 - time.monotonic()))
-    for record in list(open_watches.values()):
-        emit(record)
+    for records in list(open_watches.values()):
+        emit_watches(records)
     # Holding the lock keeps other threads from printing half a line during the exit.
     output.acquire()
     return UNAVAILABLE if any(thread.is_alive() for thread in threads) else 0
