@@ -73,7 +73,7 @@ def read_request(revision: int) -> Json:
 class Client:
     def __init__(self, index: int) -> None:
         self.index, self.member = index, MEMBERS[index % len(MEMBERS)]
-        self.http = HTTPConnection(self.member, 2379, timeout=1)
+        self.http = HTTPConnection(self.member, 2379, timeout=2)
 
     def call(
         self,
