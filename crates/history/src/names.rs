@@ -176,9 +176,9 @@ pub(crate) fn hash(bytes: &[u8]) -> u64 {
     for chunk in &mut chunks {
         state = mix(state, u64::from_le_bytes(chunk.try_into().expect("eight bytes")));
     }
-    let mut tail = [0; 8];
-    tail[..chunks.remainder().len()].copy_from_slice(chunks.remainder());
-    mix(mix(state, u64::from_le_bytes(tail)), bytes.len() as u64)
+    // Copying the few remaining bytes would call `memcpy`.
+    let tail = chunks.remainder().iter().rfold(0, |word, &byte| word << 8 | u64::from(byte));
+    mix(mix(state, tail), bytes.len() as u64)
 }
 
 #[cfg(test)]

@@ -26,8 +26,9 @@ use super::json_fields::ReportedOutcome;
 use super::offsets::is_log_transaction;
 use super::pairing::{ClientEvent, EventType};
 use super::registers::Registers;
+use super::steps::is_transaction;
 use super::verb::{ArgumentShape, Verb};
-use super::{keys, results};
+use super::{results, steps};
 
 /// The byte offsets of an event and of its value.
 #[derive(Clone, Copy, Debug)]
@@ -67,8 +68,12 @@ impl Workload {
                 (Verb::Add | Verb::Remove | Verb::Contains, _) => workload.has_elements = true,
                 (Verb::Acquire, Some(value)) if *value != Value::Null => workload.has_owners = true,
                 (Verb::Transaction, Some(Value::List(steps))) => {
-                    workload.has_appends = workload.has_appends
-                        || steps.iter().filter_map(RawStep::parse).any(|step| step.kind == StepKind::Append);
+                    workload.has_appends = workload.has_appends || steps::has_append(steps);
+                }
+                (Verb::Transaction, None) => {
+                    let mut steps = event.steps.iter().flat_map(|steps| steps.iter());
+                    workload.has_appends =
+                        workload.has_appends || steps.any(|step| matches!(step, Step::Append(..)));
                 }
                 (Verb::Read, Some(Value::List(pair))) if **pair == [Value::Null, Value::Null] => {
                     workload.has_versions = true;
@@ -82,14 +87,6 @@ impl Workload {
         workload.returns_counts = returns_counts(events);
         workload.returns_results = !workload.has_versions && returns_results(events);
         workload
-    }
-
-    /// Returns the value that a read step returned, or `null` for any other step. In a list-append workload,
-    /// a read of an empty list becomes `null`, like a read of a missing key.
-    fn step_result(&self, step: &RawStep<'_>) -> Value {
-        let is_absent =
-            self.has_appends && matches!(step.value, Value::List(elements) if elements.is_empty());
-        if step.kind == StepKind::Read && !is_absent { step.value.clone() } else { Value::Null }
     }
 
     /// Returns the version in a register's `[version value]`.
@@ -164,68 +161,40 @@ fn returns_counts(events: &[ClientEvent]) -> bool {
     )
 }
 
-/// Returns whether `steps` is a non-empty list of transaction steps, such as `[[:r 1 nil] [:append 2 3]]`.
-pub(super) fn is_transaction(steps: &[Value]) -> bool {
-    !steps.is_empty() && steps.iter().all(|step| RawStep::parse(step).is_some())
+fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> ParseResult<Arc<[Step]>> {
+    steps::parse(value, None, registers).ok_or_else(|| {
+        RawError::expected(
+            at,
+            "transaction steps such as `[:r KEY nil]`, `[:w KEY VALUE]` or `[:append KEY VALUE]`",
+        )
+    })
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum StepKind {
-    Read,
-    Write,
-    Append,
-}
-
-/// A transaction step that borrows from an event's value, such as `[:append 2 3]`.
-struct RawStep<'a> {
-    kind: StepKind,
-    register: &'a Value,
-    /// The value that was written or read.
-    value: &'a Value,
-}
-
-impl<'a> RawStep<'a> {
-    fn parse(step: &'a Value) -> Option<Self> {
-        let Value::List(parts) = step else { return None };
-        let [Value::Literal(name) | Value::Text(name), register, rest @ ..] = &**parts else { return None };
-        let (kind, value) = match (name.strip_prefix(':').unwrap_or(name), rest) {
-            ("r" | "read", []) => (StepKind::Read, &Value::Null),
-            ("r" | "read", [value]) => (StepKind::Read, value),
-            ("w" | "write", [value]) => (StepKind::Write, value),
-            ("append", [value]) => (StepKind::Append, value),
-            _ => return None,
-        };
-        Some(Self { kind, register, value })
+/// Returns the outcome of a transaction whose completion has `steps` and [`results`](steps::results). `at` is the offset of
+/// the completion's value, and `call_at` that of the invocation.
+pub(super) fn transaction_outcome(
+    operation: &Operation,
+    (steps, results): (&Arc<[Step]>, Value),
+    at: usize,
+    call_at: usize,
+    workload: &Workload,
+) -> ParseResult<Outcome> {
+    if !matches!(operation, Operation::Transaction(called) if Arc::ptr_eq(called, steps) || called == steps) {
+        return Err(differs_from_invocation(operation, at, call_at));
     }
-
-    /// Parses `value` as a list of transaction steps. `at` is its byte offset, for error messages.
-    fn parse_all(value: &'a Value, at: usize) -> ParseResult<impl Iterator<Item = Self> + Clone> {
-        match value {
-            Value::List(steps) if steps.is_empty() || is_transaction(steps) => {
-                Ok(steps.iter().map(|step| Self::parse(step).expect("every step was validated")))
-            }
-            _ => Err(RawError::expected(
-                at,
-                "transaction steps such as `[:r KEY nil]`, `[:w KEY VALUE]` or `[:append KEY VALUE]`",
-            )),
+    // In a list-append workload, a read of an empty list becomes `null`, like a read of a missing key.
+    let is_absent = |result: &Value| matches!(result, Value::List(elements) if elements.is_empty());
+    Ok(Outcome::Ok(Reply::Value(match &results {
+        Value::List(list) if workload.has_appends && list.iter().any(is_absent) => {
+            list.iter().map(|result| if is_absent(result) { Value::Null } else { result.clone() }).collect()
         }
-    }
-
-    fn to_step(&self, registers: &mut Registers) -> Step {
-        let register = match self.register {
-            Value::Integer(number) => registers.intern_integer(*number),
-            other => registers.intern(&keys::key_name(other)),
-        };
-        match self.kind {
-            StepKind::Read => Step::Read(register),
-            StepKind::Write => Step::Write(register, self.value.clone()),
-            StepKind::Append => Step::Append(register, self.value.clone()),
-        }
-    }
+        _ => results,
+    })))
 }
 
-fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> ParseResult<Operation> {
-    Ok(Operation::Transaction(RawStep::parse_all(value, at)?.map(|step| step.to_step(registers)).collect()))
+fn differs_from_invocation(operation: &Operation, at: usize, call_at: usize) -> RawError {
+    let expected = format!("the same value as in the invocation of `{}`", operation.name());
+    RawError::expected(at, expected).note_line("the invocation is", call_at)
 }
 
 /// Parses the operation of an `:invoke` event.
@@ -251,9 +220,11 @@ pub(super) fn parse_operation(
         }
         // Some workloads, such as long fork, call a transaction `:read` or `:write`, depending on its steps.
         Verb::Read | Verb::Write if matches!(&value, Some(Value::List(steps)) if starts_with_keyword(steps) && is_transaction(steps)) => {
-            parse_transaction(&required(value)?, value_at, &mut workload.registers)?
+            Operation::Transaction(parse_transaction(&required(value)?, value_at, &mut workload.registers)?)
         }
-        Verb::Transaction => parse_transaction(&required(value)?, value_at, &mut workload.registers)?,
+        Verb::Transaction => {
+            Operation::Transaction(parse_transaction(&required(value)?, value_at, &mut workload.registers)?)
+        }
         Verb::CompareAndSet => {
             let (expected, new) = parse_pair(&required(value)?, value_at)?;
             Operation::CompareAndSet { expected, new }
@@ -351,11 +322,7 @@ pub(super) fn parse_result(
     let ok = |reply: Reply| Ok(Outcome::Ok(reply));
     let Some(value) = workload.strip_version(verb, value) else { return default_result(operation, at) };
     let ensure_same = |matches: bool| {
-        if matches {
-            return Ok(());
-        }
-        let expected = format!("the same value as in the invocation of `{}`", operation.name());
-        Err(RawError::expected(at.value, expected).note_line("the invocation is", call_at))
+        if matches { Ok(()) } else { Err(differs_from_invocation(operation, at.value, call_at)) }
     };
     let as_bool = |expected: &str| {
         results::parse_bool(&value, &parse_outcome_word).ok_or_else(|| RawError::expected(at.value, expected))
@@ -376,13 +343,9 @@ pub(super) fn parse_result(
         | Operation::Peek
         | Operation::PopAt(_)
         | Operation::PeekAt(_) => ok(Reply::Value(value)),
-        Operation::Transaction(called_steps) => {
-            let steps = RawStep::parse_all(&value, at.value)?;
-            let mut invoked = called_steps.iter();
-            let matches_invocation =
-                |step: RawStep<'_>| invoked.next() == Some(&step.to_step(&mut workload.registers));
-            ensure_same(steps.clone().all(matches_invocation) && invoked.next().is_none())?;
-            ok(Reply::Value(steps.map(|step| workload.step_result(&step)).collect()))
+        Operation::Transaction(_) => {
+            let steps = parse_transaction(&value, at.value, &mut workload.registers)?;
+            transaction_outcome(operation, (&steps, steps::results(&value)), at.value, call_at, workload)
         }
         Operation::Write(written)
         | Operation::Append(written)

@@ -5,9 +5,9 @@
 
 use anachron_vocabulary::Value;
 
-use super::arguments::is_transaction;
 use super::order::Order;
 use super::pairing::{ClientEvent, EventType};
+use super::steps::is_transaction;
 use super::verb::{ArgumentShape, Verb};
 
 /// Sorts the completions by `order` and inserts an invocation immediately before each one.

@@ -174,15 +174,24 @@ impl<'a> Edn<'a> {
     fn list(&mut self, pool: &mut Pool<'a>, bracket: Bracket, depth: usize) -> ParseResult<Value> {
         let (open, first) = (self.at, pool.stack.len());
         self.at += bracket.opening().len();
-        while self.has_more(bracket, open, depth)? {
+        loop {
+            // Most of a list-append history consists of integers that are separated by single spaces.
+            while let Some(number) = self.short_integer() {
+                pool.stack.push(Value::Integer(number));
+                self.at += usize::from(self.peek() == Some(b' '));
+            }
+            if !self.has_more(bracket, open, depth)? {
+                return Ok(pool.stack.drain(first..).collect());
+            }
             let element = self.pooled_value(pool, depth)?;
             pool.stack.push(element);
+            self.at += usize::from(self.peek() == Some(b' '));
         }
-        Ok(pool.stack.drain(first..).collect())
     }
 
     /// Reads an unsigned integer in canonical form with at most 18 digits. Consumes nothing if there is none.
-    #[inline]
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // the call costs more than a short number
     pub(super) fn short_integer(&mut self) -> Option<i64> {
         let mut json = Json::new(self.text, self.at);
         let number = json.short_integer()?;
@@ -440,7 +449,8 @@ impl<'a> Edn<'a> {
 
     /// Returns whether the collection opened at `open` has another element. If it does not, consumes the
     /// closing bracket.
-    #[inline]
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // called for every element
     fn has_more(&mut self, bracket: Bracket, open: usize, depth: usize) -> ParseResult<bool> {
         self.skip_blank_at_depth(depth)?;
         let closing = bracket.closing();

@@ -28,13 +28,13 @@ use std::collections::BTreeMap;
 use anachron_vocabulary::Value;
 
 use super::aliases::timestamp_rank;
-use super::arguments::is_transaction;
 use super::details::{MAX_NAMES, is_container};
 use super::edn::{Edn, Pool, unclosed};
 use super::error::{ParseResult, RawError, count_newlines};
 use super::keys;
 use super::naming::Naming;
 use super::pairing::{Event, EventCollector, EventType, Extras, PairedHistory, Process};
+use super::steps::is_transaction;
 use super::verb::Verb;
 use super::{Note, ReadOptions};
 

@@ -264,7 +264,8 @@ impl<'a> Json<'a> {
 
     /// Fast path for an unsigned integer of at most 18 digits. Consumes nothing and returns `None` for any
     /// other input.
-    #[inline]
+    #[inline(always)]
+    #[allow(clippy::inline_always)] // the call costs more than a short number
     pub(super) fn short_integer(&mut self) -> Option<i64> {
         const MAX_DIGITS: usize = 18;
         let rest = &self.text.as_bytes()[self.at..];

@@ -19,7 +19,6 @@ use super::aliases::{
     OutcomeHint, is_call_or_return, means_not_found, normalize_name, parse_outcome_hint, parse_outcome_word,
     timestamp_rank,
 };
-use super::arguments::is_transaction;
 use super::details::{MAX_NAMES, is_container};
 use super::error::{ParseResult, RawError};
 use super::json::Json;
@@ -29,6 +28,7 @@ use super::json_objects::{Layout, for_each};
 use super::naming::Naming;
 use super::pairing::{Event, EventCollector, EventType, Extras, Process};
 use super::results::is_http_success;
+use super::steps::is_transaction;
 use super::timestamp::TimeFormat;
 use super::verb::Verb;
 use super::{Note, ReadOptions};

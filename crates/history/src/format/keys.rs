@@ -25,10 +25,10 @@ use std::str::FromStr;
 
 use anachron_vocabulary::Value;
 
-use super::arguments::is_transaction;
 use super::error::{ParseResult, RawError};
 use super::offsets::is_log_transaction;
 use super::pairing::{ClientEvent, EventType};
+use super::steps::is_transaction;
 use super::verb::{ArgumentShape, ResultShape, Verb};
 use crate::Names;
 
@@ -184,6 +184,7 @@ pub(super) fn extract_key(event: &mut ClientEvent, names: &mut Names) -> ParseRe
             .note("other operations have a key; pass `--keys none` to read all values literally")
     };
     let (key, value) = match &event.value {
+        _ if event.steps.is_some() => return Err(error(event)),
         Some(Value::List(parts)) => match &**parts {
             [key, value] if *key != Value::Null => (key_name(key), value.clone()),
             [key, expected, new]

@@ -68,6 +68,7 @@ pub mod raw;
 mod registers;
 mod results;
 mod rewrite;
+mod steps;
 mod stream;
 mod table;
 mod timestamp;

@@ -27,11 +27,12 @@ mod builder;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 
-use anachron_vocabulary::{ClientId, Key, Value};
+use anachron_vocabulary::{ClientId, Key, Step, Value};
 
 use super::aliases::{normalize_name, parse_outcome_word};
-use super::arguments::{EventOffsets, Workload, is_transaction};
+use super::arguments::{EventOffsets, Workload};
 use super::bank::Transfers;
 use super::details::{self, Details, Side};
 use super::error::{ParseResult, RawError};
@@ -42,6 +43,8 @@ use super::naming::Naming;
 use super::nemesis::{EventPositions, FaultEvent, PendingFault};
 use super::offsets::Consumer;
 use super::order::{Order, determine_order};
+use super::registers::Registers;
+use super::steps::{self, is_transaction};
 use super::verb::{Verb, is_auxiliary};
 use super::{Note, ReadOptions, bank, completions};
 use crate::{History, Names, Timestamp};
@@ -209,7 +212,10 @@ pub(super) struct ClientEvent {
     pub(super) kind: EventType,
     pub(super) verb: Verb,
     pub(super) has_reason: bool,
+    /// If the event has `steps`, this is `None` for an invocation, and the [results](steps::results) for a completion.
     pub(super) value: Option<Value>,
+    /// The steps of a transaction, if the value consisted of nothing else.
+    pub(super) steps: Option<Arc<[Step]>>,
     pub(super) offsets: EventOffsets,
     pub(super) index: Option<i64>,
     pub(super) time: Option<i64>,
@@ -241,6 +247,9 @@ pub(super) struct EventCollector {
     first_with_process: Option<usize>,
     /// The verb that each process last invoked, in file order.
     last_invoked: Vec<Option<Verb>>,
+    /// The steps that each process last invoked, in file order.
+    last_steps: Vec<Option<Arc<[Step]>>>,
+    registers: Registers,
     /// The number of events that are not operations.
     annotation_count: usize,
     /// The error for the first such event, which is reported if the file has no other events.
@@ -343,6 +352,7 @@ impl EventCollector {
         let client = ClientId(self.clients.intern(&process));
         if client.index() >= self.last_invoked.len() {
             self.last_invoked.resize(client.index() + 1, None);
+            self.last_steps.resize(client.index() + 1, None);
         }
         let last_invoked = &mut self.last_invoked[client.index()];
         let verb = match (parsed_verb, event.kind, &*event.f) {
@@ -362,19 +372,51 @@ impl EventCollector {
         let consumer = self.consumers.get(&*process).copied().unwrap_or_default();
         self.has_non_key_value_event |= event.key.is_none()
             || !["get", "put", "append"].iter().any(|name| event.f.eq_ignore_ascii_case(name));
+        let (steps, value) = self.split_steps(client, event.kind, verb, event.value);
         self.client_events.push(ClientEvent {
             client,
             key: event.key.map(|key| Key(self.keys.intern(&key))),
             kind: event.kind,
             verb,
             has_reason: event.has_reason,
-            value: event.value,
+            value,
+            steps,
             offsets: EventOffsets { event: event.at, value: event.value_at },
             index,
             time,
             consumer: Consumer { was_rebalanced: event.extras.was_rebalanced, ..consumer },
         });
         Ok(())
+    }
+
+    /// Returns the [`ClientEvent::steps`] and [`ClientEvent::value`] of an event.
+    ///
+    /// Keeping every transaction's nested lists until pairing would fragment the heap, which slows down both reading and checking.
+    fn split_steps(
+        &mut self,
+        client: ClientId,
+        kind: EventType,
+        verb: Verb,
+        value: Option<Value>,
+    ) -> (Option<Arc<[Step]>>, Option<Value>) {
+        // Without invocations, the values are needed to infer them.
+        let may_have_steps = verb == Verb::Transaction && self.has_invocations;
+        let invoked = &mut self.last_steps[client.index()];
+        let steps = match (&value, kind) {
+            (Some(value), EventType::Invoke | EventType::Ok) if may_have_steps => {
+                steps::parse(value, invoked.take().as_ref(), &mut self.registers)
+                    .filter(|steps| !steps.is_empty())
+            }
+            _ => None,
+        };
+        match (&steps, kind) {
+            (None, _) => (None, value),
+            (Some(_), EventType::Invoke) => {
+                invoked.clone_from(&steps);
+                (steps, None)
+            }
+            (Some(_), _) => (steps, value.as_ref().map(steps::results)),
+        }
     }
 
     /// Returns whether the file deliberately records only completions.

@@ -2,11 +2,12 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
+use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Step, Value};
 
 use super::{ClientEvent, EventType, FailedCas, PairedHistory, Span};
-use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result};
+use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result, transaction_outcome};
 use crate::format::bank::{self, Transfers};
 use crate::format::details::{Details, Role, Survey};
 use crate::format::disambiguate::{disambiguate_results, has_ambiguous_result};
@@ -168,7 +169,7 @@ impl HistoryBuilder {
         now: Timestamp,
         objects: &ObjectNames<'_>,
     ) -> ParseResult<()> {
-        let ClientEvent { client, key, kind, verb, has_reason, value, offsets, consumer, .. } = event;
+        let ClientEvent { client, key, kind, verb, has_reason, value, steps, offsets, consumer, .. } = event;
         let process = client.index();
         if self.processes.len() <= process {
             self.processes.resize_with(process + 1, ProcessState::default);
@@ -192,7 +193,10 @@ impl HistoryBuilder {
             {
                 self.delete_arguments.insert(self.history.records.len(), value.clone());
             }
-            let operation = parse_operation(verb, value, offsets, &mut self.workload)?;
+            let operation = match steps {
+                Some(steps) => Operation::Transaction(steps),
+                None => parse_operation(verb, value, offsets, &mut self.workload)?,
+            };
             self.has_ambiguous_results |= has_ambiguous_result(&operation);
             self.rewriter.record_call(self.history.records.len(), verb, &operation, offsets.event);
             // A poll that is a list of steps is parsed as `Append`, and continues from its consumer's
@@ -242,7 +246,7 @@ impl HistoryBuilder {
         }
         record.end = Some(now);
         record.outcome = match kind {
-            EventType::Ok => return self.complete(index, verb, value, offsets),
+            EventType::Ok => return self.complete(index, verb, value, steps.as_ref(), offsets),
             EventType::Fail
                 if verb == Verb::CompareAndSet && !has_reason && matches!(value, Some(Value::List(_))) =>
             {
@@ -261,7 +265,7 @@ impl HistoryBuilder {
                 if self.updates.contains(index)
                     && self.details.get(&offsets.event).is_some_and(Details::is_mismatch) =>
             {
-                return self.complete(index, verb, None, offsets);
+                return self.complete(index, verb, None, None, offsets);
             }
             EventType::Fail => Outcome::Failed,
             EventType::Info | EventType::Invoke => Outcome::Unknown,
@@ -275,6 +279,7 @@ impl HistoryBuilder {
         index: usize,
         verb: Verb,
         value: Option<Value>,
+        steps: Option<&Arc<[Step]>>,
         offsets: EventOffsets,
     ) -> ParseResult<()> {
         let Self { history, workload, naming, updates, survey, .. } = self;
@@ -294,7 +299,11 @@ impl HistoryBuilder {
                 || naming.role(path).is_some()
                 || naming.ignores(path)
         };
-        record.outcome = if is_update && has_result() {
+        let call_at = self.spans[index].call;
+        record.outcome = if let Some(steps) = steps {
+            let results = value.unwrap_or_default();
+            transaction_outcome(&record.operation, (steps, results), offsets.value, call_at, workload)?
+        } else if is_update && has_result() {
             let argument = self.delete_arguments.remove(&index);
             if let Some(value) = value.filter(|value| argument.as_ref() != Some(value)) {
                 details.add_result(path, value, offsets.value, naming);
@@ -303,7 +312,7 @@ impl HistoryBuilder {
         } else if let (Verb::Contains, Some(answer)) = (verb, details.answer(verb)) {
             Outcome::Ok(Reply::Answer(answer))
         } else {
-            parse_result(verb, &record.operation, value, offsets, self.spans[index].call, workload)?
+            parse_result(verb, &record.operation, value, offsets, call_at, workload)?
         };
         details.screen(verb, &record.operation, &mut record.outcome, naming, false)?;
         survey.record(verb, &record.operation, &record.outcome, &mut details.unfamiliar);
