@@ -42,9 +42,9 @@ impl Hasher for FoldHasher {
 
     fn write(&mut self, bytes: &[u8]) {
         for chunk in bytes.chunks(8) {
-            let mut word = [0; 8];
-            word[..chunk.len()].copy_from_slice(chunk);
-            self.0 = mix(self.0, u64::from_le_bytes(word));
+            // Copying a short chunk would call `memcpy`.
+            let pad = |_| chunk.iter().rfold(0, |word, &byte| word << 8 | u64::from(byte));
+            self.0 = mix(self.0, chunk.try_into().map_or_else(pad, u64::from_le_bytes));
         }
         self.0 = mix(self.0, bytes.len() as u64);
     }

@@ -6,6 +6,7 @@ use std::fmt;
 use anachron_history::{History, Record};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 
+use super::last_writes::LastWrites;
 use crate::CheckOptions;
 use crate::proof::infer_initial_values;
 use crate::table::{Interner, to_u32};
@@ -102,9 +103,7 @@ pub(super) struct Index<'h> {
     /// All updates, sorted by transaction.
     pub(super) updates: Vec<Update>,
     pub(super) writes: Vec<Write>,
-    values: Interner<(u32, &'h Value)>,
-    /// The last write of each interned value.
-    last_writes: Vec<u32>,
+    last_writes: LastWrites<'h>,
 }
 
 impl<'h> Index<'h> {
@@ -120,8 +119,7 @@ impl<'h> Index<'h> {
             step_keys: Vec::new(),
             updates: Vec::new(),
             writes: Vec::new(),
-            values: Interner::default(),
-            last_writes: Vec::new(),
+            last_writes: LastWrites::default(),
         };
         // The objects of a history are independent, even if their keys have the same names.
         let mut objects: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -179,11 +177,7 @@ impl<'h> Index<'h> {
     fn add_write(&mut self, update: u32, value: &'h Value) {
         let Update { key, write_count: ordinal, .. } = self.updates[update as usize];
         self.updates[update as usize].write_count += 1;
-        let value = self.values.intern((key, value)) as usize;
-        if value == self.last_writes.len() {
-            self.last_writes.push(NONE);
-        }
-        let duplicate = std::mem::replace(&mut self.last_writes[value], to_u32(self.writes.len()));
+        let duplicate = self.last_writes.replace(key, value, to_u32(self.writes.len())).unwrap_or(NONE);
         self.writes.push(Write { update, ordinal, duplicate });
     }
 
@@ -195,8 +189,7 @@ impl<'h> Index<'h> {
     #[inline]
     pub(super) fn writes_of(&self, key: u32, value: &Value) -> impl Iterator<Item = u32> + Clone + use<'_> {
         let writes = &self.writes;
-        let last = self.values.find(&(key, value)).map(|value| self.last_writes[value as usize]);
-        std::iter::successors(last, move |&write| {
+        std::iter::successors(self.last_writes.get(key, value), move |&write| {
             Some(writes[write as usize].duplicate).filter(|&previous| previous != NONE)
         })
     }

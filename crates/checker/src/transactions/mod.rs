@@ -38,6 +38,7 @@ mod effort;
 mod graph;
 mod groups;
 mod index;
+mod last_writes;
 mod level;
 mod minimize;
 mod misread;

@@ -175,8 +175,9 @@ impl<'h> Sources<'h> {
         for (position, &value) in values.iter().enumerate() {
             let writes =
                 index.writes_of(key, value).filter(|&write| index.writer(write).status != Status::Aborted);
-            sources.push((value, Source::Write(writes.clone().next().unwrap_or(NONE))));
-            if writes.clone().nth(1).is_some() {
+            let mut rest = writes.clone();
+            sources.push((value, Source::Write(rest.next().unwrap_or(NONE))));
+            if rest.next().is_some() {
                 let number = repeated.intern(value) as usize;
                 if number == occurrences.len() {
                     occurrences.push((self.add_candidates(index, writes), Vec::new()));
