@@ -23,7 +23,11 @@ pub(super) struct Chain<'a> {
 
 impl Chain<'_> {
     pub(super) fn push(&mut self, priority: Priority, at: VirtualTime, text: String) {
-        self.lines.push((priority, CauseLine { at, text }));
+        // One event may trigger several identical faults.
+        let line = (priority, CauseLine { at, text });
+        if !self.lines.contains(&line) {
+            self.lines.push(line);
+        }
     }
 
     /// Keeps the most important lines, up to the limit for the level of detail, and sorts them by time.
@@ -113,9 +117,12 @@ impl Chain<'_> {
             if !nodes.contains(&node) || !(since..=trace.until).contains(&event.time) {
                 continue;
             }
-            let restart = trace.restarts.iter().find(|&&(at, other)| other == node && at >= event.time);
-            let restart = restart.map_or_else(String::new, |&(at, _)| {
-                format!("; it restarted at {}", format_virtual_time(at, self.input.style))
+            // The restart after an earlier crash may be at the same instant, so search by position.
+            let mut later = trace.events[index..].iter().take_while(|later| later.time <= trace.until);
+            let restart = later
+                .find(|later| matches!(later.what, EventKind::Booted { node: other, .. } if other == node));
+            let restart = restart.map_or_else(String::new, |restart| {
+                format!("; it restarted at {}", format_virtual_time(restart.time, self.input.style))
             });
             let lost = self.data_loss(index, node, lost_records);
             self.push(Priority::Crash, event.time, format!("{} crashed{lost}{restart}", self.name(node)));
