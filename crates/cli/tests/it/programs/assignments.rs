@@ -105,11 +105,11 @@ fn assert_mutants_lose_points(assignment: &str, is_selected: impl Fn(&str) -> bo
     assert!(survivors.is_empty(), "these mutants pass their cases: {survivors:#?}");
 }
 
-/// Writes the Raft solution with one passage replaced.
-fn edited_raft(dir: &TestDir, old: &str, new: &str) -> PathBuf {
-    let source = fs::read_to_string(solution("raft")).expect("the solution");
+/// Writes a solution with one passage replaced.
+fn edited(assignment: &str, dir: &TestDir, old: &str, new: &str) -> PathBuf {
+    let source = fs::read_to_string(solution(assignment)).expect("the solution");
     assert_eq!(source.matches(old).count(), 1, "{old}");
-    dir.write("raft.py", source.replace(old, new)).path().join("raft.py")
+    dir.write("node.py", source.replace(old, new)).path().join("node.py")
 }
 
 #[test]
@@ -169,9 +169,20 @@ fn follower_that_saves_only_a_longer_log_loses_points() {
     let old = "self.log[position:] = entries[offset:]\n                self.persist()";
     let new = "self.log[position:] = entries[offset:]\n                \
                len(self.log) > len(self.load()['log']) and self.persist()";
-    let program = edited_raft(&dir, old, new);
+    let program = edited("raft", &dir, old, new);
     let Some(cases) = grade("raft", "--case repaired-follower", &program, "quiet") else { return };
     assert!(cases[0]["message"].as_str().is_some_and(|text| text.contains("Stale read")), "{cases:#?}");
+}
+
+#[test]
+fn backup_that_acknowledges_a_buffered_update_loses_points() {
+    let dir = TestDir::new();
+    let broken =
+        edited("primary-backup", &dir, r#""number": self.applied}"#, r#""number": update.body["number"]}"#);
+    for (program, passes) in [(broken, false), (solution("primary-backup"), true)] {
+        let Some(cases) = grade("primary-backup", "--case missing-update", &program, "") else { return };
+        assert_eq!((cases[0]["passed"] == true, cases[0]["seed"].is_null()), (passes, passes), "{cases:#?}");
+    }
 }
 
 #[test]
@@ -180,7 +191,7 @@ fn broken_invariant_replaces_the_hint_and_names_the_step() {
     let old = "        if index >= len(self.log) or";
     let new = format!("        self.commit(min(append.body['commit'], len(self.log) - 1))\n{old}");
     let command = "grade assignments/raft/suite.json --threads 1 --case conflicting-logs";
-    let Some(output) = run(command, &edited_raft(&dir, old, &new), "") else { return };
+    let Some(output) = run(command, &edited("raft", &dir, old, &new), "") else { return };
     let text = output.assert_code(1).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
     let parts = [
         "violates State Machine Safety. Step: n3 handles a message from n2: {\"type\":\"append\"",
