@@ -32,6 +32,7 @@ mod plan;
 mod run;
 mod schedule;
 mod shrink;
+mod trace;
 mod workload;
 
 use std::fs;

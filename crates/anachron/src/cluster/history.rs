@@ -12,7 +12,26 @@ use serde::Deserialize;
 use super::file::{ClusterFile, Initial};
 use super::guarantee::{self, Guarantee};
 use super::workload::ClientModel;
-use crate::check::{Checker, Detail, Input, Limits, Model, ReadOptions, Report, Verdict};
+use crate::check::{Checker, Detail, Input, Limits, Model, ReadOptions, Report, Setting, Syntax, Verdict};
+
+/// Spells a setting as a field of the cluster file, or as the option that applies it to the run or to its saved history.
+const SYNTAX: Syntax = Syntax::new(|setting, value| {
+    let text = match (setting, value) {
+        (Setting::Model, "") => "model".to_owned(),
+        (Setting::Model, name) => format!("model = \"{name}\""),
+        (Setting::Initial, "") => "initial".to_owned(),
+        (Setting::Initial, "any") => "initial = \"any\"".to_owned(),
+        (Setting::Initial, value) => format!("initial = {value}"),
+        (Setting::Level, name) => format!("expect = \"{name}\""),
+        (Setting::Budget, time) => format!("--budget {time}"),
+        (Setting::Memory, size) => format!("--memory {size}"),
+        (Setting::AllLevels, _) => "anachron check --levels".to_owned(),
+        (Setting::FailedCas, choice) => format!("anachron check --failed-cas {choice}"),
+        (Setting::Certify, file) => format!("anachron check --certificate {file}"),
+        (Setting::Lag, lines) => format!("anachron check --lag {lines}"),
+    };
+    text.trim_end().to_owned()
+});
 
 /// The fields that the Python client adds to the first line.
 #[derive(Default, Deserialize)]
@@ -52,7 +71,7 @@ pub(super) fn check(
     if declared.is_some() {
         input.0.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
     }
-    let mut checker = Checker::new().limits(limits).certify(true).detail(Detail::Verdict);
+    let mut checker = Checker::new().syntax(SYNTAX).limits(limits).certify(true).detail(Detail::Verdict);
     let model = file.workload.model.or(declared);
     if let Some(ClientModel::Object(model)) = model {
         checker = checker.model(model);

@@ -9,7 +9,7 @@ use anachron_page::{PropertyVerdict, View};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize, truncate};
 use anachron_report::verdict::footer;
-use anachron_report::{NodeName, ReportInput, Style, jsonl};
+use anachron_report::{CauseLine, NodeName, ReportInput, Style, jsonl};
 use anachron_scenario::Scenario;
 use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, VirtualTime};
@@ -37,6 +37,9 @@ const NO_WRITES: &str = "no write succeeded, so the reads prove nothing";
 
 /// The maximum number of faults listed in the text output.
 const MAX_LISTED_FAULTS: usize = 12;
+
+/// The maximum number of lost changes listed for each power loss in the text output.
+const MAX_LISTED_LOSSES: usize = 3;
 
 /// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
 fn printable(line: &str) -> String {
@@ -84,14 +87,23 @@ pub(super) fn merged_log<'a>(
     let width = scenario.cluster.nodes.iter().map(String::len).max().unwrap_or(0);
     let label = |fault: usize| &scenario.faults[fault].label;
     let start = outcome.start.unwrap_or(VirtualTime::ZERO).0.cast_signed();
-    outcome.events.iter().filter_map(move |event| {
+    let events = outcome.events.iter().filter_map(move |event| {
         let (source, text) = match &event.what {
             EventKind::Note { node, text } => (scenario.node_name(*node), printable(text)),
             EventKind::FaultBegins { fault, .. } => ("FAULT", format!("starts: {}", label(*fault))),
             EventKind::FaultEnds { fault } => ("FAULT", format!("ends: {}", label(*fault))),
             _ => return None,
         };
-        Some(format!("{:>9}  {source:width$}  {text}", seconds(event.time.0.cast_signed() - start)))
+        Some((event.time, source, text))
+    });
+    let losses = outcome.power_losses.iter().flat_map(|(time, host, changes)| {
+        let host = scenario.node_name(*host);
+        changes.iter().map(move |change| (*time, "FAULT", printable(&format!("{host} loses {change}"))))
+    });
+    let mut lines: Vec<_> = events.chain(losses).collect();
+    lines.sort_by_key(|(time, ..)| *time);
+    lines.into_iter().map(move |(time, source, text)| {
+        format!("{:>9}  {source:width$}  {text}", seconds(time.0.cast_signed() - start))
     })
 }
 
@@ -113,9 +125,26 @@ fn guarantee_text(Guarantee { title, verdict, evidence, .. }: &Guarantee, style:
         .fold(heading, |text, line| text + &paragraph("  ", line.trim_start(), style))
 }
 
+/// Lists the rows of [`ClusterRun::injected_faults`]. Empty if there are none.
+fn faults_text(faults: &[(u64, Option<u64>, String)], style: Style) -> String {
+    let mut out = String::from(if faults.is_empty() { "" } else { "Faults:\n" });
+    for (at, until, label) in faults.iter().take(MAX_LISTED_FAULTS) {
+        let until = until.map(|until| format!("to {:>8}", seconds(until.cast_signed()))).unwrap_or_default();
+        let _ = writeln!(out, "  {:>8} {until:11}  {}", seconds(at.cast_signed()), sanitize(label, style));
+    }
+    if let omitted @ 1.. = faults.len().saturating_sub(MAX_LISTED_FAULTS) {
+        let _ = writeln!(out, "  and {omitted} more");
+    }
+    out
+}
+
 impl ClusterRun {
     fn host(&self, node: NodeId) -> &str {
         self.scenario.node_name(node)
+    }
+
+    fn node_names(&self) -> Vec<NodeName> {
+        self.scenario.cluster.nodes.iter().map(|name| NodeName { name: name.clone(), note: None }).collect()
     }
 
     /// Formats a virtual time relative to the start of the workload. Earlier times are negative.
@@ -205,10 +234,10 @@ impl ClusterRun {
                 String::new()
             };
         }
-        let text = self
-            .guarantee
-            .as_ref()
-            .map_or_else(|| self.report.text(style), |guarantee| guarantee_text(guarantee, style));
+        let text = match &self.guarantee {
+            Some(guarantee) => guarantee_text(guarantee, style),
+            None => self.report.text_with_cause(&self.cause(style), style),
+        };
         if self.verdict() != Verdict::Pass || self.report.model() == Model::Transactions {
             return text + "\n";
         }
@@ -225,8 +254,34 @@ impl ClusterRun {
         format!("{}\n\n{}", text.lines().next().unwrap_or_default(), footer(&details, style))
     }
 
+    /// Returns the servers that handled a counterexample to linearizability, and the faults that affected them. Empty if the
+    /// run has no such counterexample, or if its servers are unknown.
+    fn cause(&self, style: Style) -> Vec<CauseLine> {
+        if self.verdict() != Verdict::Violation {
+            return Vec::new();
+        }
+        let (nodes, (events, _)) = (self.node_names(), self.trace());
+        let no_verdict = HistoryVerdict { parts: Vec::new() };
+        ReportInput { nodes: &nodes, events: &events, ..self.report.report_input(&no_verdict) }.cause(style)
+    }
+
+    /// Lists the changes to disks that power losses have undone. Empty if there are none.
+    fn losses_text(&self, style: Style) -> String {
+        let mut out = String::new();
+        for (time, host, changes) in &self.outcome.power_losses {
+            let listed = changes.iter().take(MAX_LISTED_LOSSES).map(ToString::to_string);
+            let omitted = changes.len().saturating_sub(MAX_LISTED_LOSSES);
+            let rest = (omitted > 0).then(|| format!("{omitted} more (see `--log`)"));
+            if let Some(list) = listed.chain(rest).reduce(|list, next| format!("{list}; {next}")) {
+                let text = format!("{} loses {list}", self.host(*host));
+                out += &paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style);
+            }
+        }
+        if out.is_empty() { out } else { format!("Unsynced data that power losses discarded:\n{out}") }
+    }
+
     /// Renders the verdict, any failure outside the history, and a summary of the run. Also lists what a passing run has covered,
-    /// or the faults of any other.
+    /// or the faults and the lost data of any other.
     pub fn text(&self, style: Style) -> String {
         let finding = self.finding_headline().map(|headline| {
             paragraph(if style.ascii { "X " } else { "✗ " }, &format!("FAILED: {headline}"), style)
@@ -239,22 +294,12 @@ impl ClusterRun {
             parts.reverse();
         }
         let (mut out, faults) = (parts.concat(), self.injected_faults());
-        if self.status() != Status::Pass && !faults.is_empty() {
-            out += if out.ends_with("\n\n") { "Faults:\n" } else { "\nFaults:\n" };
-            for (at, until, label) in faults.iter().take(MAX_LISTED_FAULTS) {
-                let until =
-                    until.map(|until| format!("to {:>8}", seconds(until.cast_signed()))).unwrap_or_default();
-                let _ = writeln!(
-                    out,
-                    "  {:>8} {until:11}  {}",
-                    seconds(at.cast_signed()),
-                    sanitize(label, style)
-                );
+        if self.status() != Status::Pass {
+            let sections = [faults_text(&faults, style), self.losses_text(style)];
+            for section in sections.iter().filter(|section| !section.is_empty()) {
+                let gap = if out.ends_with("\n\n") { "" } else { "\n" };
+                let _ = writeln!(out, "{gap}{section}");
             }
-            if let omitted @ 1.. = faults.len().saturating_sub(MAX_LISTED_FAULTS) {
-                let _ = writeln!(out, "  and {omitted} more");
-            }
-            out += "\n";
         }
         let details = [
             format!("seed {}", self.seed),
@@ -330,7 +375,7 @@ impl ClusterRun {
         jsonl::line("cluster", fields)
     }
 
-    /// Writes the logs of all hosts, merged in the order of virtual time and interleaved with the faults.
+    /// Writes the logs of all hosts, merged in the order of virtual time and interleaved with the faults and lost data.
     ///
     /// # Errors
     /// Fails if writing to `out` fails.
@@ -362,13 +407,7 @@ impl ClusterRun {
         is_deterministic: Option<bool>,
         out: &mut impl Write,
     ) -> io::Result<()> {
-        let nodes: Vec<NodeName> = self
-            .scenario
-            .cluster
-            .nodes
-            .iter()
-            .map(|name| NodeName { name: name.clone(), note: None })
-            .collect();
+        let nodes = self.node_names();
         let property_verdict =
             self.finding_headline().filter(|_| self.verdict() != Verdict::Violation).map(|headline| {
                 PropertyVerdict {

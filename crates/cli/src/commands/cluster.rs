@@ -42,6 +42,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let (history, log, html, shrunk) =
         (open(&args.history)?, open(&args.log)?, open(&args.report)?, open(&args.shrink)?);
     let (calls, capture) = (open(&args.strace)?, open(&args.pcap)?);
+    let writes_files =
+        [&history, &log, &html, &shrunk, &calls, &capture].iter().any(|target| target.is_some());
 
     let search = args.search.options_if_requested(args.seeds)?;
     let sweep_result = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
@@ -49,7 +51,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         None => (args.seed.unwrap_or(cluster.default_seed()), None),
         Some((_, Some((seed, fingerprint)))) => (*seed, Some(fingerprint.clone())),
         Some((exit, None)) => {
-            if [&history, &log, &html, &shrunk, &calls, &capture].iter().any(|target| target.is_some()) {
+            if writes_files {
                 note("warning: there is no failing run to write files for\nhint: select a run with `--seed`");
             }
             return Ok(*exit);
@@ -103,6 +105,11 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     output.json_line(|| run.json_summary(command.as_deref(), is_deterministic))?;
     output.flush()?;
     run.remarks().iter().for_each(|remark| note(remark));
+    if run.status() == Status::Violation && !writes_files {
+        note(
+            "hint: to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
+        );
+    }
     if is_deterministic == Some(false) {
         warn_about_nondeterminism(seed, second.and_then(|second| run.first_difference(&second)));
     }

@@ -4,7 +4,7 @@ use anachron_checker::{HistoryVerdict, Limit, SubhistoryVerdict};
 use anachron_report::number::{count, format_elapsed, thousands};
 use anachron_report::text::paragraph;
 use anachron_report::verdict::{footer, split};
-use anachron_report::{TimelineInput, Window, text, timeline};
+use anachron_report::{CauseLine, TimelineInput, Window, text, timeline};
 use anachron_vocabulary::Outcome;
 
 use super::{Report, Verdict, numbered_operations};
@@ -17,6 +17,11 @@ const MAX_INITIAL_VALUES: usize = 5;
 impl Report {
     /// Renders the verdict, the timeline of a violation, the evidence, the hints and the levels, but not the notes.
     pub fn text(&self, style: Style) -> String {
+        self.text_with_cause(&[], style)
+    }
+
+    /// Like [`text`](Self::text). Unless `cause` is empty, it replaces the cause that the history alone shows.
+    pub(crate) fn text_with_cause(&self, cause: &[CauseLine], style: Style) -> String {
         if self.is_empty {
             return self.empty_text("", style);
         }
@@ -34,7 +39,7 @@ impl Report {
             let transactions = count(history.records.len() as u64, "transaction");
             return out + "\n" + &footer(&[self.name.clone(), transactions, clients, format, time], style);
         };
-        out += &self.evidence(verdict, isolation.is_none(), style);
+        out += &self.evidence(verdict, isolation.is_none(), cause, style);
         if let Some(assumption) = self.assumed_initial_values(verdict, style) {
             out += &(paragraph("", &assumption, style) + "\n");
         }
@@ -88,7 +93,7 @@ impl Report {
         let mut out = text::sanitize(&line, style) + "\n";
         match (kind, &self.findings.verdict) {
             (VerdictKind::NotLinearizable, Some(verdict)) if explain => {
-                out = out + "\n" + &self.evidence(verdict, true, style);
+                out = out + "\n" + &self.evidence(verdict, true, &[], style);
             }
             (VerdictKind::NotLinearizable, Some(verdict)) => {
                 out += &self.with_report_input(verdict, numbered_operations, |input| {
@@ -145,9 +150,19 @@ impl Report {
     /// Renders the verdict, the timeline of a violation, the evidence and the hints.
     ///
     /// `needs_heading` is false if the isolation levels have already been rendered in place of the verdict line.
-    fn evidence(&self, verdict: &HistoryVerdict, needs_heading: bool, style: Style) -> String {
+    fn evidence(
+        &self,
+        verdict: &HistoryVerdict,
+        needs_heading: bool,
+        cause: &[CauseLine],
+        style: Style,
+    ) -> String {
         self.with_report_input(verdict, numbered_operations, |input| {
-            let text = Evidence { input, content: &input.content(style) }.text(self.wording(style));
+            let mut content = input.content(style);
+            if !cause.is_empty() {
+                content.causes = cause.to_vec();
+            }
+            let text = Evidence { input, content: &content }.text(self.wording(style));
             let (heading, evidence) = split(&text);
             let is_classified =
                 input.explanation.is_some_and(|explanation| explanation.kind != AnomalyKind::NoOrder);

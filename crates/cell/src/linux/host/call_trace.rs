@@ -42,6 +42,7 @@ macro_rules! signatures {
 
 signatures! {
     SYS_read | SYS_recvfrom => [Fd, Output, Size]
+    SYS_pread64 => [Fd, Output, Size, Size]
     SYS_write | SYS_sendto => [Fd, Input, Size]
     SYS_pwrite64 => [Fd, Input, Size, Size]
     SYS_pwritev | SYS_pwritev2 => [Fd, Hex, Int, Size]

@@ -29,6 +29,33 @@ fn a_lost_write_is_a_violation_unless_it_is_synced() {
     assert_replays(&dir, &output);
     dir.anachron("check history.jsonl").run().assert_code(1);
     assert!(dir.read("report.html").to_lowercase().starts_with("<!doctype html>"));
+
+    let text = run(&dir, "--env SYNC=off --log log").unwrap().assert_code(1).stdout;
+    let (_, cause) = text.split_once("Cause (from the trace):").expect("a cause");
+    for part in [
+        "store acknowledged op",
+        "store crashed",
+        "store served op",
+        "1.000 s  store loses the creation of log",
+    ] {
+        assert!(cause.contains(part), "no `{part}` in:\n{text}");
+    }
+    assert!(
+        dir.read("log").contains("1.000 s  FAULT   store loses the creation of log"),
+        "{}",
+        dir.read("log")
+    );
+}
+
+#[test]
+fn hints_name_the_fields_of_the_cluster_file() {
+    let read = r#"printf '{"process":1,"type":"%s","f":"read","value":5}\n' invoke ok"#;
+    for (field, code) in [("", 1), ("initial = 5", 0)] {
+        let client = format!("[clients]\n{field}\nrun = '''\n{read}\n{}\n'''", super::PRINT_HISTORY);
+        let Some(output) = run(&cluster(&[&servers("a", "", IDLE), &client]), "") else { return };
+        let text = output.assert_code(code).stdout.replace("\n     ", "");
+        assert_eq!(text.contains("`initial = 5`"), field.is_empty(), "{text}");
+    }
 }
 
 #[test]
