@@ -21,7 +21,8 @@ const SYNTAX: Syntax = Syntax::new(|setting, value| {
         (Setting::Model, name) => format!("model = \"{name}\""),
         (Setting::Initial, "") => "initial".to_owned(),
         (Setting::Initial, "any") => "initial = \"any\"".to_owned(),
-        (Setting::Initial, value) => format!("initial = {value}"),
+        (Setting::Initial, value) if is_valid_initial(value) => format!("initial = {value}"),
+        (Setting::Initial, value) => format!("anachron check --initial '{value}'"),
         (Setting::Level, name) => format!("expect = \"{name}\""),
         (Setting::Budget, time) => format!("--budget {time}"),
         (Setting::Memory, size) => format!("--memory {size}"),
@@ -32,6 +33,13 @@ const SYNTAX: Syntax = Syntax::new(|setting, value| {
     };
     text.trim_end().to_owned()
 });
+
+/// Returns whether a cluster file can have this JSON value or placeholder as its `initial`.
+fn is_valid_initial(value: &str) -> bool {
+    value.parse::<i64>().is_ok()
+        || value.starts_with('"') && value != "\"any\""
+        || value.bytes().all(|byte| byte.is_ascii_uppercase())
+}
 
 /// The fields that the Python client adds to the first line.
 #[derive(Default, Deserialize)]

@@ -39,7 +39,7 @@ const NO_WRITES: &str = "no write succeeded, so the reads prove nothing";
 const MAX_LISTED_FAULTS: usize = 12;
 
 /// The maximum number of lost changes listed for each power loss in the text output.
-const MAX_LISTED_LOSSES: usize = 3;
+const MAX_LISTED_CHANGES: usize = 3;
 
 /// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
 fn printable(line: &str) -> String {
@@ -267,17 +267,23 @@ impl ClusterRun {
 
     /// Lists the changes to disks that power losses have undone. Empty if there are none.
     fn losses_text(&self, style: Style) -> String {
-        let mut out = String::new();
-        for (time, host, changes) in &self.outcome.power_losses {
-            let listed = changes.iter().take(MAX_LISTED_LOSSES).map(ToString::to_string);
-            let omitted = changes.len().saturating_sub(MAX_LISTED_LOSSES);
-            let rest = (omitted > 0).then(|| format!("{omitted} more (see `--log`)"));
-            if let Some(list) = listed.chain(rest).reduce(|list, next| format!("{list}; {next}")) {
-                let text = format!("{} loses {list}", self.host(*host));
-                out += &paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style);
+        let losses: Vec<_> =
+            self.outcome.power_losses.iter().filter(|(.., changes)| !changes.is_empty()).collect();
+        let mut out =
+            String::from(if losses.is_empty() { "" } else { "Unsynced data that power losses discarded:\n" });
+        for (time, host, changes) in losses.iter().take(MAX_LISTED_FAULTS) {
+            let mut items: Vec<String> =
+                changes.iter().take(MAX_LISTED_CHANGES).map(ToString::to_string).collect();
+            if let omitted @ 1.. = changes.len().saturating_sub(MAX_LISTED_CHANGES) {
+                items.push(format!("{omitted} more (see `--log`)"));
             }
+            let text = format!("{} loses {}", self.host(*host), items.join("; "));
+            out += &paragraph(&format!("  {:>8}  ", self.format_time(*time)), &text, style);
         }
-        if out.is_empty() { out } else { format!("Unsynced data that power losses discarded:\n{out}") }
+        if let omitted @ 1.. = losses.len().saturating_sub(MAX_LISTED_FAULTS) {
+            let _ = writeln!(out, "  and {omitted} more");
+        }
+        out
     }
 
     /// Renders the verdict, any failure outside the history, and a summary of the run. Also lists what a passing run has covered,
