@@ -92,8 +92,9 @@ class Client:
         start = time.monotonic_ns()
         try:
             reply = json.load(post(self.http, path, message))
-            result = {**decode(reply), "Revision": int(reply["header"]["revision"])}
-            Seen.revision = max(Seen.revision, result["Revision"])
+            revision = int(reply["header"]["revision"])
+            result = {"Revision": revision, **decode(reply)}
+            Seen.revision = max(Seen.revision, revision)
         except ERRORS as error:
             self.http.close()
             if "has been compacted" in str(error) or "future revision" in str(error):
@@ -145,7 +146,9 @@ class Client:
     def compact(self) -> bool:
         revision = Seen.compacted = Seen.revision
         request = {"Type": "compact", "Compact": {"Revision": revision}}
-        return self.call(request, "kv/compaction", {"revision": revision}, lambda _: {"Compact": {}})
+        # etcd reads the response's revision after the compaction, so it may include later writes.
+        result = {"Compact": {}, "Revision": -1}
+        return self.call(request, "kv/compaction", {"revision": revision}, lambda _: result)
 
     def defragment(self) -> None:
         try:
