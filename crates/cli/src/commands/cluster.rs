@@ -30,13 +30,7 @@ const DEFAULT_DEBUGGER: &str = "gdb -p $PID";
 
 /// Runs one seed and reports on it. With `--seeds`, runs a sweep and then reports on its first failing seed, if any.
 pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let mut cluster = exit_on_signal(|| Cluster::load(&args.file)).map_err(|error| match error {
-        Error::File(errors) => CliError::usage(scenario_errors(&display_path(&args.file), &errors)),
-        Error::Read { path, source } => CliError::unreadable(&path, &source),
-        error => error.into(),
-    })?;
-    args.variables.iter().try_for_each(|(name, value)| cluster.set_variable(name, value))?;
-    cluster.set_limits(args.budget.limits());
+    let cluster = load(args)?;
     let mut outputs = Outputs::new(&[&args.file]);
     let mut open = |path: &Option<PathBuf>| path.as_deref().map(|path| outputs.open(path)).transpose();
     let (history, log, html, shrunk) =
@@ -60,10 +54,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     if let Some((host, time)) = &args.attach {
         attach(&cluster, seed, host, *time, args.debugger.as_deref())?;
     }
-    let mut options = RunOptions::default();
-    (options.traces_calls, options.captures_packets) = (calls.is_some(), capture.is_some());
-    (options.until, options.data) =
-        (args.until, args.data.clone().or(args.until.map(|_| DEFAULT_DATA.into())));
+    let options = run_options(args);
     let (start, style) = (Instant::now(), output.style);
     let progress = Progress::start(&format!("running seed {seed}"), style);
     let result = cluster.run(seed, &options, &INTERRUPTED);
@@ -143,6 +134,26 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         }
         (exit, _) => Ok(exit),
     }
+}
+
+/// Loads the cluster file, and applies the variables and limits of the command line.
+fn load(args: &ClusterArgs) -> Result<Cluster, CliError> {
+    let mut cluster = exit_on_signal(|| Cluster::load(&args.file)).map_err(|error| match error {
+        Error::File(errors) => CliError::usage(scenario_errors(&display_path(&args.file), &errors)),
+        Error::Read { path, source } => CliError::unreadable(&path, &source),
+        error => error.into(),
+    })?;
+    args.variables.iter().try_for_each(|(name, value)| cluster.set_variable(name, value))?;
+    cluster.set_limits(args.budget.limits());
+    Ok(cluster)
+}
+
+fn run_options(args: &ClusterArgs) -> RunOptions {
+    let mut options = RunOptions::default();
+    (options.traces_calls, options.captures_packets) = (args.strace.is_some(), args.pcap.is_some());
+    (options.until, options.data) =
+        (args.until, args.data.clone().or(args.until.map(|_| DEFAULT_DATA.into())));
+    options
 }
 
 /// Replays a seed up to `time`, and runs a debugger on the main process of `host`.
