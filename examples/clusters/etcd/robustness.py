@@ -1,7 +1,7 @@
 """Drives etcd's JSON gateway, and prints the history in the format of etcd's robustness tests.
 
 Each client sends reads, puts, transactions, deletes and maintenance requests to one member. Each member also
-has two watchers: one that stays open as long as it can, and one that keeps starting new watches.
+has two watchers, if a feature enables them: one that stays open, and one that keeps starting new watches.
 """
 
 import itertools
@@ -29,6 +29,7 @@ UNAVAILABLE = 75
 values = itertools.count(1)
 output = threading.Lock()
 open_watches: dict[int, list[Json]] = {}
+unanswered: dict[int, Json] = {}
 
 
 class Seen:
@@ -46,6 +47,7 @@ def encode(text: str) -> str:
 
 def emit(record: Json) -> None:
     with output:
+        unanswered.pop(record.get("ClientId", -1), None)
         print(json.dumps(record), flush=True)
 
 
@@ -90,6 +92,7 @@ class Client:
         except OSError:
             return False
         start = time.monotonic_ns()
+        unanswered[self.index] = {"ClientId": self.index, "Input": request, "Call": start}
         try:
             reply = json.load(post(self.http, path, message))
             revision = int(reply["header"]["revision"])
@@ -278,6 +281,10 @@ def main() -> int:
         emit_watches(records)
     # Holding the lock keeps other threads from printing half a line during the exit.
     output.acquire()
+    # A watch or a read may have seen the effect of a request that is still in flight.
+    for record in list(unanswered.values()):
+        ending = {"Output": {"Error": "no response"}, "Return": time.monotonic_ns()}
+        print(json.dumps(record | ending), flush=True)
     return UNAVAILABLE if any(thread.is_alive() for thread in threads) else 0
 
 
