@@ -15,7 +15,7 @@ export function chromiumPath() {
   return undefined;
 }
 
-const LAUNCH_ARGS = [
+export const LAUNCH_ARGS = [
   "--disable-gpu",
   "--disable-quic",
   "--no-first-run",

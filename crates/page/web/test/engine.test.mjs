@@ -2,13 +2,15 @@
 // and in each installed browser.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { chromiumPath } from "./browser.mjs";
+import { LAUNCH_ARGS, chromiumPath } from "./browser.mjs";
 
 const root = new URL("../../../../", import.meta.url);
 const readText = (path) => readFileSync(new URL(path, root), "utf8");
@@ -64,6 +66,17 @@ function assertFingerprints(fingerprints) {
 test("WebAssembly fingerprints match the native ones in Node.js", async () =>
   assertFingerprints(await runRequests(gunzipSync(compressed), requests)));
 
+/** Kills a browser's process group, because its children write to the profile after the parent has exited. */
+async function killBrowser(browser) {
+  const isRunning = browser.exitCode === null && browser.signalCode === null;
+  try {
+    process.kill(-browser.pid, "SIGKILL");
+  } catch (error) {
+    if (error.code !== "ESRCH") throw error;
+  }
+  if (isRunning) await once(browser, "exit");
+}
+
 /** Runs the requests in a browser, on a local page that posts the results back. */
 async function runInBrowser(command, args) {
   const page = `<!doctype html><meta charset="utf-8"><script type="module">${runRequests}
@@ -88,6 +101,7 @@ async function runInBrowser(command, args) {
       server.listen(0, "127.0.0.1", () => {
         browser = spawn(command, [...args(directory), `http://127.0.0.1:${server.address().port}/`], {
           stdio: "ignore",
+          detached: true,
         });
         browser
           .on("error", reject)
@@ -95,13 +109,11 @@ async function runInBrowser(command, args) {
       });
     });
   } finally {
-    browser?.removeAllListeners("exit");
-    const exited = new Promise((resolve) => browser?.once("exit", resolve) ?? resolve());
-    browser?.kill();
-    await exited;
+    if (browser?.pid !== undefined) await killBrowser(browser);
     server.closeAllConnections();
     server.close();
-    rmSync(directory, { recursive: true, force: true, maxRetries: 20 });
+    // Unlike `rmSync`, this lists the directory again before each retry.
+    await rm(directory, { recursive: true, force: true, maxRetries: 20 });
   }
 }
 
@@ -121,9 +133,9 @@ const browsers = [
     chromiumPath(),
     (directory) => [
       "--headless=new",
-      "--disable-gpu",
-      "--no-sandbox",
-      "--no-first-run",
+      ...LAUNCH_ARGS,
+      // Chromium's sandbox does not support the root user.
+      ...(process.getuid?.() === 0 ? ["--no-sandbox"] : []),
       `--user-data-dir=${directory}`,
     ],
   ],
