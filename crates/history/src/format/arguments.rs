@@ -24,9 +24,9 @@ use super::edn::set_elements;
 use super::error::{ParseResult, RawError};
 use super::json_fields::ReportedOutcome;
 use super::offsets::is_log_transaction;
-use super::pairing::{ClientEvent, EventType};
+use super::pairing::{ClientEvent, EventType, Payload};
 use super::registers::Registers;
-use super::steps::is_transaction;
+use super::steps::{RawStep, Results, is_transaction};
 use super::verb::{ArgumentShape, Verb};
 use super::{results, steps};
 
@@ -63,17 +63,20 @@ impl Workload {
     pub(super) fn infer(events: &[ClientEvent]) -> Self {
         let mut workload = Self::default();
         let mut has_unversioned_reads = false;
-        for event in events.iter().filter(|event| event.kind == EventType::Invoke) {
-            match (event.verb, &event.value) {
+        let mut has_only_transactions = true;
+        for event in events {
+            has_only_transactions &= event.verb == Verb::Transaction;
+            match (event.verb, event.value()) {
+                _ if event.kind != EventType::Invoke => {}
                 (Verb::Add | Verb::Remove | Verb::Contains, _) => workload.has_elements = true,
                 (Verb::Acquire, Some(value)) if *value != Value::Null => workload.has_owners = true,
                 (Verb::Transaction, Some(Value::List(steps))) => {
                     workload.has_appends = workload.has_appends || steps::has_append(steps);
                 }
                 (Verb::Transaction, None) => {
-                    let mut steps = event.steps.iter().flat_map(|steps| steps.iter());
-                    workload.has_appends =
-                        workload.has_appends || steps.any(|step| matches!(step, Step::Append(..)));
+                    let is_append = |step: &Step| matches!(step, Step::Append(..));
+                    workload.has_appends = workload.has_appends
+                        || matches!(&event.payload, Payload::Steps(steps) if steps.iter().any(is_append));
                 }
                 (Verb::Read, Some(Value::List(pair))) if **pair == [Value::Null, Value::Null] => {
                     workload.has_versions = true;
@@ -81,6 +84,10 @@ impl Workload {
                 (Verb::Read, _) => has_unversioned_reads = true,
                 _ => {}
             }
+        }
+        // The remaining properties do not apply to transactions, and each takes another pass over the events.
+        if has_only_transactions {
+            return workload;
         }
         workload.has_elements |= writes_add_to_a_set(events);
         workload.has_versions &= !has_unversioned_reads;
@@ -116,7 +123,7 @@ impl Workload {
 /// stores one. Each write must then add an element to a set.
 fn writes_add_to_a_set(events: &[ClientEvent]) -> bool {
     let has_set =
-        |event: &ClientEvent| matches!(&event.value, Some(Value::Literal(text)) if text.starts_with("#{"));
+        |event: &ClientEvent| matches!(event.value(), Some(Value::Literal(text)) if text.starts_with("#{"));
     events.iter().any(|event| event.verb == Verb::Read && has_set(event))
         && events.iter().all(|event| event.verb == Verb::Read || event.verb == Verb::Write && !has_set(event))
 }
@@ -130,8 +137,8 @@ fn returns_results(events: &[ClientEvent]) -> bool {
     for event in events.iter().filter(|event| event.verb == Verb::Write || event.verb.adds_elements()) {
         arguments.resize(arguments.len().max(event.client.index() + 1), None);
         let argument = &mut arguments[event.client.index()];
-        match (event.kind, &event.value) {
-            (EventType::Invoke, value) => *argument = value.as_ref(),
+        match (event.kind, event.value()) {
+            (EventType::Invoke, value) => *argument = value,
             (EventType::Ok, Some(value)) => {
                 let differs = *argument != Some(value);
                 counts.entry(event.verb).or_default()[usize::from(differs)] += 1;
@@ -145,16 +152,16 @@ fn returns_results(events: &[ClientEvent]) -> bool {
 
 /// Returns whether any increment returns an integer other than its amount.
 fn returns_counts(events: &[ClientEvent]) -> bool {
-    let mut amounts: SortedMap<ClientId, &Option<Value>> = SortedMap::new();
+    let mut amounts: SortedMap<ClientId, Option<&Value>> = SortedMap::new();
     events.iter().filter(|event| event.verb.argument_shape() == ArgumentShape::Amount).any(
         |event| match event.kind {
             EventType::Invoke => {
-                amounts.insert(event.client, &event.value);
+                amounts.insert(event.client, event.value());
                 false
             }
             EventType::Ok => {
-                matches!(event.value, Some(Value::Integer(_)))
-                    && amounts.get(&event.client).is_some_and(|amount| **amount != event.value)
+                matches!(event.value(), Some(Value::Integer(_)))
+                    && amounts.get(&event.client).is_some_and(|amount| *amount != event.value())
             }
             EventType::Fail | EventType::Info => false,
         },
@@ -162,7 +169,11 @@ fn returns_counts(events: &[ClientEvent]) -> bool {
 }
 
 fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> ParseResult<Arc<[Step]>> {
-    steps::parse(value, None, registers).ok_or_else(|| {
+    Ok(steps::convert(&parse_steps(value, at)?, None, registers))
+}
+
+fn parse_steps(value: &Value, at: usize) -> ParseResult<Vec<RawStep<&Value>>> {
+    steps::parse(value).ok_or_else(|| {
         RawError::expected(
             at,
             "transaction steps such as `[:r KEY nil]`, `[:w KEY VALUE]` or `[:append KEY VALUE]`",
@@ -170,11 +181,11 @@ fn parse_transaction(value: &Value, at: usize, registers: &mut Registers) -> Par
     })
 }
 
-/// Returns the outcome of a transaction whose completion has `steps` and [`results`](steps::results). `at` is the offset of
+/// Returns the outcome of a transaction whose completion has `steps` and `results`. `at` is the offset of
 /// the completion's value, and `call_at` that of the invocation.
 pub(super) fn transaction_outcome(
     operation: &Operation,
-    (steps, results): (&Arc<[Step]>, Value),
+    (steps, results): (&Arc<[Step]>, Results),
     at: usize,
     call_at: usize,
     workload: &Workload,
@@ -183,13 +194,12 @@ pub(super) fn transaction_outcome(
         return Err(differs_from_invocation(operation, at, call_at));
     }
     // In a list-append workload, a read of an empty list becomes `null`, like a read of a missing key.
-    let is_absent = |result: &Value| matches!(result, Value::List(elements) if elements.is_empty());
-    Ok(Outcome::Ok(Reply::Value(match &results {
-        Value::List(list) if workload.has_appends && list.iter().any(is_absent) => {
-            list.iter().map(|result| if is_absent(result) { Value::Null } else { result.clone() }).collect()
-        }
-        _ => results,
-    })))
+    let normalize = |result: &Value| if steps::is_empty_list(result) { Value::Null } else { result.clone() };
+    Ok(Outcome::Ok(Reply::Value(Value::List(if workload.has_appends && results.has_empty_list {
+        results.values.iter().map(normalize).collect()
+    } else {
+        results.values
+    }))))
 }
 
 fn differs_from_invocation(operation: &Operation, at: usize, call_at: usize) -> RawError {
@@ -344,8 +354,9 @@ pub(super) fn parse_result(
         | Operation::PopAt(_)
         | Operation::PeekAt(_) => ok(Reply::Value(value)),
         Operation::Transaction(_) => {
-            let steps = parse_transaction(&value, at.value, &mut workload.registers)?;
-            transaction_outcome(operation, (&steps, steps::results(&value)), at.value, call_at, workload)
+            let raw = parse_steps(&value, at.value)?;
+            let steps = steps::convert(&raw, None, &mut workload.registers);
+            transaction_outcome(operation, (&steps, steps::results(&raw)), at.value, call_at, workload)
         }
         Operation::Write(written)
         | Operation::Append(written)

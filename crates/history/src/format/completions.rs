@@ -6,7 +6,7 @@
 use anachron_vocabulary::Value;
 
 use super::order::Order;
-use super::pairing::{ClientEvent, EventType};
+use super::pairing::{ClientEvent, EventType, Payload};
 use super::steps::is_transaction;
 use super::verb::{ArgumentShape, Verb};
 
@@ -18,8 +18,11 @@ pub(super) fn with_invocations(completions: Vec<ClientEvent>, order: Order) -> V
     };
     sorted.sort_by_key(|(rank, _)| *rank);
     let pair = |(_, completion): (i64, ClientEvent)| {
-        let invocation =
-            ClientEvent { kind: EventType::Invoke, value: argument(&completion), ..completion.clone() };
+        let invocation = ClientEvent {
+            kind: EventType::Invoke,
+            payload: Payload::Value(argument(&completion)),
+            ..completion.clone()
+        };
         [invocation, completion]
     };
     sorted.into_iter().flat_map(pair).collect()
@@ -27,16 +30,16 @@ pub(super) fn with_invocations(completions: Vec<ClientEvent>, order: Order) -> V
 
 /// Infers the invocation's value from the completion.
 fn argument(completion: &ClientEvent) -> Option<Value> {
-    match &completion.value {
-        Some(Value::List(steps)) if is_transaction(steps) => completion.value.clone(),
+    match completion.value() {
+        Some(Value::List(steps)) if is_transaction(steps) => completion.value().cloned(),
         // `[1 2]` may be a list or a key-value pair. The ambiguity is resolved later, from the other
         // invocations.
         Some(Value::List(pair))
             if completion.verb == Verb::Read && pair.len() == 2 && completion.key.is_none() =>
         {
-            completion.value.clone()
+            completion.value().cloned()
         }
         _ if completion.verb.argument_shape() == ArgumentShape::Ignored => None,
-        _ => completion.value.clone(),
+        _ => completion.value().cloned(),
     }
 }

@@ -18,6 +18,7 @@
 //! metadata or octal numbers.
 
 mod pool;
+mod steps;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -76,8 +77,19 @@ impl<'a> Edn<'a> {
         self.text.as_bytes().get(self.at).copied()
     }
 
+    #[inline]
     fn looking_at(&self, token: &str) -> bool {
         self.text.as_bytes()[self.at..].starts_with(token.as_bytes())
+    }
+
+    /// Consumes `text` if it comes next, and returns whether it did.
+    #[inline]
+    pub(super) fn take(&mut self, text: &str) -> bool {
+        let is_next = self.looking_at(text);
+        if is_next {
+            self.at += text.len();
+        }
+        is_next
     }
 
     /// Skips white space, commas, comments and discarded forms.
@@ -174,6 +186,18 @@ impl<'a> Edn<'a> {
     fn list(&mut self, pool: &mut Pool<'a>, bracket: Bracket, depth: usize) -> ParseResult<Value> {
         let (open, first) = (self.at, pool.stack.len());
         self.at += bracket.opening().len();
+        self.rest_of_list(pool, bracket, open, first, depth)
+    }
+
+    /// Continues to read the collection opened at `open`, whose elements so far are in `pool.stack[first..]`.
+    fn rest_of_list(
+        &mut self,
+        pool: &mut Pool<'a>,
+        bracket: Bracket,
+        open: usize,
+        first: usize,
+        depth: usize,
+    ) -> ParseResult<Value> {
         loop {
             // Most of a list-append history consists of integers that are separated by single spaces.
             while let Some(number) = self.short_integer() {

@@ -30,11 +30,11 @@ use anachron_vocabulary::Value;
 use super::aliases::timestamp_rank;
 use super::details::{MAX_NAMES, is_container};
 use super::edn::{Edn, Pool, unclosed};
+use super::edn_field::{Field, FieldName};
 use super::error::{ParseResult, RawError, count_newlines};
-use super::keys;
 use super::naming::Naming;
 use super::pairing::{Event, EventCollector, EventType, Extras, PairedHistory, Process};
-use super::steps::is_transaction;
+use super::steps::{RawStep, is_transaction};
 use super::verb::Verb;
 use super::{Note, ReadOptions};
 
@@ -47,6 +47,7 @@ pub(super) fn parse(text: &str, options: &ReadOptions) -> ParseResult<PairedHist
         keys: Vec::new(),
         wanted: BTreeMap::new(),
         pool: Pool::for_text(text),
+        steps: Vec::new(),
     };
     edn.skip_blank()?;
     let open = edn.at;
@@ -122,25 +123,28 @@ fn count_bare_events(text: &str) -> usize {
 struct Reader<'a> {
     names: &'a Naming,
     events: EventCollector,
-    /// The keys of the current map and their offsets. The buffer is reused between maps.
-    keys: Vec<(Cow<'a, str>, usize)>,
+    /// The offsets of the current map's keys. The buffer is reused between maps.
+    keys: Vec<usize>,
     /// The result of [`Extras::wants`] for each name so far, because classifying a name takes longer than reading an event.
     wanted: BTreeMap<String, bool>,
     pool: Pool<'a>,
+    /// The value of the current event, if it was read as the steps of a transaction. Otherwise it is empty.
+    steps: Vec<RawStep>,
 }
 
-/// The offsets of the values of an event's recognized keys.
+/// The values of an event's recognized keys.
 #[derive(Default)]
 struct Fields {
-    process: Option<usize>,
-    kind: Option<usize>,
-    f: Option<usize>,
-    key: Option<usize>,
+    process: Option<Field>,
+    kind: Option<Field>,
+    f: Option<Field>,
+    key: Option<Field>,
+    /// The offset of the value.
     value: Option<usize>,
     /// The value itself, if it was parsed successfully while the map was read.
     parsed_value: Option<Value>,
-    index: Option<usize>,
-    time: Option<usize>,
+    index: Option<Field>,
+    time: Option<Field>,
     /// Whether the event has an `:error` or `:exception` other than `nil`.
     has_reason: bool,
     /// The offsets of the key and the value of each field that may be one of the [`Extras`].
@@ -160,6 +164,7 @@ impl<'a> Reader<'a> {
             edn.skip_blank()?;
         }
         let open = edn.at;
+        self.steps.clear();
         let mut fields = match edn.peek() {
             Some(b'{') => self.read_fields(edn)?,
             Some(b'[' | b'(') => read_bare_fields(edn)?,
@@ -167,30 +172,33 @@ impl<'a> Reader<'a> {
         };
         let missing =
             |key: &str| RawError::expected(start, format!("a map with `{key}`")).found("a map without it");
-        let process =
-            fields.process.map_or(Ok(Process::Unspecified), |offset| parse_process(text, offset))?;
+        let process = fields.process.map_or(Ok(Process::Unspecified), |field| field.process(text))?;
+        let read_value = || fields.value.map(|offset| Edn::new(text, offset).value());
         let parsed = fields.parsed_value.take().map(Ok);
-        let value = parsed.or_else(|| fields.value.map(|offset| Edn::new(text, offset).value()));
-        let has_steps = fields.f.is_none() && matches!(&value, Some(Ok(steps)) if is_step_list(steps));
+        let mut value = if self.steps.is_empty() { parsed.or_else(read_value) } else { None };
+        let has_steps = fields.f.is_none()
+            && (!self.steps.is_empty() || matches!(&value, Some(Ok(steps)) if is_step_list(steps)));
         if process == Process::Unspecified && fields.f.is_none() && !has_steps {
             self.events.skip_annotation(missing(if fields.kind.is_none() { ":type" } else { ":f" }));
             return Ok(());
         }
-        let kind_at = fields.kind.ok_or_else(|| missing(":type"))?;
-        let kind =
-            parse_name(text, kind_at)?.and_then(|name| EventType::from_name(self.names.translate(&name)));
+        let kind_field = fields.kind.ok_or_else(|| missing(":type"))?;
+        let kind = kind_field.name(text)?.and_then(|name| EventType::from_name(self.names.translate(&name)));
         let kind = kind.ok_or_else(|| {
-            RawError::expected(kind_at, "an event type (`:invoke`, `:ok`, `:fail` or `:info`)")
+            RawError::expected(kind_field.at, "an event type (`:invoke`, `:ok`, `:fail` or `:info`)")
         })?;
         let f = match fields.f {
-            Some(f_at) => {
-                let f =
-                    parse_name(text, f_at)?.ok_or_else(|| RawError::expected(f_at, "an operation name"))?;
+            Some(field) => {
+                let f = field.name(text)?.ok_or_else(|| RawError::expected(field.at, "an operation name"))?;
                 self.names.translate_cow(f)
             }
             None => Cow::Borrowed(if has_steps { "txn" } else { "" }),
         };
-        let key = fields.key.map_or(Ok(None), |offset| parse_key(text, offset))?;
+        if !self.steps.is_empty() && !self.events.accepts_steps(&process, &f) {
+            self.steps.clear();
+            value = read_value();
+        }
+        let key = fields.key.map_or(Ok(None), |field| field.key(text))?;
         let repeats_argument = kind == EventType::Fail && Verb::from_name(&f) == Some(Verb::CompareAndSet);
         let needs_value = process == Process::Nemesis
             || matches!(kind, EventType::Invoke | EventType::Ok)
@@ -212,110 +220,145 @@ impl<'a> Reader<'a> {
                 Err(_) => {}
             }
         }
-        self.events.push(Event {
+        let event = Event {
             at: open,
             process,
             kind,
             f,
-            f_at: fields.f.unwrap_or(open),
+            f_at: fields.f.map_or(open, |field| field.at),
             key,
             value,
             value_at: fields.value.unwrap_or(open),
             has_reason: fields.has_reason,
             // Knossos uses -1 for events without an index.
-            index: fields.index.and_then(|offset| parse_integer(text, offset)).filter(|index| *index >= 0),
-            time: fields.time.and_then(|offset| parse_integer(text, offset)),
+            index: fields.index.and_then(|field| field.integer(text)).filter(|index| *index >= 0),
+            time: fields.time.and_then(|field| field.integer(text)),
             extras,
-        })
+        };
+        self.events.push_with_steps(event, &self.steps)
     }
 
-    /// Reads an event map and records the offsets of its recognized values.
+    /// Consumes the value of `:value`. Returns it unless it is invalid, or was read into [`Self::steps`].
+    fn read_value(&mut self, edn: &mut Edn<'a>) -> ParseResult<Option<Value>> {
+        let start = edn.at;
+        // Without invocations, the collector needs the value itself.
+        if self.events.has_invocations() && edn.steps(&mut self.pool, &mut self.steps).is_some() {
+            return Ok(None);
+        }
+        self.steps.clear();
+        edn.at = start;
+        if let Ok(value) = edn.pooled_value(&mut self.pool, 0) {
+            return Ok(Some(value));
+        }
+        // A value that is well-formed but invalid, such as a set with duplicates, is an error only if it is used.
+        edn.at = start;
+        edn.skip().map(|()| None)
+    }
+
+    /// Reads an event map and records its recognized values.
     fn read_fields(&mut self, edn: &mut Edn<'a>) -> ParseResult<Fields> {
         let open = edn.at;
         let mut fields = Fields::default();
+        let has_standard_names = self.names.is_empty();
         self.keys.clear();
         edn.at += 1;
         loop {
             edn.skip_blank()?;
             let at = edn.at;
-            match edn.peek() {
+            let name = match edn.peek() {
                 Some(b'}') => break,
                 Some(b')' | b']') | None => return Err(unclosed(at, "{", '}', open)),
-                Some(b':') => {
-                    edn.skip()?;
-                    self.keys.push((Cow::Borrowed(&edn.text[at..edn.at]), at));
-                }
-                Some(_) => {
-                    let key = edn.value()?;
-                    // `{:?}` distinguishes a string from a symbol with the same text.
-                    self.keys.push((Cow::Owned(format!("{key:?}")), at));
-                }
-            }
+                Some(b':') => match has_standard_names.then(|| FieldName::take_common(edn)).flatten() {
+                    Some(name) => name,
+                    None => edn.skip().map(|()| FieldName::of(&edn.text[at..edn.at], self.names))?,
+                },
+                Some(_) => edn.value().map(|_| FieldName::Ignored)?,
+            };
+            self.keys.push(at);
             edn.skip_blank()?;
             match edn.peek() {
                 Some(b'}') => return Err(RawError::expected(edn.at, "a value for the last key of the map")),
                 Some(b')' | b']') | None => return Err(unclosed(edn.at, "{", '}', open)),
                 Some(_) => {}
             }
-            let offset = Some(edn.at);
-            match self.keys.last().map(|(key, _)| standard_name(self.names, key)) {
-                Some("process") => fields.process = offset,
-                Some("type") => fields.kind = offset,
-                Some("f") => fields.f = offset,
-                Some("key") => fields.key = offset,
-                Some("value") => {
-                    fields.value = offset;
-                    // A value that is well-formed but invalid, such as a set with duplicates, is an error
-                    // only if it is used.
-                    let mut ahead = edn.clone();
-                    fields.parsed_value = ahead.pooled_value(&mut self.pool, 0).ok();
-                    if fields.parsed_value.is_some() {
-                        *edn = ahead;
-                        continue;
-                    }
+            let field = match name {
+                FieldName::Process => &mut fields.process,
+                FieldName::Type => &mut fields.kind,
+                FieldName::F => &mut fields.f,
+                FieldName::Key => &mut fields.key,
+                FieldName::Index => &mut fields.index,
+                FieldName::Time => &mut fields.time,
+                FieldName::Other(name) if fields.time.is_none() && timestamp_rank(name).is_some() => {
+                    &mut fields.time
                 }
-                Some("index") => fields.index = offset,
-                Some("time") => fields.time = offset,
-                Some("error" | "exception") => fields.has_reason |= edn.clone().token() != "nil",
-                Some(name) if fields.time.is_none() && timestamp_rank(name).is_some() => fields.time = offset,
-                Some(name) if !name.is_empty() => {
-                    let is_wanted = match self.wanted.get(name) {
-                        Some(&is_wanted) => is_wanted,
-                        None if self.wanted.len() >= MAX_NAMES => Extras::interprets(name, self.names),
-                        None => {
-                            *self.wanted.entry(name.to_owned()).or_insert(Extras::wants(name, self.names))
+                FieldName::Value => {
+                    fields.value = Some(edn.at);
+                    fields.parsed_value = self.read_value(edn)?;
+                    continue;
+                }
+                FieldName::Reason | FieldName::Other(_) | FieldName::Ignored => {
+                    match name {
+                        FieldName::Reason => fields.has_reason |= edn.clone().token() != "nil",
+                        FieldName::Other(name) if self.is_extra(name, edn) => {
+                            fields.extras.push((at, edn.at));
                         }
-                    };
-                    if is_wanted || is_container(edn.peek()) && !self.names.ignores(name) {
-                        fields.extras.push((at, edn.at));
+                        _ => {}
                     }
+                    edn.skip()?;
+                    continue;
                 }
-                _ => {}
-            }
-            edn.skip()?;
+            };
+            *field = Some(Field::read(edn)?);
         }
         edn.at += 1;
         // If every key filled a different field, there are no duplicates. Skip the sort, which would dominate
         // the cost of a typical event.
-        let known =
-            [fields.process, fields.kind, fields.f, fields.key, fields.value, fields.index, fields.time];
-        if known.iter().flatten().count() == self.keys.len() {
-            return Ok(fields);
+        let known = [&fields.process, &fields.kind, &fields.f, &fields.key, &fields.index, &fields.time];
+        if known.into_iter().flatten().count() + usize::from(fields.value.is_some()) != self.keys.len() {
+            require_unique_keys(edn.text, &self.keys)?;
         }
-        self.keys.sort_unstable();
-        match self.keys.windows(2).find(|pair| pair[0].0 == pair[1].0) {
-            Some(pair) => Err(RawError::expected(pair[1].1, "unique map keys")
-                .note("this key appears earlier in the same map")),
-            None => Ok(fields),
-        }
+        Ok(fields)
+    }
+
+    /// Returns whether a field, whose value comes next, may be one of the [`Extras`].
+    fn is_extra(&mut self, name: &str, edn: &Edn<'_>) -> bool {
+        let is_wanted = match self.wanted.get(name) {
+            Some(&is_wanted) => is_wanted,
+            None if self.wanted.len() >= MAX_NAMES => Extras::interprets(name, self.names),
+            None => *self.wanted.entry(name.to_owned()).or_insert(Extras::wants(name, self.names)),
+        };
+        is_wanted || is_container(edn.peek()) && !self.names.ignores(name)
     }
 }
 
-/// Reads `[process type f value]` and records the offsets of its elements.
+/// Rejects a map in which two of the keys at `offsets` are equal.
+fn require_unique_keys(text: &str, offsets: &[usize]) -> ParseResult<()> {
+    let mut keys = Vec::with_capacity(offsets.len());
+    for &at in offsets {
+        let mut edn = Edn::new(text, at);
+        // `{:?}` distinguishes a string from a symbol with the same text.
+        let key = if edn.peek() == Some(b':') {
+            Cow::Borrowed(edn.token())
+        } else {
+            format!("{:?}", edn.value()?).into()
+        };
+        keys.push((key, at));
+    }
+    keys.sort_unstable();
+    match keys.windows(2).find(|pair| pair[0].0 == pair[1].0) {
+        Some(pair) => {
+            Err(RawError::expected(pair[1].1, "unique map keys")
+                .note("this key appears earlier in the same map"))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Reads `[process type f value]` and records its elements.
 fn read_bare_fields(edn: &mut Edn<'_>) -> ParseResult<Fields> {
     let (open, expected) = (edn.at, "an event of the form `[process type f value]`");
     let closing = if edn.peek() == Some(b'[') { b']' } else { b')' };
-    let mut offsets = [None; 4];
+    let mut elements = [None; 4];
     let mut count = 0;
     edn.at += 1;
     loop {
@@ -328,76 +371,21 @@ fn read_bare_fields(edn: &mut Edn<'_>) -> ParseResult<Fields> {
             }
             Some(_) => {
                 let too_long = || RawError::expected(edn.at, format!("`{}`", char::from(closing)));
-                let offset = offsets.get_mut(count).ok_or_else(too_long)?;
-                *offset = Some(edn.at);
+                let element = elements.get_mut(count).ok_or_else(too_long)?;
+                *element = Some(Field::read(edn)?);
                 count += 1;
-                edn.skip()?;
             }
         }
     }
     edn.at += 1;
-    let [process, kind, f, value] = offsets;
+    let [process, kind, f, value] = elements;
     if f.is_none() {
         return Err(RawError::expected(open, expected));
     }
-    Ok(Fields { process, kind, f, value, ..Fields::default() })
+    Ok(Fields { process, kind, f, value: value.map(|field| field.at), ..Fields::default() })
 }
 
 /// Returns whether a value is a possibly empty list of transaction steps.
 fn is_step_list(value: &Value) -> bool {
     matches!(value, Value::List(steps) if steps.is_empty() || is_transaction(steps))
-}
-
-/// Parses an event's process: an integer or `:nemesis`.
-fn parse_process(text: &str, offset: usize) -> ParseResult<Process<'_>> {
-    let mut edn = Edn::new(text, offset);
-    if edn.short_integer().is_some() {
-        return Ok(Process::Client(Cow::Borrowed(&text[offset..edn.at])));
-    }
-    if edn.token() == ":nemesis" {
-        return Ok(Process::Nemesis);
-    }
-    // `+1` and `1` are the same process.
-    let number = parse_integer(text, offset)
-        .ok_or_else(|| RawError::expected(offset, "a process (an integer or `:nemesis`)"))?;
-    Ok(Process::Client(Cow::Owned(number.to_string())))
-}
-
-fn parse_integer(text: &str, offset: usize) -> Option<i64> {
-    let mut edn = Edn::new(text, offset);
-    edn.short_integer().or_else(|| {
-        let token = edn.token();
-        token.strip_suffix('N').unwrap_or(token).parse().ok()
-    })
-}
-
-/// Returns the standard name of a map key without its colon, after applying the user's mappings. Returns `""`
-/// for a key that should be ignored.
-fn standard_name<'a>(names: &Naming, key: &'a str) -> &'a str {
-    const FIELDS: [&str; 8] = ["process", "type", "f", "key", "value", "index", "time", "error"];
-    let Some(key) = key.strip_prefix(':') else { return "" };
-    if names.is_empty() {
-        return key;
-    }
-    if let Some(field) = FIELDS.into_iter().find(|field| names.field(field) == Some(key)) {
-        return field;
-    }
-    // If the user mapped a field to another key, ignore its standard key.
-    if FIELDS.contains(&key) && names.field(key).is_some() { "" } else { key }
-}
-
-/// Parses a keyword or string as a name.
-fn parse_name(text: &str, offset: usize) -> ParseResult<Option<Cow<'_, str>>> {
-    let mut edn = Edn::new(text, offset);
-    Ok(match edn.peek() {
-        Some(b'"') => Some(edn.string()?),
-        Some(b':') => Some(Cow::Borrowed(edn.token().trim_start_matches(':'))),
-        _ => None,
-    })
-}
-
-/// Parses the name of an object. `nil` means that there is none.
-fn parse_key(text: &str, offset: usize) -> ParseResult<Option<Cow<'_, str>>> {
-    let key = Edn::new(text, offset).value()?;
-    Ok((key != Value::Null).then(|| Cow::Owned(keys::key_name(&key))))
 }

@@ -27,7 +27,7 @@ use anachron_vocabulary::Value;
 
 use super::error::{ParseResult, RawError};
 use super::offsets::is_log_transaction;
-use super::pairing::{ClientEvent, EventType};
+use super::pairing::{ClientEvent, EventType, Payload};
 use super::steps::is_transaction;
 use super::verb::{ArgumentShape, ResultShape, Verb};
 use crate::Names;
@@ -142,7 +142,7 @@ fn is_key_agnostic(verb: Verb) -> bool {
 }
 
 fn evidence(event: &ClientEvent) -> Evidence {
-    let Some(Value::List(parts)) = event.value.as_ref().filter(|_| event.key.is_none()) else {
+    let Some(Value::List(parts)) = event.value().filter(|_| event.key.is_none()) else {
         return Evidence::NoKeys;
     };
     let (key, value) = match &**parts {
@@ -183,8 +183,8 @@ pub(super) fn extract_key(event: &mut ClientEvent, names: &mut Names) -> ParseRe
         RawError::expected(event.offsets.value, "a `[key value]` tuple")
             .note("other operations have a key; pass `--keys none` to read all values literally")
     };
-    let (key, value) = match &event.value {
-        _ if event.steps.is_some() => return Err(error(event)),
+    let (key, value) = match event.value() {
+        _ if !matches!(event.payload, Payload::Value(_)) => return Err(error(event)),
         Some(Value::List(parts)) => match &**parts {
             [key, value] if *key != Value::Null => (key_name(key), value.clone()),
             [key, expected, new]
@@ -202,7 +202,7 @@ pub(super) fn extract_key(event: &mut ClientEvent, names: &mut Names) -> ParseRe
         _ => return Ok(()),
     };
     event.key = Some(anachron_vocabulary::Key(names.intern(&key)));
-    event.value = Some(value);
+    event.payload = Payload::Value(Some(value));
     Ok(())
 }
 

@@ -37,6 +37,7 @@ mod dialect;
 mod disambiguate;
 mod edn;
 mod edn_atom;
+mod edn_field;
 mod edn_history;
 mod encoding;
 mod error;

@@ -24,7 +24,7 @@
 
 mod builder;
 
-use std::borrow::Cow;
+use std::borrow::{Borrow, Cow};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ use super::nemesis::{EventPositions, FaultEvent, PendingFault};
 use super::offsets::Consumer;
 use super::order::{Order, determine_order};
 use super::registers::Registers;
-use super::steps::{self, is_transaction};
+use super::steps::{self, RawStep, Results, is_transaction};
 use super::verb::{Verb, is_auxiliary};
 use super::{Note, ReadOptions, bank, completions};
 use crate::{History, Names, Timestamp};
@@ -62,9 +62,13 @@ pub(super) enum EventType {
 impl EventType {
     /// Parses a type name without its colon, ignoring case.
     pub(super) fn from_name(name: &str) -> Option<Self> {
-        [Self::Invoke, Self::Ok, Self::Fail, Self::Info]
-            .into_iter()
-            .find(|kind| kind.name()[1..].eq_ignore_ascii_case(name))
+        match name {
+            "invoke" => Some(Self::Invoke),
+            "ok" => Some(Self::Ok),
+            _ => [Self::Invoke, Self::Ok, Self::Fail, Self::Info]
+                .into_iter()
+                .find(|kind| kind.name()[1..].eq_ignore_ascii_case(name)),
+        }
     }
 
     /// Like [`Self::from_name`], but also accepts the names that other tools use, such as `INV`, `RES`,
@@ -212,14 +216,39 @@ pub(super) struct ClientEvent {
     pub(super) kind: EventType,
     pub(super) verb: Verb,
     pub(super) has_reason: bool,
-    /// If the event has `steps`, this is `None` for an invocation, and the [results](steps::results) for a completion.
-    pub(super) value: Option<Value>,
-    /// The steps of a transaction, if the value consisted of nothing else.
-    pub(super) steps: Option<Arc<[Step]>>,
+    pub(super) payload: Payload,
     pub(super) offsets: EventOffsets,
     pub(super) index: Option<i64>,
     pub(super) time: Option<i64>,
     pub(super) consumer: Consumer,
+}
+
+impl ClientEvent {
+    /// Returns the event's value, unless it was converted to steps.
+    pub(super) fn value(&self) -> Option<&Value> {
+        if let Payload::Value(value) = &self.payload { value.as_ref() } else { None }
+    }
+}
+
+/// The value of a [`ClientEvent`].
+///
+/// Transactions are converted early, because keeping their nested lists until pairing would fragment the heap, which slows
+/// down both reading and checking.
+#[derive(Clone)]
+pub(super) enum Payload {
+    /// The value as the file states it, if there is one.
+    Value(Option<Value>),
+    /// The steps of a transaction's invocation.
+    Steps(Arc<[Step]>),
+    /// The steps and results of a transaction's successful completion.
+    Results(Arc<[Step]>, Results),
+}
+
+impl Payload {
+    /// Like [`ClientEvent::value`].
+    fn into_value(self) -> Option<Value> {
+        if let Self::Value(value) = self { value } else { None }
+    }
 }
 
 /// The output of a format's parser: the history and its metadata.
@@ -298,6 +327,17 @@ impl EventCollector {
 
     /// Adds the next event of the file.
     pub(super) fn push(&mut self, event: Event<'_>) -> ParseResult<()> {
+        self.push_with_steps(event, &[])
+    }
+
+    /// Returns whether an event's steps can be passed to [`Self::push_with_steps`] in place of its value.
+    pub(super) fn accepts_steps(&self, process: &Process<'_>, f: &str) -> bool {
+        // Without invocations, the values are needed to infer them.
+        self.has_invocations && *process != Process::Nemesis && Verb::from_alias(f) == Some(Verb::Transaction)
+    }
+
+    /// Like [`Self::push`]. Unless `steps` is empty, it replaces the event's value.
+    pub(super) fn push_with_steps(&mut self, event: Event<'_>, steps: &[RawStep]) -> ParseResult<()> {
         let (index, time) = (event.index, event.time);
         let parsed_verb = Verb::from_alias(&event.f);
         self.has_invocations |= event.kind == EventType::Invoke && event.process != Process::Nemesis;
@@ -372,15 +412,18 @@ impl EventCollector {
         let consumer = self.consumers.get(&*process).copied().unwrap_or_default();
         self.has_non_key_value_event |= event.key.is_none()
             || !["get", "put", "append"].iter().any(|name| event.f.eq_ignore_ascii_case(name));
-        let (steps, value) = self.split_steps(client, event.kind, verb, event.value);
+        let may_have_steps = verb == Verb::Transaction && self.has_invocations;
+        let transaction = match event.value.as_ref().filter(|_| may_have_steps).and_then(steps::parse) {
+            Some(parsed) => self.transaction_payload(client, event.kind, &parsed),
+            None => self.transaction_payload(client, event.kind, steps),
+        };
         self.client_events.push(ClientEvent {
             client,
             key: event.key.map(|key| Key(self.keys.intern(&key))),
             kind: event.kind,
             verb,
             has_reason: event.has_reason,
-            value,
-            steps,
+            payload: transaction.unwrap_or(Payload::Value(event.value)),
             offsets: EventOffsets { event: event.at, value: event.value_at },
             index,
             time,
@@ -389,34 +432,23 @@ impl EventCollector {
         Ok(())
     }
 
-    /// Returns the [`ClientEvent::steps`] and [`ClientEvent::value`] of an event.
-    ///
-    /// Keeping every transaction's nested lists until pairing would fragment the heap, which slows down both reading and checking.
-    fn split_steps(
+    /// Returns the payload of a transaction's invocation or successful completion, or `None` for any other event.
+    fn transaction_payload<V: Borrow<Value>>(
         &mut self,
         client: ClientId,
         kind: EventType,
-        verb: Verb,
-        value: Option<Value>,
-    ) -> (Option<Arc<[Step]>>, Option<Value>) {
-        // Without invocations, the values are needed to infer them.
-        let may_have_steps = verb == Verb::Transaction && self.has_invocations;
-        let invoked = &mut self.last_steps[client.index()];
-        let steps = match (&value, kind) {
-            (Some(value), EventType::Invoke | EventType::Ok) if may_have_steps => {
-                steps::parse(value, invoked.take().as_ref(), &mut self.registers)
-                    .filter(|steps| !steps.is_empty())
-            }
-            _ => None,
-        };
-        match (&steps, kind) {
-            (None, _) => (None, value),
-            (Some(_), EventType::Invoke) => {
-                invoked.clone_from(&steps);
-                (steps, None)
-            }
-            (Some(_), _) => (steps, value.as_ref().map(steps::results)),
+        raw: &[RawStep<V>],
+    ) -> Option<Payload> {
+        if raw.is_empty() || !matches!(kind, EventType::Invoke | EventType::Ok) {
+            return None;
         }
+        let invoked = &mut self.last_steps[client.index()];
+        let steps = steps::convert(raw, invoked.take(), &mut self.registers);
+        if kind == EventType::Ok {
+            return Some(Payload::Results(steps, steps::results(raw)));
+        }
+        *invoked = Some(Arc::clone(&steps));
+        Some(Payload::Steps(steps))
     }
 
     /// Returns whether the file deliberately records only completions.
@@ -426,7 +458,7 @@ impl EventCollector {
     /// workload.
     fn is_clockless(&self) -> bool {
         let has_steps =
-            |event: &ClientEvent| matches!(&event.value, Some(Value::List(steps)) if is_transaction(steps));
+            |event: &ClientEvent| matches!(event.value(), Some(Value::List(steps)) if is_transaction(steps));
         !self.has_invocations
             && match &*self.client_events {
                 [] => false,

@@ -39,19 +39,31 @@ impl Registers {
     /// Returns the shared copy of `name`.
     #[inline]
     pub(super) fn intern(&mut self, name: &str) -> Arc<str> {
+        Arc::clone(self.name(name))
+    }
+
+    /// Like [`Self::intern`], but borrows the shared copy.
+    #[inline]
+    pub(super) fn name(&mut self, name: &str) -> &Arc<str> {
         let id = self.id(name);
-        Arc::clone(&self.names[id as usize])
+        &self.names[id as usize]
     }
 
     /// Returns the shared copy of `number` in decimal.
     #[inline]
     pub(super) fn intern_integer(&mut self, number: i64) -> Arc<str> {
+        Arc::clone(self.integer_name(number))
+    }
+
+    /// Like [`Self::intern_integer`], but borrows the shared copy.
+    #[inline]
+    pub(super) fn integer_name(&mut self, number: i64) -> &Arc<str> {
         let id = self.integer_ids.get(number).unwrap_or_else(|| {
             let id = self.id(&number.to_string());
             self.integer_ids.insert(number, id);
             id
         });
-        Arc::clone(&self.names[id as usize])
+        &self.names[id as usize]
     }
 
     /// Returns the number of distinct names.

@@ -1,5 +1,6 @@
 //! Interprets a value as the steps of a transaction, such as `[[:r 1 nil] [:append 2 3]]`.
 
+use std::borrow::Borrow;
 use std::sync::Arc;
 
 use anachron_vocabulary::{Step, Value};
@@ -12,22 +13,23 @@ pub(super) fn is_transaction(steps: &[Value]) -> bool {
     !steps.is_empty() && steps.iter().all(|step| RawStep::parse(step).is_some())
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum StepKind {
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum StepKind {
     Read,
     Write,
     Append,
 }
 
-/// A transaction step that borrows from an event's value, such as `[:append 2 3]`.
-struct RawStep<'a> {
-    kind: StepKind,
-    register: &'a Value,
+/// A transaction step as a file states it, such as `[:append 2 3]`. `V` is [`Value`] or a reference to one.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) struct RawStep<V = Value> {
+    pub(super) kind: StepKind,
+    pub(super) register: V,
     /// The value that was written or read.
-    value: &'a Value,
+    pub(super) value: V,
 }
 
-impl<'a> RawStep<'a> {
+impl<'a> RawStep<&'a Value> {
     fn parse(step: &'a Value) -> Option<Self> {
         let Value::List(parts) = step else { return None };
         let [Value::Literal(name) | Value::Text(name), register, rest @ ..] = &**parts else { return None };
@@ -40,42 +42,80 @@ impl<'a> RawStep<'a> {
         };
         Some(Self { kind, register, value })
     }
+}
 
-    fn to_step(&self, registers: &mut Registers) -> Step {
-        let register = match self.register {
-            Value::Integer(number) => registers.intern_integer(*number),
-            other => registers.intern(&keys::key_name(other)),
-        };
-        match self.kind {
-            StepKind::Read => Step::Read(register),
-            StepKind::Write => Step::Write(register, self.value.clone()),
-            StepKind::Append => Step::Append(register, self.value.clone()),
+impl<V: Borrow<Value>> RawStep<V> {
+    fn register<'r>(&self, registers: &'r mut Registers) -> &'r Arc<str> {
+        match self.register.borrow() {
+            Value::Integer(number) => registers.integer_name(*number),
+            other => registers.name(&keys::key_name(other)),
         }
     }
-}
 
-/// Parses a possibly empty list of steps. If they equal `invoked`, the result shares its allocation.
-pub(super) fn parse(
-    value: &Value,
-    invoked: Option<&Arc<[Step]>>,
-    registers: &mut Registers,
-) -> Option<Arc<[Step]>> {
-    let Value::List(list) = value else { return None };
-    let mut to_step = |step| RawStep::parse(step).map(|step| step.to_step(registers));
-    if let Some(invoked) = invoked.filter(|invoked| invoked.len() == list.len())
-        && list.iter().zip(invoked.iter()).all(|(step, invoked)| to_step(step).as_ref() == Some(invoked))
-    {
-        return Some(Arc::clone(invoked));
+    fn to_step(&self, registers: &mut Registers) -> Step {
+        let register = Arc::clone(self.register(registers));
+        match self.kind {
+            StepKind::Read => Step::Read(register),
+            StepKind::Write => Step::Write(register, self.value.borrow().clone()),
+            StepKind::Append => Step::Append(register, self.value.borrow().clone()),
+        }
     }
-    (list.is_empty() || is_transaction(list))
-        .then(|| list.iter().map(|step| to_step(step).expect("every step was validated")).collect())
+
+    /// Returns whether [`Self::to_step`] would return `step`, which must use the same `registers`.
+    fn repeats(&self, step: &Step, registers: &mut Registers) -> bool {
+        let register = match (self.kind, step) {
+            (StepKind::Read, Step::Read(register)) => register,
+            (StepKind::Write, Step::Write(register, value))
+            | (StepKind::Append, Step::Append(register, value))
+                if value == self.value.borrow() =>
+            {
+                register
+            }
+            _ => return false,
+        };
+        Arc::ptr_eq(register, self.register(registers))
+    }
 }
 
-/// Returns a list with the value that each read of a completion returned, and `null` for every other step.
-pub(super) fn results(value: &Value) -> Value {
-    let Value::List(list) = value else { return Value::Null };
-    let read = |step| RawStep::parse(step).filter(|step| step.kind == StepKind::Read);
-    list.iter().map(|step| read(step).map_or(Value::Null, |step| step.value.clone())).collect()
+/// Parses a possibly empty list of steps.
+pub(super) fn parse(value: &Value) -> Option<Vec<RawStep<&Value>>> {
+    let Value::List(list) = value else { return None };
+    list.iter().map(RawStep::parse).collect()
+}
+
+/// Converts steps to those of an operation. If they equal `invoked`, the result shares its allocation.
+pub(super) fn convert<V: Borrow<Value>>(
+    steps: &[RawStep<V>],
+    invoked: Option<Arc<[Step]>>,
+    registers: &mut Registers,
+) -> Arc<[Step]> {
+    let is_repeated = |invoked: &Arc<[Step]>| {
+        invoked.len() == steps.len()
+            && steps.iter().zip(invoked.iter()).all(|(step, invoked)| step.repeats(invoked, registers))
+    };
+    invoked.filter(is_repeated).unwrap_or_else(|| steps.iter().map(|step| step.to_step(registers)).collect())
+}
+
+/// The results of a transaction's completion.
+#[derive(Clone)]
+pub(super) struct Results {
+    /// The value that each read returned, and `null` for every other step.
+    pub(super) values: Arc<[Value]>,
+    /// Whether any value is an empty list. It is determined while the values are in the cache.
+    pub(super) has_empty_list: bool,
+}
+
+pub(super) fn results<V: Borrow<Value>>(steps: &[RawStep<V>]) -> Results {
+    let result = |step: &RawStep<V>| match step.kind {
+        StepKind::Read => step.value.borrow().clone(),
+        StepKind::Write | StepKind::Append => Value::Null,
+    };
+    let values: Arc<[Value]> = steps.iter().map(result).collect();
+    Results { has_empty_list: values.iter().any(is_empty_list), values }
+}
+
+pub(super) fn is_empty_list(value: &Value) -> bool {
+    matches!(value, Value::List(elements) if elements.is_empty())
 }
 
 /// Returns whether any of `steps` is an append.

@@ -1,12 +1,13 @@
 //! Shares the allocations of EDN values that repeat.
 //!
 //! A history of transactions repeats keywords, steps such as `[:r 8 nil]`, and lists that were read before. A
-//! direct-mapped cache from source text to value lets the reader skip most of them. A collision only evicts
-//! an entry, so the cache affects speed and memory but never the result.
+//! direct-mapped cache from source text to value lets the reader skip most of them. The list that a step read is
+//! cached by its register instead. A collision only evicts an entry, so the cache affects speed and memory but
+//! never the result.
 
 use anachron_vocabulary::Value;
 
-use super::Edn;
+use super::{Bracket, Edn};
 use crate::format::error::ParseResult;
 use crate::names::hash;
 
@@ -72,6 +73,33 @@ impl<'a> Pool<'a> {
         if edn.at - start == source.len() {
             self.slots[index] = Slot { source, depth, value: value.clone() };
         }
+        Ok(value)
+    }
+
+    /// Reads the vector at the reader's position, which is the value of `register`. It usually repeats or extends the
+    /// register's previous value, whose elements are then reused. `depth` must be below the nesting limit.
+    pub(super) fn list_in(&mut self, register: i64, edn: &mut Edn<'a>, depth: usize) -> ParseResult<Value> {
+        let (open, first) = (edn.at, self.stack.len());
+        let Some(index) = self.index(&register.to_le_bytes()) else { return edn.pooled_value(self, depth) };
+        let (slot, rest) = (&self.slots[index], &edn.text.as_bytes()[open..]);
+        edn.at += 1;
+        if let (Value::List(elements), [start @ .., b']']) = (&slot.value, slot.source)
+            && slot.depth >= depth
+        {
+            match rest.strip_prefix(start) {
+                Some([b']', ..]) => {
+                    edn.at = open + slot.source.len();
+                    return Ok(slot.value.clone());
+                }
+                Some([b' ', ..]) => {
+                    edn.at = open + slot.source.len();
+                    self.stack.extend_from_slice(elements);
+                }
+                _ => {}
+            }
+        }
+        let value = edn.rest_of_list(self, Bracket::Vector, open, first, depth + 1)?;
+        self.slots[index] = Slot { source: &rest[..edn.at - open], depth, value: value.clone() };
         Ok(value)
     }
 }

@@ -2,11 +2,10 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::{ClientEvent, EventType, FailedCas, PairedHistory, Span};
+use super::{ClientEvent, EventType, FailedCas, PairedHistory, Payload, Span};
 use crate::format::arguments::{EventOffsets, Workload, parse_operation, parse_result, transaction_outcome};
 use crate::format::bank::{self, Transfers};
 use crate::format::details::{Details, Role, Survey};
@@ -169,7 +168,7 @@ impl HistoryBuilder {
         now: Timestamp,
         objects: &ObjectNames<'_>,
     ) -> ParseResult<()> {
-        let ClientEvent { client, key, kind, verb, has_reason, value, steps, offsets, consumer, .. } = event;
+        let ClientEvent { client, key, kind, verb, has_reason, offsets, consumer, .. } = event;
         let process = client.index();
         if self.processes.len() <= process {
             self.processes.resize_with(process + 1, ProcessState::default);
@@ -189,33 +188,7 @@ impl HistoryBuilder {
                 .note_line(format!("the pending `{pending}` was invoked"), invoked_at));
             }
             state.pending = Some((self.history.records.len(), verb, offsets.event));
-            if let Some(value) = value.as_ref().filter(|value| verb == Verb::Delete && **value != Value::Null)
-            {
-                self.delete_arguments.insert(self.history.records.len(), value.clone());
-            }
-            let operation = match steps {
-                Some(steps) => Operation::Transaction(steps),
-                None => parse_operation(verb, value, offsets, &mut self.workload)?,
-            };
-            self.has_ambiguous_results |= has_ambiguous_result(&operation);
-            self.rewriter.record_call(self.history.records.len(), verb, &operation, offsets.event);
-            // A poll that is a list of steps is parsed as `Append`, and continues from its consumer's
-            // position. Any other poll may have requested an offset, so it is tracked only if the file
-            // records consumer assignments.
-            let has_steps = matches!(operation, Operation::Append(_));
-            if matches!(verb, Verb::Dequeue | Verb::Transaction) && (has_steps || self.has_consumers) {
-                self.rewriter.consumers.insert(self.history.records.len(), consumer);
-            }
-            // In a file without invocations, the completion has the same offset and needs the same fields.
-            let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
-            details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
-            self.survey.record(verb, &operation, &Outcome::Unknown, &mut details.unfamiliar);
-            self.updates.record(self.history.records.len(), verb, offsets.event, &mut details);
-            self.spans.push(Span { call: offsets.event, end: offsets.event });
-            let key = Key(self.history.keys.intern(&objects.name(key)));
-            let (end, outcome) = (None, Outcome::Unknown);
-            self.history.records.push(Record { client, key, operation, call: now, end, outcome });
-            return Ok(());
+            return self.add_call(event, now, objects);
         }
         let Some((index, pending, invoked_at)) = state.pending.take() else {
             let found = format!("`{kind}` for `{verb}`");
@@ -245,11 +218,15 @@ impl HistoryBuilder {
             .note_line("the invocation is", invoked_at));
         }
         record.end = Some(now);
+        let payload = event.payload;
         record.outcome = match kind {
-            EventType::Ok => return self.complete(index, verb, value, steps.as_ref(), offsets),
+            EventType::Ok => return self.complete(index, verb, payload, offsets),
             EventType::Fail
-                if verb == Verb::CompareAndSet && !has_reason && matches!(value, Some(Value::List(_))) =>
+                if verb == Verb::CompareAndSet
+                    && !has_reason
+                    && matches!(payload, Payload::Value(Some(Value::List(_)))) =>
             {
+                let value = payload.into_value();
                 let parsed =
                     parse_result(verb, &record.operation, value, offsets, invoked_at, &mut self.workload);
                 if self.failed_cas == FailedCas::Observed {
@@ -265,11 +242,44 @@ impl HistoryBuilder {
                 if self.updates.contains(index)
                     && self.details.get(&offsets.event).is_some_and(Details::is_mismatch) =>
             {
-                return self.complete(index, verb, None, None, offsets);
+                return self.complete(index, verb, Payload::Value(None), offsets);
             }
             EventType::Fail => Outcome::Failed,
             EventType::Info | EventType::Invoke => Outcome::Unknown,
         };
+        Ok(())
+    }
+
+    /// Adds the record of an invocation, with an unknown outcome.
+    fn add_call(&mut self, event: ClientEvent, now: Timestamp, objects: &ObjectNames<'_>) -> ParseResult<()> {
+        let ClientEvent { client, key, verb, payload, offsets, consumer, .. } = event;
+        if let (Verb::Delete, Payload::Value(Some(value))) = (verb, &payload)
+            && *value != Value::Null
+        {
+            self.delete_arguments.insert(self.history.records.len(), value.clone());
+        }
+        let operation = match payload {
+            Payload::Steps(steps) => Operation::Transaction(steps),
+            other => parse_operation(verb, other.into_value(), offsets, &mut self.workload)?,
+        };
+        self.has_ambiguous_results |= has_ambiguous_result(&operation);
+        self.rewriter.record_call(self.history.records.len(), verb, &operation, offsets.event);
+        // A poll that is a list of steps is parsed as `Append`, and continues from its consumer's
+        // position. Any other poll may have requested an offset, so it is tracked only if the file
+        // records consumer assignments.
+        let has_steps = matches!(operation, Operation::Append(_));
+        if matches!(verb, Verb::Dequeue | Verb::Transaction) && (has_steps || self.has_consumers) {
+            self.rewriter.consumers.insert(self.history.records.len(), consumer);
+        }
+        // In a file without invocations, the completion has the same offset and needs the same fields.
+        let mut details = self.details.get(&offsets.event).cloned().unwrap_or_default();
+        details.screen(verb, &operation, &mut Outcome::Unknown, &self.naming, false)?;
+        self.survey.record(verb, &operation, &Outcome::Unknown, &mut details.unfamiliar);
+        self.updates.record(self.history.records.len(), verb, offsets.event, &mut details);
+        self.spans.push(Span { call: offsets.event, end: offsets.event });
+        let key = Key(self.history.keys.intern(&objects.name(key)));
+        let (end, outcome) = (None, Outcome::Unknown);
+        self.history.records.push(Record { client, key, operation, call: now, end, outcome });
         Ok(())
     }
 
@@ -278,10 +288,13 @@ impl HistoryBuilder {
         &mut self,
         index: usize,
         verb: Verb,
-        value: Option<Value>,
-        steps: Option<&Arc<[Step]>>,
+        payload: Payload,
         offsets: EventOffsets,
     ) -> ParseResult<()> {
+        let (value, transaction) = match payload {
+            Payload::Results(steps, results) => (None, Some((steps, results))),
+            other => (other.into_value(), None),
+        };
         let Self { history, workload, naming, updates, survey, .. } = self;
         let record = &mut history.records[index];
         let mut details = self.details.remove(&offsets.event).unwrap_or_default();
@@ -300,9 +313,8 @@ impl HistoryBuilder {
                 || naming.ignores(path)
         };
         let call_at = self.spans[index].call;
-        record.outcome = if let Some(steps) = steps {
-            let results = value.unwrap_or_default();
-            transaction_outcome(&record.operation, (steps, results), offsets.value, call_at, workload)?
+        record.outcome = if let Some((steps, results)) = transaction {
+            transaction_outcome(&record.operation, (&steps, results), offsets.value, call_at, workload)?
         } else if is_update && has_result() {
             let argument = self.delete_arguments.remove(&index);
             if let Some(value) = value.filter(|value| argument.as_ref() != Some(value)) {
