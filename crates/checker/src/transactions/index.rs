@@ -112,13 +112,14 @@ impl<'h> Index<'h> {
         ids: Vec<OperationId>,
         options: &'h CheckOptions,
     ) -> Result<Self, UnsupportedHistory> {
+        let step_count = ids.iter().map(|&id| steps(history.record(id)).len()).sum();
         let mut index = Self {
             history,
             transactions: number_transactions(history, ids),
             keys: Vec::new(),
-            step_keys: Vec::new(),
-            updates: Vec::new(),
-            writes: Vec::new(),
+            step_keys: Vec::with_capacity(step_count),
+            updates: Vec::with_capacity(step_count),
+            writes: Vec::with_capacity(step_count),
             last_writes: LastWrites::default(),
         };
         // The objects of a history are independent, even if their keys have the same names.

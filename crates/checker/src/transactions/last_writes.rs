@@ -1,16 +1,44 @@
 //! Maps a key and a value to the last write of that value to the key.
 //!
-//! Matching reads to writes is limited by cache misses. Workloads usually write consecutive integers to a key, so those are
-//! stored in the entries instead of behind a reference, and in adjacent slots of the table.
+//! Matching reads to writes is limited by cache misses. Workloads usually write nearly consecutive integers to a key, so those
+//! are stored in one array per key. A hash table holds all other values.
 
 use anachron_vocabulary::Value;
 
-use crate::table::{IndexTable, hash_of, mix, to_u32};
+use super::index::NONE;
+use crate::table::{IndexTable, hash_of, to_u32};
 
-/// The number of consecutive integers that get adjacent slots.
-const RUN_LENGTH: u64 = 8;
+/// The largest number of unused slots that one write may add to a [`Run`].
+const MAX_GAP: usize = 8;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// The last writes of consecutive integers to one key.
+#[derive(Default)]
+struct Run {
+    first: i64,
+    /// The write of each integer from `first` on, or `NONE` if it was not written or is in the hash table.
+    writes: Vec<u32>,
+}
+
+impl Run {
+    #[inline]
+    fn position(&self, value: &Value) -> Option<usize> {
+        let Value::Integer(number) = *value else { return None };
+        usize::try_from(number.checked_sub(self.first)?).ok()
+    }
+
+    /// Returns the slot for `value`, if the run has one or can be extended to it.
+    fn slot(&mut self, value: &Value) -> Option<&mut u32> {
+        if let (Value::Integer(number), true) = (value, self.writes.is_empty()) {
+            self.first = *number;
+        }
+        let position = self.position(value).filter(|&position| position <= self.writes.len() + MAX_GAP)?;
+        self.writes.resize(self.writes.len().max(position + 1), NONE);
+        Some(&mut self.writes[position])
+    }
+}
+
+/// An integer is copied, so that comparing it causes no cache miss.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Written<'h> {
     Integer(i64),
     Other(&'h Value),
@@ -19,17 +47,6 @@ enum Written<'h> {
 impl<'h> Written<'h> {
     fn new(value: &'h Value) -> Self {
         if let Value::Integer(number) = *value { Self::Integer(number) } else { Self::Other(value) }
-    }
-
-    fn hash(self, key: u32) -> u64 {
-        match self {
-            Self::Integer(number) => {
-                let number = number.cast_unsigned();
-                // The table takes the slot from the upper half of the hash.
-                mix(mix(key.into(), number / RUN_LENGTH), 1).wrapping_add((number % RUN_LENGTH) << 32)
-            }
-            Self::Other(value) => hash_of(&(key, value)),
-        }
     }
 }
 
@@ -41,6 +58,8 @@ struct Entry<'h> {
 
 #[derive(Default)]
 pub(super) struct LastWrites<'h> {
+    /// The run of each key.
+    runs: Vec<Run>,
     entries: Vec<Entry<'h>>,
     table: IndexTable,
 }
@@ -48,10 +67,19 @@ pub(super) struct LastWrites<'h> {
 impl<'h> LastWrites<'h> {
     /// Records a write, and returns the previous write of the same value to the same key.
     pub(super) fn replace(&mut self, key: u32, value: &'h Value, write: u32) -> Option<u32> {
+        self.runs.resize_with(self.runs.len().max(key as usize + 1), Run::default);
+        if let Some(slot) = self.runs[key as usize].slot(value) {
+            // The value is in the table if it was written before the run reached it.
+            return match std::mem::replace(slot, write) {
+                NONE => self.get_from_table(key, value),
+                previous => Some(previous),
+            };
+        }
         let (entries, value) = (&mut self.entries, Written::new(value));
         let is_same =
             |index: u32| (entries[index as usize].key, entries[index as usize].value) == (key, value);
-        let (index, existed) = self.table.find_or_insert(value.hash(key), to_u32(entries.len()), is_same);
+        let (index, existed) =
+            self.table.find_or_insert(hash_of(&(key, value)), to_u32(entries.len()), is_same);
         if existed {
             return Some(std::mem::replace(&mut entries[index as usize].write, write));
         }
@@ -61,10 +89,15 @@ impl<'h> LastWrites<'h> {
 
     #[inline]
     pub(super) fn get(&self, key: u32, value: &Value) -> Option<u32> {
+        let in_run = self.runs.get(key as usize).and_then(|run| run.writes.get(run.position(value)?));
+        in_run.copied().filter(|&write| write != NONE).or_else(|| self.get_from_table(key, value))
+    }
+
+    fn get_from_table(&self, key: u32, value: &Value) -> Option<u32> {
         let (entries, value) = (&self.entries, Written::new(value));
         let is_same =
             |index: u32| (entries[index as usize].key, entries[index as usize].value) == (key, value);
-        self.table.find(value.hash(key), is_same).map(|index| entries[index as usize].write)
+        self.table.find(hash_of(&(key, value)), is_same).map(|index| entries[index as usize].write)
     }
 }
 
@@ -85,5 +118,17 @@ mod tests {
             assert_eq!(writes.get(key, value), expected.get(&(key, value)).copied());
             assert_eq!(writes.replace(key, value, write), expected.insert((key, value), write));
         }
+    }
+
+    #[test]
+    fn finds_a_value_that_was_written_before_its_run_reached_it() {
+        let values: Vec<Value> = (0..=30).map(Value::Integer).collect();
+        let mut writes = LastWrites::default();
+        for (write, number) in (0..).zip([0, 20].into_iter().chain(1..20).chain([21])) {
+            assert_eq!(writes.replace(0, &values[number], write), None);
+        }
+        assert_eq!(writes.get(0, &values[20]), Some(1));
+        assert_eq!(writes.replace(0, &values[20], 50), Some(1));
+        assert_eq!(writes.get(0, &values[20]), Some(50));
     }
 }

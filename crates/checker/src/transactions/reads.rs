@@ -80,6 +80,8 @@ pub(super) struct ExternalRead<'h> {
     pub(super) step: u32,
     /// The number of the transaction's own appends at the end of the list.
     pub(super) own_appends: u32,
+    /// The number of elements of `value`, or `NONE` if it is not a list. Looking it up would cause a cache miss.
+    length: u32,
     pub(super) value: &'h Value,
 }
 
@@ -87,6 +89,11 @@ impl<'h> ExternalRead<'h> {
     /// Returns the list without the transaction's own trailing appends, or `None` if the value is not a list.
     pub(super) fn external_elements(&self) -> Option<&'h [Value]> {
         elements(self.value).map(|all| &all[..all.len() - self.own_appends as usize])
+    }
+
+    /// Returns the number of [`Self::external_elements`].
+    pub(super) fn external_len(&self) -> Option<u32> {
+        (self.length != NONE).then(|| self.length - self.own_appends)
     }
 
     pub(super) fn with_anomaly(
@@ -156,6 +163,7 @@ impl<'h> Reads<'h> {
                     key,
                     step: to_u32(position),
                     own_appends: 0,
+                    length: elements(value).map_or(NONE, |list| to_u32(list.len())),
                     value: normalized(value),
                 };
                 match step {

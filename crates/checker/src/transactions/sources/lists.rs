@@ -41,9 +41,9 @@ impl<'h> Sources<'h> {
         }
         for read in reads() {
             let list = &mut lists[read.key as usize];
-            let values =
-                read.external_elements().ok_or(read.with_anomaly(ReadAnomaly::Garbage, read.value, None))?;
-            if list.longest.is_none_or(|longest| external_elements(&longest).len() < values.len()) {
+            let length =
+                read.external_len().ok_or(read.with_anomaly(ReadAnomaly::Garbage, read.value, None))?;
+            if list.longest.is_none_or(|longest| longest.external_len() < Some(length)) {
                 list.longest = Some(*read);
             }
         }
@@ -100,7 +100,7 @@ impl<'h> Sources<'h> {
     pub(super) fn list_prefix(&self, read: &ExternalRead<'h>) -> Option<u32> {
         let list = &self.lists[read.key as usize];
         let length = match self.dirty_reads {
-            DirtyReads::Forbidden => external_elements(read).len() - list.initial.len(),
+            DirtyReads::Forbidden => read.external_len().unwrap_or(0) as usize - list.initial.len(),
             DirtyReads::Allowed => {
                 list.longest
                     .filter(|longest| (longest.transaction, longest.step) == (read.transaction, read.step))?;
