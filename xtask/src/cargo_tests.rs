@@ -20,7 +20,7 @@ const RELEASE_TESTS: &str = include_str!("../release-tests.txt");
 
 /// The environment variable that makes randomized tests run all of their cases (see
 /// `crates/checker/src/testing.rs`).
-const ALL_CASES_VAR: &str = "ANACHRON_ALL_CASES";
+pub(crate) const ALL_CASES_VAR: &str = "ANACHRON_ALL_CASES";
 
 /// Runs the tests that are on neither list.
 pub(crate) fn run_quick(root: &Path, counts: &mut Counts) -> Result<(), String> {

@@ -21,6 +21,10 @@ const ARCHIVE_FILES: [&str; 6] = [
     dist::THIRD_PARTY_LICENCES,
 ];
 
+/// Optimization has no effect on which files a build needs, and the archive's binary is tested with it.
+const UNOPTIMIZED: [(&str, &str); 2] =
+    [("CARGO_PROFILE_DEV_OPT_LEVEL", "0"), ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
+
 /// Packages and verifies every crate as for crates.io, installs the binary from the packages, and runs the
 /// catalogue with it.
 pub(crate) fn check_crates(root: &Path, counts: &mut Counts) -> Result<(), String> {
@@ -41,7 +45,7 @@ pub(crate) fn check_crates(root: &Path, counts: &mut Counts) -> Result<(), Strin
 fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> {
     let mut package = cargo(root);
     package.args(["package", "--workspace", "--locked", "--allow-dirty", "--quiet", "--target-dir"]);
-    run_command(package.arg(work_dir).env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
+    run_command(package.arg(work_dir).env("CARGO_PROFILE_DEV_DEBUG", "false").envs(UNOPTIMIZED))?;
 
     let registry = work_dir.join("registry");
     dist::vendor(root, &registry)?;
@@ -53,7 +57,7 @@ fn install_from_crates(root: &Path, work_dir: &Path) -> Result<PathBuf, String> 
     }
     let mut install = cargo(work_dir);
     install.args(["install", "--quiet", "--locked", "anachron-cli", "--root"]).arg(work_dir);
-    install.args(["--config", "source.crates-io.replace-with='packages'"]);
+    install.args(["--config", "source.crates-io.replace-with='packages'"]).envs(UNOPTIMIZED);
     run_command(install.args(["--config", &format!("source.packages.directory='{}'", registry.display())]))?;
     Ok(work_dir.join("bin").join(binary::file_name()))
 }
@@ -71,16 +75,14 @@ pub(crate) fn check_git_installs(root: &Path, counts: &mut Counts) -> Result<(),
 }
 
 fn install_from_git(url: &str, work_dir: &Path) -> Result<(), String> {
-    // Optimization has no effect on which files a build needs, and the archive's binary is tested with it.
-    let unoptimized = [("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
     let mut install = cargo(work_dir);
     install.args(["install", "--quiet", "--locked", "--git", url, "anachron-cli", "--root"]).arg(work_dir);
-    run_command(install.envs(unoptimized))?;
+    run_command(install.envs(UNOPTIMIZED))?;
     run_smoke_test(&mut Command::new(work_dir.join("bin").join(binary::file_name())))?;
 
     let scripts = tools::create_venv(&work_dir.join("venv"))?;
     run_command(
-        tools::pip_install(&scripts).current_dir(work_dir).envs(unoptimized).arg(format!("git+{url}")),
+        tools::pip_install(&scripts).current_dir(work_dir).envs(UNOPTIMIZED).arg(format!("git+{url}")),
     )?;
     run_smoke_test(Command::new(scripts.join("anachron")).env("PATH", &scripts))
 }

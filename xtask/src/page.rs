@@ -9,6 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use crate::cargo_tests::ALL_CASES_VAR;
 use crate::skips::record_skip;
 use crate::step::{Counts, run_command};
 use crate::tools::Tool;
@@ -31,7 +32,17 @@ const TOOLS: [Tool; 3] = [
     (&["chromium", "chromium-browser", "google-chrome"], "chromium"),
 ];
 
+/// Runs the step. The layout and accessibility tests visit only a sample of the catalogue.
 pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    run_with(root, counts, &[])
+}
+
+/// Runs the step on every scenario of the catalogue.
+pub(crate) fn run_all_cases(root: &Path, counts: &mut Counts) -> Result<(), String> {
+    run_with(root, counts, &[(ALL_CASES_VAR, "1")])
+}
+
+fn run_with(root: &Path, counts: &mut Counts, variables: &[(&str, &str)]) -> Result<(), String> {
     if let Some(missing) = tools::ensure_installed(&TOOLS) {
         counts.skip(&format!("browser tests: required tools not found; run `apt-get install {missing}`"));
         return Ok(());
@@ -52,6 +63,7 @@ pub(crate) fn run(root: &Path, counts: &mut Counts) -> Result<(), String> {
     run_command(Command::new(&anachron).arg("site").arg(&site).stdout(Stdio::null()))?;
     let mut test = Command::new("node");
     test.current_dir(&web).env("PAGES", &pages).env("SITE", &site).env("ANACHRON", &anachron);
+    test.envs(variables.iter().copied());
     // Browser tests are mostly idle, so run two files at a time. On two cores, Node.js defaults to one.
     test.args(["--test", "--test-reporter=tap", "--test-concurrency=2"]).env("BROWSER_TIMEOUT_MS", "60000");
     test.args(

@@ -98,8 +98,8 @@ const PYTHON_STEPS: &[Step] = &[Step {
     run: python::run,
 }];
 
-/// The release tier. The steps after the first test the binary from the archive.
-const RELEASE_STEPS: &[Step] = &[
+/// The first phase of the release tier. Later steps test the binary from the archive.
+const ARCHIVE_STEPS: &[Step] = &[
     Step {
         name: "archive and wheel",
         hint: "run `cargo xtask dist` and inspect target/distrib",
@@ -110,11 +110,10 @@ const RELEASE_STEPS: &[Step] = &[
         hint: "a run must not depend on the profile or the platform; see crates/experiment/tests/it/determinism.rs",
         run: fingerprints::check,
     },
-    Step {
-        name: "all tests with the optimized binary",
-        hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
-        run: cargo_tests::run_release,
-    },
+];
+
+/// Steps that run alongside [`ARCHIVE_STEPS`], whose build mostly uses one core.
+const EXTERNAL_BUILD_STEPS: &[Step] = &[
     Step {
         name: "portability",
         hint: "put platform-specific code behind `#[cfg]`, with a fallback for the other platforms",
@@ -130,6 +129,24 @@ const RELEASE_STEPS: &[Step] = &[
         hint: "the library must build with any of its features, and programs written for a release must still compile",
         run: compatibility::check_dependents,
     },
+];
+
+/// The second phase of the release tier. Like [`SLOW_TEST_STEPS`], it runs alone.
+const RELEASE_TEST_STEPS: &[Step] = &[Step {
+    name: "all tests with the optimized binary",
+    hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
+    run: cargo_tests::run_release,
+}];
+
+/// The last phase of the release tier.
+const RELEASE_BROWSER_STEPS: &[Step] = &[Step {
+    name: "every scenario in a browser",
+    hint: "the tests are in crates/page/web/test, and need `ANACHRON_ALL_CASES=1` to visit every scenario",
+    run: page::run_all_cases,
+}];
+
+/// Steps that run alongside [`RELEASE_BROWSER_STEPS`].
+const INSTALLATION_STEPS: &[Step] = &[
     Step {
         name: "crate packages",
         hint: "a crate may use only the files that `include` lists in its manifest",
@@ -161,7 +178,11 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
         SLOW_TEST_STEPS,
         BROWSER_STEPS,
         PYTHON_STEPS,
-        RELEASE_STEPS,
+        ARCHIVE_STEPS,
+        EXTERNAL_BUILD_STEPS,
+        RELEASE_TEST_STEPS,
+        RELEASE_BROWSER_STEPS,
+        INSTALLATION_STEPS,
         EXTRA_STEPS,
     ];
     let all_steps = || groups.into_iter().flatten();
@@ -173,7 +194,12 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
             Phase::new(SLOW_TEST_STEPS),
             Phase::new(BROWSER_STEPS).with_background(PYTHON_STEPS),
         ],
-        ["--release"] => vec![Phase::new([&TOOLS_STEP]), Phase::new(RELEASE_STEPS)],
+        ["--release"] => vec![
+            Phase::new([&TOOLS_STEP]),
+            Phase::new(ARCHIVE_STEPS).with_background(EXTERNAL_BUILD_STEPS),
+            Phase::new(RELEASE_TEST_STEPS),
+            Phase::new(RELEASE_BROWSER_STEPS).with_background(INSTALLATION_STEPS),
+        ],
         filters => {
             let is_unknown = |filter: &&&str| !all_steps().any(|step| step.name.contains(**filter));
             if let Some(filter) = filters.iter().find(is_unknown) {

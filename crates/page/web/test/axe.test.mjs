@@ -1,9 +1,10 @@
-// Audits every page of the site with axe-core, in light and dark mode.
+// Audits the pages of the site with axe-core, in light and dark mode.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.mjs";
+import { sample } from "./sample.mjs";
 import { serve } from "./server.mjs";
 
 const site = process.env.SITE ?? "";
@@ -73,10 +74,13 @@ async function renderAllFigures(page) {
 test("no page has serious accessibility violations or overflows horizontally", async () => {
   const problems = [];
   const scenarioIndices = new Map();
-  const queue = [...pages, "answers.html#1.1=3@33-37"]
-    .filter((name) => pageFilter.test(name))
+  const scenarioOf = (name) => name.replace(/^\w+./, "");
+  const selected = [...pages, "answers.html#1.1=3@33-37"].filter((name) => pageFilter.test(name));
+  const sampled = sample([...new Set(selected.filter(singleRunKind).map(scenarioOf))]);
+  const queue = selected
+    .filter((name) => singleRunKind(name) === undefined || sampled.includes(scenarioOf(name)))
     .flatMap((name) => {
-      const scenario = name.replace(/^\w+./, "");
+      const scenario = scenarioOf(name);
       if (!scenarioIndices.has(scenario)) scenarioIndices.set(scenario, scenarioIndices.size);
       return configurations(name, scenarioIndices.get(scenario)).map((configuration) => ({
         name,

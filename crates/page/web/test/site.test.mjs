@@ -6,6 +6,7 @@ import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.mjs";
 import { overlappingLabels, crossedLabels } from "./geometry.mjs";
 import { LINEARIZABLE, nextFrame, waitForVariant } from "./report.mjs";
+import { sample } from "./sample.mjs";
 import { serve } from "./server.mjs";
 
 const site = process.env.SITE ?? "";
@@ -243,7 +244,7 @@ test("following the tip removes the violation in every course scenario", async (
 });
 
 test("labels do not overlap other labels or lines in any scenario", async () => {
-  const scenarioPages = files.filter((name) => /^stories.(?!index)/.test(name));
+  const scenarioPages = sample(files.filter((name) => /^stories.(?!index)/.test(name)));
   for (const width of [1280, 390]) {
     const { page, errors } = await openPage("index.html", width);
     for (const name of scenarioPages) {
