@@ -71,7 +71,7 @@ async function renderAllFigures(page) {
   return isRendering;
 }
 
-test("no page has serious accessibility violations or overflows horizontally", async () => {
+test("pages have no serious accessibility violations and do not overflow horizontally", async () => {
   const problems = [];
   const scenarioIndices = new Map();
   const scenarioOf = (name) => name.replace(/^\w+./, "");

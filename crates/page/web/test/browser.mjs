@@ -15,7 +15,7 @@ export function chromiumPath() {
   return undefined;
 }
 
-export const LAUNCH_ARGS = [
+const LAUNCH_ARGS = [
   "--disable-gpu",
   "--disable-quic",
   "--no-first-run",

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { LAUNCH_ARGS, chromiumPath } from "./browser.mjs";
+import { chromiumPath, launchBrowser } from "./browser.mjs";
 
 const root = new URL("../../../../", import.meta.url);
 const readText = (path) => readFileSync(new URL(path, root), "utf8");
@@ -66,54 +66,60 @@ function assertFingerprints(fingerprints) {
 test("WebAssembly fingerprints match the native ones in Node.js", async () =>
   assertFingerprints(await runRequests(gunzipSync(compressed), requests)));
 
-/** Kills a browser's process group, because its children write to the profile after the parent has exited. */
-async function killBrowser(browser) {
-  const isRunning = browser.exitCode === null && browser.signalCode === null;
-  try {
-    process.kill(-browser.pid, "SIGKILL");
-  } catch (error) {
-    if (error.code !== "ESRCH") throw error;
-  }
-  if (isRunning) await once(browser, "exit");
-}
-
-/** Runs the requests in a browser, on a local page that posts the results back. */
-async function runInBrowser(command, args) {
+/**
+ * Runs the requests in a browser, on a local page that posts the results back. `open` shows a URL until a
+ * promise is settled, and returns its value.
+ */
+async function runInBrowser(open) {
   const page = `<!doctype html><meta charset="utf-8"><script type="module">${runRequests}
     const module = await (await fetch("/engine")).arrayBuffer();
     const results = await runRequests(module, await (await fetch("/requests")).json()).catch((error) => [String(error)]);
     await fetch("/results", { method: "POST", body: JSON.stringify(results) });</script>`;
-  const directory = mkdtempSync(join(tmpdir(), "anachron-"));
-  let browser;
   const server = createServer();
-  try {
-    return await new Promise((resolve, reject) => {
-      server.on("request", (request, response) => {
-        if (request.url === "/engine") response.end(gunzipSync(compressed));
-        else if (request.url === "/requests") response.end(JSON.stringify(requests));
-        else if (request.url !== "/results") response.setHeader("content-type", "text/html").end(page);
-        else {
-          let body = "";
-          request.on("data", (chunk) => (body += chunk)).on("end", () => resolve(JSON.parse(body)));
-          response.end();
-        }
-      });
-      server.listen(0, "127.0.0.1", () => {
-        browser = spawn(command, [...args(directory), `http://127.0.0.1:${server.address().port}/`], {
-          stdio: "ignore",
-          detached: true,
-        });
-        browser
-          .on("error", reject)
-          .on("exit", (code) => reject(new Error(`${command} exited with code ${code}`)));
-      });
+  const results = new Promise((resolve) => {
+    server.on("request", (request, response) => {
+      if (request.url === "/engine") response.end(gunzipSync(compressed));
+      else if (request.url === "/requests") response.end(JSON.stringify(requests));
+      else if (request.url !== "/results") response.setHeader("content-type", "text/html").end(page);
+      else {
+        let body = "";
+        request.on("data", (chunk) => (body += chunk)).on("end", () => resolve(JSON.parse(body)));
+        response.end();
+      }
     });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  try {
+    const timeout = once(AbortSignal.timeout(240_000), "abort").then(() => assert.fail("no results arrived"));
+    return await open(`http://127.0.0.1:${server.address().port}/`, Promise.race([results, timeout]));
   } finally {
-    if (browser?.pid !== undefined) await killBrowser(browser);
     server.closeAllConnections();
     server.close();
-    // Unlike `rmSync`, this lists the directory again before each retry.
-    await rm(directory, { recursive: true, force: true, maxRetries: 20 });
+  }
+}
+
+async function openInChromium(url, results) {
+  const browser = await launchBrowser();
+  try {
+    await (await browser.newPage()).goto(url, { waitUntil: "commit" });
+    return await results;
+  } finally {
+    await browser.close();
+  }
+}
+
+/** Playwright controls only its own build of Firefox, so this starts the installed one directly. */
+async function openInFirefox(url, results) {
+  const profile = mkdtempSync(join(tmpdir(), "anachron-"));
+  const browser = spawn(firefoxPath(), ["--headless", "--no-remote", "--profile", profile, url], { stdio: "ignore" });
+  const exited = once(browser, "exit");
+  try {
+    return await Promise.race([results, exited.then(([code]) => assert.fail(`Firefox exited with code ${code}`))]);
+  } finally {
+    browser.kill();
+    await exited;
+    // Child processes may still write to the profile. Unlike `rmSync`, this lists it again before each retry.
+    await rm(profile, { recursive: true, force: true, maxRetries: 20 });
   }
 }
 
@@ -127,24 +133,13 @@ function firefoxPath() {
   }
 }
 
-const browsers = [
-  [
-    "Chromium",
-    chromiumPath(),
-    (directory) => [
-      "--headless=new",
-      ...LAUNCH_ARGS,
-      // Chromium's sandbox does not support the root user.
-      ...(process.getuid?.() === 0 ? ["--no-sandbox"] : []),
-      `--user-data-dir=${directory}`,
-    ],
-  ],
-  ["Firefox", firefoxPath(), (directory) => ["--headless", "--no-remote", "--profile", directory]],
-];
-for (const [name, path, args] of browsers) {
+for (const [name, path, open] of [
+  ["Chromium", chromiumPath(), openInChromium],
+  ["Firefox", firefoxPath(), openInFirefox],
+]) {
   test(
     `WebAssembly fingerprints match the native ones in ${name}`,
-    { skip: path === undefined ? `${name} is not installed` : false, timeout: 120_000 },
-    async () => assertFingerprints(await runInBrowser(path, args)),
+    { skip: path === undefined ? `${name} is not installed` : false },
+    async () => assertFingerprints(await runInBrowser(open)),
   );
 }

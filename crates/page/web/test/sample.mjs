@@ -2,6 +2,6 @@
 
 /** Returns every fifth scenario, or all of them if `ANACHRON_ALL_CASES=1`, as in the release tier. */
 export const sample = (scenarios) =>
-  process.env.ANACHRON_ALL_CASES === "1"
+  process.env.ANACHRON_ALL_CASES !== undefined
     ? scenarios
     : scenarios.toSorted().filter((_, index) => index % 5 === 0);

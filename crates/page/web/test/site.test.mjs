@@ -243,7 +243,7 @@ test("following the tip removes the violation in every course scenario", async (
   }
 });
 
-test("labels do not overlap other labels or lines in any scenario", async () => {
+test("labels do not overlap other labels or lines in the scenarios", async () => {
   const scenarioPages = sample(files.filter((name) => /^stories.(?!index)/.test(name)));
   for (const width of [1280, 390]) {
     const { page, errors } = await openPage("index.html", width);

@@ -1,5 +1,5 @@
-// Browser tests of the walkthrough. Layout is checked on the reports in `PAGES/catalogue`, which cover every
-// variant, and interaction on reports in `PAGES`.
+// Browser tests of the walkthrough. Layout is checked on a sample of the reports in `PAGES/catalogue`,
+// and interaction on reports in `PAGES`.
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -80,7 +80,7 @@ async function findOverlaps() {
   return problems;
 }
 
-test("labels do not overlap other labels or nodes in any catalogue variant", async () => {
+test("labels do not overlap other labels or nodes in the catalogue's variants", async () => {
   const reports = readdirSync(directory).filter((name) => name.endsWith(".html"));
   assert.ok(reports.length > 60, `${reports.length} reports in ${directory}`);
   const context = await browser.newContext({ reducedMotion: "reduce" });
