@@ -40,7 +40,7 @@ use operations::next_operation;
 
 /// Returns the number of random cases that a test should run.
 ///
-/// This is `full` if `ANACHRON_ALL_CASES` is set, as it is by `cargo xtask test --slow`. Otherwise it is a
+/// This is `full` if `ANACHRON_ALL_CASES` is set, as it is by `cargo xtask test --release`. Otherwise it is a
 /// tenth of that, so that the tests finish sooner during development.
 #[allow(clippy::disallowed_methods)] // tests may read their size from the environment
 pub fn cases(full: u64) -> u64 {

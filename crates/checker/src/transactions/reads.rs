@@ -80,7 +80,7 @@ pub(super) struct ExternalRead<'h> {
     pub(super) step: u32,
     /// The number of the transaction's own appends at the end of the list.
     pub(super) own_appends: u32,
-    /// The number of elements of `value`, or `NONE` if it is not a list. Looking it up would cause a cache miss.
+    /// The number of [`elements`] of `value`, or `NONE` if it is neither a list nor null. Looking it up would cause a cache miss.
     length: u32,
     pub(super) value: &'h Value,
 }

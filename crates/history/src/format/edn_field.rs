@@ -27,16 +27,19 @@ pub(super) enum FieldName<'a> {
 }
 
 impl<'a> FieldName<'a> {
-    /// Consumes one of the keys that nearly every event has, and the space after it. This is faster than reading a token.
+    /// Consumes one of the keys that nearly every event has, if a space follows it. This is faster than reading a token.
     #[inline]
     pub(super) fn take_common(edn: &mut Edn<'_>) -> Option<Self> {
         let mut take = |key: &str, name: Self| edn.take(key).then_some(name);
-        take(":f ", Self::F)
+        let name = take(":f ", Self::F)
             .or_else(|| take(":type ", Self::Type))
             .or_else(|| take(":time ", Self::Time))
             .or_else(|| take(":index ", Self::Index))
             .or_else(|| take(":value ", Self::Value))
-            .or_else(|| take(":process ", Self::Process))
+            .or_else(|| take(":process ", Self::Process))?;
+        // The space is not part of the key.
+        edn.at -= 1;
+        Some(name)
     }
 
     /// Returns the meaning of a map key, after applying the user's mappings.

@@ -24,6 +24,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use anachron_vocabulary::Value;
 
@@ -123,8 +124,8 @@ fn count_bare_events(text: &str) -> usize {
 struct Reader<'a> {
     names: &'a Naming,
     events: EventCollector,
-    /// The offsets of the current map's keys. The buffer is reused between maps.
-    keys: Vec<usize>,
+    /// The positions of the current map's keys. The buffer is reused between maps.
+    keys: Vec<Range<usize>>,
     /// The result of [`Extras::wants`] for each name so far, because classifying a name takes longer than reading an event.
     wanted: BTreeMap<String, bool>,
     pool: Pool<'a>,
@@ -173,9 +174,9 @@ impl<'a> Reader<'a> {
         let missing =
             |key: &str| RawError::expected(start, format!("a map with `{key}`")).found("a map without it");
         let process = fields.process.map_or(Ok(Process::Unspecified), |field| field.process(text))?;
-        let read_value = || fields.value.map(|offset| Edn::new(text, offset).value());
+        let mut reread = || fields.value.map(|offset| Edn::new(text, offset).pooled_value(&mut self.pool, 0));
         let parsed = fields.parsed_value.take().map(Ok);
-        let mut value = if self.steps.is_empty() { parsed.or_else(read_value) } else { None };
+        let mut value = if self.steps.is_empty() { parsed.or_else(&mut reread) } else { None };
         let has_steps = fields.f.is_none()
             && (!self.steps.is_empty() || matches!(&value, Some(Ok(steps)) if is_step_list(steps)));
         if process == Process::Unspecified && fields.f.is_none() && !has_steps {
@@ -196,7 +197,7 @@ impl<'a> Reader<'a> {
         };
         if !self.steps.is_empty() && !self.events.accepts_steps(&process, &f) {
             self.steps.clear();
-            value = read_value();
+            value = reread();
         }
         let key = fields.key.map_or(Ok(None), |field| field.key(text))?;
         let repeats_argument = kind == EventType::Fail && Verb::from_name(&f) == Some(Verb::CompareAndSet);
@@ -258,7 +259,7 @@ impl<'a> Reader<'a> {
     /// Reads an event map and records its recognized values.
     fn read_fields(&mut self, edn: &mut Edn<'a>) -> ParseResult<Fields> {
         let open = edn.at;
-        let mut fields = Fields::default();
+        let (mut fields, mut unused) = (Fields::default(), None);
         let has_standard_names = self.names.is_empty();
         self.keys.clear();
         edn.at += 1;
@@ -274,7 +275,7 @@ impl<'a> Reader<'a> {
                 },
                 Some(_) => edn.value().map(|_| FieldName::Ignored)?,
             };
-            self.keys.push(at);
+            self.keys.push(at..edn.at);
             edn.skip_blank()?;
             match edn.peek() {
                 Some(b'}') => return Err(RawError::expected(edn.at, "a value for the last key of the map")),
@@ -296,17 +297,15 @@ impl<'a> Reader<'a> {
                     fields.parsed_value = self.read_value(edn)?;
                     continue;
                 }
-                FieldName::Reason | FieldName::Other(_) | FieldName::Ignored => {
-                    match name {
-                        FieldName::Reason => fields.has_reason |= edn.clone().token() != "nil",
-                        FieldName::Other(name) if self.is_extra(name, edn) => {
-                            fields.extras.push((at, edn.at));
-                        }
-                        _ => {}
-                    }
-                    edn.skip()?;
-                    continue;
+                FieldName::Reason => {
+                    fields.has_reason |= edn.clone().token() != "nil";
+                    &mut unused
                 }
+                FieldName::Other(name) if self.is_extra(name, edn) => {
+                    fields.extras.push((at, edn.at));
+                    &mut unused
+                }
+                FieldName::Other(_) | FieldName::Ignored => &mut unused,
             };
             *field = Some(Field::read(edn)?);
         }
@@ -331,18 +330,16 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Rejects a map in which two of the keys at `offsets` are equal.
-fn require_unique_keys(text: &str, offsets: &[usize]) -> ParseResult<()> {
-    let mut keys = Vec::with_capacity(offsets.len());
-    for &at in offsets {
-        let mut edn = Edn::new(text, at);
-        // `{:?}` distinguishes a string from a symbol with the same text.
-        let key = if edn.peek() == Some(b':') {
-            Cow::Borrowed(edn.token())
-        } else {
-            format!("{:?}", edn.value()?).into()
+/// Rejects a map in which two of the keys at `positions` are equal.
+fn require_unique_keys(text: &str, positions: &[Range<usize>]) -> ParseResult<()> {
+    let mut keys = Vec::with_capacity(positions.len());
+    for position in positions {
+        let key = match &text[position.clone()] {
+            keyword if keyword.starts_with(':') => Cow::Borrowed(keyword),
+            // `{:?}` distinguishes a string from a symbol with the same text.
+            _ => Cow::Owned(format!("{:?}", Edn::new(text, position.start).value()?)),
         };
-        keys.push((key, at));
+        keys.push((key, position.start));
     }
     keys.sort_unstable();
     match keys.windows(2).find(|pair| pair[0].0 == pair[1].0) {

@@ -336,7 +336,8 @@ impl EventCollector {
         self.has_invocations && *process != Process::Nemesis && Verb::from_alias(f) == Some(Verb::Transaction)
     }
 
-    /// Like [`Self::push`]. Unless `steps` is empty, it replaces the event's value.
+    /// Like [`Self::push`]. Unless `steps` is empty, it replaces the event's value, and the event must be one that
+    /// [`Self::accepts_steps`].
     pub(super) fn push_with_steps(&mut self, event: Event<'_>, steps: &[RawStep]) -> ParseResult<()> {
         let (index, time) = (event.index, event.time);
         let parsed_verb = Verb::from_alias(&event.f);

@@ -101,7 +101,7 @@ pub(super) fn convert<V: Borrow<Value>>(
 pub(super) struct Results {
     /// The value that each read returned, and `null` for every other step.
     pub(super) values: Arc<[Value]>,
-    /// Whether any value is an empty list. It is determined while the values are in the cache.
+    /// Whether any value is an empty list. Looking for one during pairing would cause a CPU cache miss.
     pub(super) has_empty_list: bool,
 }
 

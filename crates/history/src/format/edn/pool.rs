@@ -92,7 +92,7 @@ impl<'a> Pool<'a> {
                     return Ok(slot.value.clone());
                 }
                 Some([b' ', ..]) => {
-                    edn.at = open + slot.source.len();
+                    edn.at = open + start.len() + 1;
                     self.stack.extend_from_slice(elements);
                 }
                 _ => {}

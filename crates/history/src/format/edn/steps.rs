@@ -8,7 +8,7 @@ use crate::format::steps::{RawStep, StepKind};
 impl<'a> Edn<'a> {
     /// Reads a vector of steps as Clojure prints them, such as `[[:r 1 nil] [:append 2 3]]`, and appends them to `steps`.
     ///
-    /// Returns `None` for anything else, including invalid text, and then leaves the position unspecified.
+    /// Returns `None` for anything else, including invalid text, and then leaves the position and `steps` unspecified.
     pub(in crate::format) fn steps(&mut self, pool: &mut Pool<'a>, steps: &mut Vec<RawStep>) -> Option<()> {
         self.take("[").then_some(())?;
         loop {
@@ -53,7 +53,7 @@ mod tests {
     /// Generates steps whose lists often repeat or extend each other, with occasional mistakes.
     fn transaction() -> impl Strategy<Value = String> {
         let name = prop::sample::select(&[":r", ":r", ":r", ":w", ":append", ":send"][..]);
-        let register = prop::sample::select(&["1", "1", "2", "1025", "-1", ":x", "[1]", "#_1", ""][..]);
+        let register = prop::sample::select(&["1", "1", "2", "3", "-1", ":x", "[1]", "#_1", ""][..]);
         let value = prop::sample::select(
             &[
                 "nil",
@@ -88,8 +88,8 @@ mod tests {
 
     proptest! {
         #[test]
-        fn steps_are_those_of_the_value(texts in prop::collection::vec(transaction(), 1..200)) {
-            let mut pool = Pool::for_text(&" ".repeat(1 << 16));
+        fn steps_are_those_of_the_value(texts in prop::collection::vec(transaction(), 1..200), has_one_slot: bool) {
+            let mut pool = Pool::for_text(&" ".repeat(if has_one_slot { 0 } else { 1 << 16 }));
             for text in &texts {
                 let (mut direct, mut general) = (Edn::new(text, 0), Edn::new(text, 0));
                 let mut read = Vec::new();
