@@ -18,8 +18,8 @@ use crate::{binary, cargo, list_entries};
 const SLOW_TESTS: &str = include_str!("../slow-tests.txt");
 const RELEASE_TESTS: &str = include_str!("../release-tests.txt");
 
-/// The environment variable that makes randomized tests run all of their cases (see
-/// `crates/checker/src/testing.rs`).
+/// The environment variable that makes randomized tests and browser tests run all of their cases (see
+/// `crates/checker/src/testing.rs` and `crates/page/web/test/sample.mjs`).
 pub(crate) const ALL_CASES_VAR: &str = "ANACHRON_ALL_CASES";
 
 /// Runs the tests that are on neither list.

@@ -21,7 +21,7 @@ const ARCHIVE_FILES: [&str; 6] = [
     dist::THIRD_PARTY_LICENCES,
 ];
 
-/// Optimization has no effect on which files a build needs, and the archive's binary is tested with it.
+/// Turns off optimization, which has no effect on which files a build needs. The archive's binary covers optimized code.
 const UNOPTIMIZED: [(&str, &str); 2] =
     [("CARGO_PROFILE_DEV_OPT_LEVEL", "0"), ("CARGO_PROFILE_RELEASE_OPT_LEVEL", "0")];
 

@@ -1,8 +1,8 @@
 //! `cargo xtask test`: the project's checks, in three tiers.
 //!
 //! The quick tier needs only Rust and Python. CI runs it and then the slow tier, which shares its build; together they
-//! must stay under 45 minutes on two cores from a cold start. The release tier has the checks that need further builds.
-//! To add a check, add a [`Step`] to one of the lists below.
+//! must stay under 45 minutes on two cores from a cold start. The release tier has the checks that need further builds, and
+//! runs all cases of the tests that otherwise run a sample. To add a check, add a [`Step`] to one of the lists below.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -131,22 +131,18 @@ const EXTERNAL_BUILD_STEPS: &[Step] = &[
     },
 ];
 
-/// The second phase of the release tier. Like [`SLOW_TEST_STEPS`], it runs alone.
-const RELEASE_TEST_STEPS: &[Step] = &[Step {
-    name: "all tests with the optimized binary",
-    hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
-    run: cargo_tests::run_release,
-}];
-
-/// The last phase of the release tier.
-const RELEASE_BROWSER_STEPS: &[Step] = &[Step {
-    name: "every scenario in a browser",
-    hint: "the tests are in crates/page/web/test, and need `ANACHRON_ALL_CASES=1` to visit every scenario",
-    run: page::run_all_cases,
-}];
-
-/// Steps that run alongside [`RELEASE_BROWSER_STEPS`].
-const INSTALLATION_STEPS: &[Step] = &[
+/// The second phase of the release tier. Nothing runs alongside it, because some tests have time limits.
+const RELEASE_STEPS: &[Step] = &[
+    Step {
+        name: "all tests with the optimized binary",
+        hint: "rerun one test with `ANACHRON_ALL_CASES=1 ANACHRON_PROGRAM=<PATH> cargo test -p <CRATE> <NAME>`",
+        run: cargo_tests::run_release,
+    },
+    Step {
+        name: "every scenario in a browser",
+        hint: "the tests are in crates/page/web/test, and need `ANACHRON_ALL_CASES=1` to visit every scenario",
+        run: page::run_all_cases,
+    },
     Step {
         name: "crate packages",
         hint: "a crate may use only the files that `include` lists in its manifest",
@@ -180,9 +176,7 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
         PYTHON_STEPS,
         ARCHIVE_STEPS,
         EXTERNAL_BUILD_STEPS,
-        RELEASE_TEST_STEPS,
-        RELEASE_BROWSER_STEPS,
-        INSTALLATION_STEPS,
+        RELEASE_STEPS,
         EXTRA_STEPS,
     ];
     let all_steps = || groups.into_iter().flatten();
@@ -197,8 +191,7 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
         ["--release"] => vec![
             Phase::new([&TOOLS_STEP]),
             Phase::new(ARCHIVE_STEPS).with_background(EXTERNAL_BUILD_STEPS),
-            Phase::new(RELEASE_TEST_STEPS),
-            Phase::new(RELEASE_BROWSER_STEPS).with_background(INSTALLATION_STEPS),
+            Phase::new(RELEASE_STEPS),
         ],
         filters => {
             let is_unknown = |filter: &&&str| !all_steps().any(|step| step.name.contains(**filter));
