@@ -4,6 +4,7 @@ import base64
 import http.client
 import json
 import shutil
+from contextlib import closing
 from typing import Any
 
 import pytest
@@ -41,6 +42,10 @@ def servers(lab: an.Lab) -> list[an.Node]:
         )
     for node in servers:
         node.wait()
+        # A member accepts connections at once, but responds only after it has joined the cluster.
+        with closing(http.client.HTTPConnection("127.0.0.1", node.port, timeout=60)) as connection:
+            connection.request("GET", "/version")
+            connection.getresponse()
     return servers
 
 
@@ -49,10 +54,11 @@ class Client:
 
     servers: list[an.Node]
     serializable = False
+    timeout = 2.0
 
     def __init__(self, index: int) -> None:
         self.node = self.servers[index % len(self.servers)]
-        self.connection = http.client.HTTPConnection("127.0.0.1", self.node.port, timeout=2)
+        self.connection = http.client.HTTPConnection("127.0.0.1", self.node.port, timeout=self.timeout)
 
     def post(self, endpoint: str, **body: object) -> Any:
         self.connection.request("POST", f"/v3/kv/{endpoint}", json.dumps(body))
@@ -77,24 +83,22 @@ def encode(value: object) -> str:
     return base64.b64encode(str(value).encode()).decode()
 
 
-def run_workload(lab: an.Lab, servers: list[an.Node], serializable: bool) -> None:
-    Client.servers, Client.serializable = servers, serializable
-    faults = (
-        [lab.partition(servers, "2s")]
-        if serializable
-        else [lab.partition(servers, "2s"), lab.pause(servers), lab.kill(servers)]
-    )
-    lab.every("2s", *faults)
-    lab.clients(6, Client, seconds=10, rate=200)
-
-
 def test_linearizable_reads(lab: an.Lab, servers: list[an.Node]) -> None:
-    run_workload(lab, servers, serializable=False)
+    Client.servers = servers
+    lab.every("2s", lab.partition(servers, "2s"), lab.pause(servers), lab.kill(servers))
+    lab.clients(6, Client, seconds=10, rate=200)
     lab.check()
 
 
 def test_serializable_reads(lab: an.Lab, servers: list[an.Node]) -> None:
-    run_workload(lab, servers, serializable=True)
+    class SerializableClient(Client):
+        serializable = True
+        timeout = 0.5
+
+    Client.servers = servers
+    # The partition outlasts an election and many timeouts, so the isolated member's clients read between their writes.
+    lab.at("1s", lab.partition(servers[0], "7s"))
+    lab.clients(6, SerializableClient, seconds=10, rate=200)
     verdict = lab.verdict()
     assert verdict.verdict == "not-linearizable"
     assert verdict.levels["sequential"] == "holds"

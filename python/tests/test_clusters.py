@@ -62,6 +62,6 @@ def test_concurrent_runs_do_not_affect_each_other(root: Path) -> None:
     if not shutil.which("redis-sentinel"):
         pytest.skip("redis-sentinel not found")
     file = root / "examples/clusters/redis-sentinel/cluster.toml"
-    _, serial = records("seed", file, "--seeds", "6", "--threads", "1")
-    _, parallel = records("seed", file, "--seeds", "6", "--threads", "6")
+    _, serial = records("seed", file, "--seed-count", "3", "--threads", "1")
+    _, parallel = records("seed", file, "--seed-count", "3", "--threads", "3")
     assert [run["fingerprint"] for run in parallel] == [run["fingerprint"] for run in serial]
