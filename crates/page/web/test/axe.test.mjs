@@ -76,9 +76,12 @@ test("pages have no serious accessibility violations and do not overflow horizon
   const scenarioIndices = new Map();
   const scenarioOf = (name) => name.replace(/^\w+./, "");
   const selected = [...pages, "answers.html#1.1=3@33-37"].filter((name) => pageFilter.test(name));
-  const sampled = sample([...new Set(selected.filter(singleRunKind).map(scenarioOf))]);
+  const isChapter = (name) => /^course.\d/.test(name);
+  const scenarios = sample([...new Set(selected.filter(singleRunKind).map(scenarioOf))]);
+  const chapters = sample(selected.filter(isChapter));
   const queue = selected
-    .filter((name) => singleRunKind(name) === undefined || sampled.includes(scenarioOf(name)))
+    .filter((name) => singleRunKind(name) === undefined || scenarios.includes(scenarioOf(name)))
+    .filter((name) => !isChapter(name) || chapters.includes(name))
     .flatMap((name) => {
       const scenario = scenarioOf(name);
       if (!scenarioIndices.has(scenario)) scenarioIndices.set(scenario, scenarioIndices.size);

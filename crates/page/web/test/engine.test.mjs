@@ -9,6 +9,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
 import { chromiumPath, launchBrowser } from "./browser.mjs";
 
@@ -90,7 +91,7 @@ async function runInBrowser(open) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   try {
-    const timeout = once(AbortSignal.timeout(240_000), "abort").then(() => assert.fail("no results arrived"));
+    const timeout = delay(240_000, undefined, { ref: false }).then(() => assert.fail("no results arrived"));
     return await open(`http://127.0.0.1:${server.address().port}/`, Promise.race([results, timeout]));
   } finally {
     server.closeAllConnections();
@@ -111,10 +112,15 @@ async function openInChromium(url, results) {
 /** Playwright controls only its own build of Firefox, so this starts the installed one directly. */
 async function openInFirefox(url, results) {
   const profile = mkdtempSync(join(tmpdir(), "anachron-"));
-  const browser = spawn(firefoxPath(), ["--headless", "--no-remote", "--profile", profile, url], { stdio: "ignore" });
+  const browser = spawn(firefoxPath(), ["--headless", "--no-remote", "--profile", profile, url], {
+    stdio: "ignore",
+  });
   const exited = once(browser, "exit");
   try {
-    return await Promise.race([results, exited.then(([code]) => assert.fail(`Firefox exited with code ${code}`))]);
+    return await Promise.race([
+      results,
+      exited.then(([code]) => assert.fail(`Firefox exited with code ${code}`)),
+    ]);
   } finally {
     browser.kill();
     await exited;

@@ -1,7 +1,7 @@
-// Limits the tests that visit every scenario of the catalogue, because each visit takes seconds.
+// Limits the tests that visit every scenario, chapter or report, because each visit takes seconds.
 
-/** Returns every fifth scenario, or all of them if `ANACHRON_ALL_CASES=1`, as in the release tier. */
-export const sample = (scenarios) =>
+/** Returns every fifth name, or all of them if `ANACHRON_ALL_CASES` is set, as in the release tier. */
+export const sample = (names) =>
   process.env.ANACHRON_ALL_CASES !== undefined
-    ? scenarios
-    : scenarios.toSorted().filter((_, index) => index % 5 === 0);
+    ? names
+    : names.toSorted().filter((_, index) => index % 5 === 0);

@@ -227,10 +227,10 @@ async function dragUntilLinearizable(page, linearizable) {
   await page.mouse.up();
 }
 
-test("following the tip removes the violation in every course scenario", async () => {
+test("following the tip removes the violation in the course's scenarios", async () => {
   const courseScenarios = builtInScenarios.filter((scenario) => scenario.course);
   assert.ok(courseScenarios.length >= 10);
-  for (const { id } of courseScenarios) {
+  for (const id of sample(courseScenarios.map(({ id }) => id))) {
     const { page, errors } = await openPage(`stories/${id}.html`);
     const linearizable = page.locator(LINEARIZABLE);
     await page.locator(".run .tip", { hasText: "out of the orange interval" }).waitFor();
