@@ -270,7 +270,8 @@ test("disabling a fault removes the violation only if the fault is required", as
   await waitForViolation(page);
   await page.locator(".fault").first().click();
   await waitForLinearizable(page);
-  // Use a single action, because each background result redraws the timeline and replaces the element.
+  // Each background result redraws the timeline. The focus survives only if the last input came from the keyboard.
+  await page.keyboard.press("Shift");
   await page.locator(".off").last().press("Enter");
   await page.waitForFunction(() => document.querySelectorAll(".changes li").length === 1);
   assert.deepEqual(errors, []);
