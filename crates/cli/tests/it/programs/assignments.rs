@@ -113,6 +113,17 @@ fn edited(assignment: &str, dir: &TestDir, old: &str, new: &str) -> PathBuf {
 }
 
 #[test]
+fn each_assignment_has_a_copy_of_the_runtime() {
+    let original = fs::read(root().join("assignments/runtime.py")).expect("the runtime");
+    for assignment in ["primary-backup", "abd", "raft"] {
+        let copy = root().join("assignments").join(assignment).join("runtime.py");
+        // Git for Windows checks out a symbolic link as a file that holds the link's target.
+        assert!(!copy.is_symlink(), "{assignment}");
+        assert!(fs::read(copy).expect("a copy") == original, "copy assignments/runtime.py to {assignment}");
+    }
+}
+
+#[test]
 fn starters_run_but_score_nothing() {
     for assignment in ["primary-backup", "abd", "raft"] {
         let starter = format!("assignments/{assignment}/{}.py", assignment.replace('-', "_"));
