@@ -38,7 +38,7 @@
 //! The `rdrand` and `rdseed` instructions, which C++'s `std::random_device` uses, are not intercepted. A race
 //! is not found if its window contains none of the preemption points.
 //!
-//! The supervisor requires Linux 5.9 or later on x86-64. On other platforms, [`Supervisor::start`] returns an error.
+//! The supervisor requires Linux 5.9 or later on x86-64. [`check_support`] tells whether it works on a machine, and why not.
 //!
 //! # Code map
 //!
@@ -58,7 +58,8 @@ use std::fmt;
 use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
-use std::process::ExitStatus;
+use std::process::{Command, ExitStatus};
+use std::sync::OnceLock;
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
@@ -194,7 +195,7 @@ pub enum StartError {
 impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NoCell(reason) => write!(f, "node programs can't run in virtual time here: {reason}"),
+            Self::NoCell(reason) => write!(f, "programs can't run in virtual time here: {reason}"),
             Self::Clocks => f.write_str(
                 "cannot replace the clock functions in this kernel's vDSO\n\
                  hint: this is a bug in Anachron; please report it with the output of `uname -r`",
@@ -205,3 +206,22 @@ impl fmt::Display for StartError {
 }
 
 impl std::error::Error for StartError {}
+
+/// Checks that programs can run in virtual time on this machine. The first call starts a shell, and later ones repeat its result.
+///
+/// # Errors
+/// Returns [`StartError::NoCell`] or [`StartError::Clocks`], with the cause and a hint.
+pub fn check_support() -> Result<(), StartError> {
+    static RESULT: OnceLock<Result<(), StartError>> = OnceLock::new();
+    let probe = || {
+        let mut shell = Command::new("/bin/sh");
+        shell.args(["-c", ":"]);
+        Supervisor::start(shell, 0, Clocks { monotonic: 0, wall: 0 }).map(drop)
+    };
+    match RESULT.get_or_init(probe) {
+        Err(StartError::NoCell(reason)) => Err(StartError::NoCell(reason.clone())),
+        Err(StartError::Clocks) => Err(StartError::Clocks),
+        // A missing shell is detected only after the supervisor has intercepted its `exec`.
+        Ok(()) | Err(StartError::Program(_)) => Ok(()),
+    }
+}

@@ -13,7 +13,14 @@ pub struct Supervisor(Infallible);
 impl Supervisor {
     pub fn start(command: Command, seed: u64, now: Clocks) -> Result<Self, StartError> {
         let _ = (command, seed, now);
-        Err(StartError::NoCell("this requires Linux on x86-64".into()))
+        let hint = if !cfg!(target_arch = "x86_64") {
+            "use an x86-64 machine, such as a CI runner; an emulated x86-64 container does not work"
+        } else if cfg!(windows) {
+            "use the Linux build in WSL2"
+        } else {
+            "use a Linux container or virtual machine"
+        };
+        Err(StartError::NoCell(format!("this requires Linux on x86-64\nhint: {hint}")))
     }
 
     pub fn set_cpu_limit(&mut self, _: u64) {

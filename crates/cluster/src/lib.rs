@@ -30,7 +30,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
-pub use anachron_cell::{CrashPoint, LostChange};
+pub use anachron_cell::{CrashPoint, LostChange, check_support};
 use anachron_sim::{Environment, Fault};
 use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};

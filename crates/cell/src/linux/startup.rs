@@ -2,6 +2,7 @@
 
 use std::env;
 use std::ffi::OsString;
+use std::fs;
 use std::io::{self, PipeReader, Read as _};
 use std::os::fd::OwnedFd;
 use std::process::{Child, Command};
@@ -119,13 +120,50 @@ fn handle_startup(
 }
 
 fn describe_start_error(error: Errno) -> String {
+    explain_error(error, fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default().trim())
+}
+
+/// Returns the cause of a failure to supervise a process under this release of the kernel, and a hint.
+fn explain_error(error: Errno, release: &str) -> String {
+    let version = release.split(['.', '-']).map_while(|number| number.parse::<u32>().ok());
+    let is_old = !release.is_empty() && version.lt([5, 9]);
     match error {
         Errno::EPERM | Errno::EACCES => "permission to intercept system calls was denied\n\
              hint: in Docker, start the container with `--cap-add SYS_PTRACE`"
             .to_owned(),
-        Errno::ENOSYS | Errno::EINVAL => {
-            format!("seccomp user notification requires Linux 5.9 or later ({error})")
-        }
+        // The kernel allows one seccomp listener for each process, including those that it has inherited.
+        Errno::EBUSY => "another program already intercepts this process's system calls, as WSL2 does with mirrored networking\n\
+             hint: in WSL2, set `networkingMode=NAT` under `[wsl2]` in `%UserProfile%\\.wslconfig`, and run `wsl --shutdown`; \
+             elsewhere, run Anachron outside the sandbox"
+            .to_owned(),
+        Errno::ENOSYS | Errno::EINVAL if is_old => format!(
+            "seccomp user notification requires Linux 5.9 or later, and this is {release}\n\
+             hint: use a newer kernel; WSL1 and gVisor lack the feature"
+        ),
+        Errno::ENOSYS | Errno::EINVAL => format!(
+            "seccomp user notification is missing ({error}), as it is under emulation, such as QEMU or Rosetta running an amd64 \
+             container on an Arm machine\n\
+             hint: use an x86-64 machine, or a virtual machine that runs its own x86-64 Linux kernel"
+        ),
         _ => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_old_kernel_is_blamed() {
+        for (release, is_old) in
+            [("4.19.0-27", true), ("5.8.18", true), ("5.9-rc1", false), ("5.15.0", false), ("6.1.0", false)]
+        {
+            let text = explain_error(Errno::ENOSYS, release);
+            assert_eq!(
+                (text.contains("5.9 or later"), text.contains("emulation")),
+                (is_old, !is_old),
+                "{release}"
+            );
+        }
     }
 }
