@@ -55,6 +55,10 @@ impl Supervisor {
         match self.0 {}
     }
 
+    pub fn take_unfinished_lines(&mut self) -> [Option<String>; 2] {
+        match self.0 {}
+    }
+
     pub fn violations(&self) -> impl Iterator<Item = PolicyViolation> {
         match self.0 {}
         #[allow(unreachable_code)]

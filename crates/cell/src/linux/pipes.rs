@@ -59,10 +59,14 @@ impl Output {
     /// Reads the remaining data, including a last line without a newline.
     pub(crate) fn finish(&mut self) {
         self.read();
-        if !self.partial.is_empty() {
-            let last = std::mem::take(&mut self.partial);
-            self.lines.push(String::from_utf8_lossy(&last).into_owned());
-        }
+        let last = self.take_unfinished();
+        self.lines.extend(last);
+    }
+
+    /// Returns the data that has been read since the last newline, if there is any.
+    pub(crate) fn take_unfinished(&mut self) -> Option<String> {
+        let last = std::mem::take(&mut self.partial);
+        (!last.is_empty()).then(|| String::from_utf8_lossy(&last).into_owned())
     }
 
     pub(crate) fn take(&mut self) -> Vec<String> {

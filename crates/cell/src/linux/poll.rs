@@ -47,7 +47,7 @@ impl Supervisor {
         let now = self.clock.now();
         Ok(match (any_ready(&files), timeout) {
             // V8 collects garbage until a deadline, and meanwhile polls periodically for other work.
-            (true, Some(0)) if self.scheduler.count_spin(Spin::Attempt) => Decision::Spin,
+            (true, Some(0)) if self.scheduler.count_spin(Spin::ReadyPoll) => Decision::Spin,
             (false, Some(0)) if self.scheduler.count_spin(Spin::IdlePoll) => {
                 Decision::Wait(Condition::Files(files), Deadline::after(now, MIN_SPIN_DELAY_NS))
             }

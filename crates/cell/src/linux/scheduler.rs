@@ -63,6 +63,9 @@ const LONG_TIME_SLICE: u64 = 1 << 16;
 const FIRST_SLICE_CALLS: u64 = 50_000;
 const LATER_SLICE_CALLS: u64 = 1_000;
 
+/// The number of calls at one instant after which a program is assumed to busy-wait even if its polls find ready files.
+const BUSY_CALLS: u64 = crate::MAX_SYSCALLS / 4;
+
 /// An action that a busy-wait loop may repeat.
 #[derive(Clone, Copy)]
 pub(crate) enum Spin {
@@ -71,6 +74,9 @@ pub(crate) enum Spin {
     Attempt,
     /// A non-blocking poll that finds no ready file.
     IdlePoll,
+    /// A non-blocking poll that finds a ready file. Some runtimes make one before every read and write, so it counts only in a
+    /// program that shows another sign of busy-waiting.
+    ReadyPoll,
     /// Using up a time slice.
     TimeSlice,
 }
@@ -98,6 +104,10 @@ pub(crate) struct Scheduler {
     /// The monotonic time before which no stall starts.
     no_stalls_until: u64,
     spin_weight: u64,
+    /// The number of intercepted calls at this instant.
+    calls: u64,
+    /// Whether a thread has been delayed for the current busy-wait since the last input.
+    has_spun_since_input: bool,
     /// The monotonic time at which the current busy-wait started.
     spinning_since: Option<u64>,
     /// The monotonic time at which a thread was last delayed for busy-waiting.
@@ -126,6 +136,8 @@ impl Scheduler {
             stall_budget_ns: STALL_BURST_NS,
             no_stalls_until: 0,
             spin_weight: 0,
+            calls: 0,
+            has_spun_since_input: false,
             spinning_since: None,
             last_spin: 0,
             has_started: is_on_host,
@@ -136,16 +148,20 @@ impl Scheduler {
 
     pub(crate) fn record_input(&mut self, lines: usize) {
         self.new_inputs += lines;
-        (self.spin_weight, self.time_slice) = (0, None);
+        (self.spin_weight, self.time_slice, self.has_spun_since_input) = (0, None, false);
+    }
+
+    pub(crate) fn count_call(&mut self) {
+        self.calls += 1;
     }
 
     pub(crate) fn start_instant(&mut self, now: u64) {
         let earned = now.saturating_sub(self.now) / STALL_SHARE;
         self.stall_budget_ns = (self.stall_budget_ns + earned).min(STALL_BURST_NS);
         self.round = if now == self.now { self.round + 1 } else { 0 };
-        self.now = now;
+        (self.now, self.calls) = (now, 0);
         if now > self.last_spin + SPIN_GAP_NS {
-            self.spinning_since = None;
+            (self.spinning_since, self.has_spun_since_input) = (None, false);
         }
         for _ in 0..std::mem::take(&mut self.new_inputs).min(2) {
             self.input_times = [self.input_times[1], Some(now)];
@@ -169,7 +185,8 @@ impl Scheduler {
     pub(crate) fn count_spin(&mut self, spin: Spin) -> bool {
         self.spin_weight += match spin {
             Spin::Yield => 1,
-            Spin::Attempt => SPIN_LIMIT / 62,
+            Spin::ReadyPoll if !self.has_spun_since_input && self.calls < BUSY_CALLS => 0,
+            Spin::Attempt | Spin::ReadyPoll => SPIN_LIMIT / 62,
             Spin::IdlePoll => SPIN_LIMIT / 4,
             Spin::TimeSlice => {
                 let is_long = self.spinning_since.is_some_and(|since| self.now > since + LONG_SPIN_NS);
@@ -401,7 +418,7 @@ impl Supervisor {
     /// Charges virtual time to a thread that is busy-waiting. Its call is handled again afterwards.
     pub(crate) fn delay_spinning_thread(&mut self, index: usize, call: Syscall) {
         let now = self.clock.now();
-        self.scheduler.last_spin = now.monotonic;
+        (self.scheduler.last_spin, self.scheduler.has_spun_since_input) = (now.monotonic, true);
         let since = *self.scheduler.spinning_since.get_or_insert(now.monotonic);
         let delay = (now.monotonic.saturating_sub(since) / 16).clamp(MIN_SPIN_DELAY_NS, MAX_SPIN_DELAY_NS);
         self.delay(index, call, delay);

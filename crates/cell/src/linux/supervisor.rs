@@ -231,6 +231,12 @@ impl Supervisor {
         self.stderr.take()
     }
 
+    /// Returns the text after the last newline of standard output and of standard error, if there is any. Call this before
+    /// dropping a program that is still running.
+    pub fn take_unfinished_lines(&mut self) -> [Option<String>; 2] {
+        [self.stdout.take_unfinished(), self.stderr.take_unfinished()]
+    }
+
     /// Returns the policy violations so far.
     pub fn violations(&self) -> impl Iterator<Item = PolicyViolation> {
         self.violations.iter().copied()
@@ -254,6 +260,7 @@ impl Supervisor {
 
     fn on_syscall(&mut self, call: Syscall) {
         self.syscall_count += 1;
+        self.scheduler.count_call();
         self.stall_baseline = None;
         if let Some(index) = self.threads.position(call.thread) {
             // If the thread was blocked, a signal interrupted its call and this is the restart.

@@ -33,6 +33,11 @@ fn busy_polling_advances_time() {
 }
 
 #[test]
+fn polling_a_ready_file_takes_no_time_unless_it_never_ends() {
+    assert_output("ready", &["elapsed 0", "done"]);
+}
+
+#[test]
 fn spinning_on_clock_advances_time() {
     assert_output("spins", &["elapsed 40"]);
 }

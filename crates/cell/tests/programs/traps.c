@@ -388,6 +388,26 @@ static void write_long_lines(void) {
   pthread_join(thread, 0);
 }
 
+static volatile int is_done;
+
+static void *finish_later(void *unused) {
+  usleep(10000);
+  is_done = 1;
+  return unused;
+}
+
+// Standard output is always ready. Polling it is free, but cannot keep time from passing for ever.
+static void poll_ready_file(void) {
+  struct pollfd output = {1, POLLOUT, 0};
+  long long start = now();
+  for (int count = 0; count < 2000; count++) poll(&output, 1, 0);
+  printf("elapsed %lld\n", (now() - start) / 1000000);
+  pthread_t thread;
+  pthread_create(&thread, 0, finish_later, 0);
+  while (!is_done) poll(&output, 1, 0);
+  puts("done");
+}
+
 int main(int argc, char **argv) {
   (void)argc;
   const struct { const char *name; void (*run)(void); } cases[] = {
@@ -397,7 +417,7 @@ int main(int argc, char **argv) {
       {"threads", exhaust_threads}, {"binds", bind_sockets}, {"timerfd", use_timerfd}, {"alarms", use_alarms},
       {"posix_timers", use_posix_timers}, {"clocks", read_clocks}, {"flag", spin_until_set},
       {"retries", retry_forever}, {"naps", sleep_briefly}, {"frequency", read_cycle_frequency},
-      {"vforks", vfork_with_low_priority}, {"long_lines", write_long_lines}};
+      {"vforks", vfork_with_low_priority}, {"long_lines", write_long_lines}, {"ready", poll_ready_file}};
   for (unsigned i = 0; i < sizeof cases / sizeof *cases; i++)
     if (!strcmp(argv[1], cases[i].name)) { cases[i].run(); return 0; }
   if (!strcmp(argv[1], "race_write")) return race(write_nothing), 0;
