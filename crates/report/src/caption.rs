@@ -2,12 +2,13 @@
 
 use std::cell::LazyCell;
 
+use anachron_node::Naming as _;
 use anachron_vocabulary::{
     CaptionSegment, ClientId, Key, NodeId, Operation, OperationFact, OperationId, Outcome, Placeholder,
     Reply, Step, Value, VirtualDuration, VirtualTime,
 };
 
-use crate::describe::{Names, format_virtual_time, round_time};
+use crate::describe::{format_virtual_time, round_time};
 use crate::style::Style;
 use crate::text::{escape, format_value, truncate};
 use crate::timeline::TimelineInput;
@@ -20,7 +21,7 @@ const MAX_VALUE_WIDTH: usize = 40;
 pub(crate) fn fill_caption(segments: &[CaptionSegment], input: &TimelineInput<'_>) -> String {
     // Most captions have no placeholders and do not need the index.
     let trace = LazyCell::new(|| {
-        TraceIndex::new(input.history, input.events, input.nodes.len(), Vec::new(), VirtualTime::MAX)
+        TraceIndex::new(input.history, input.events, input.nodes, Vec::new(), VirtualTime::MAX)
     });
     let render = |segment: &CaptionSegment| match segment {
         CaptionSegment::Text(text) => text.clone(),
@@ -64,7 +65,7 @@ fn describe_fact(
         OperationFact::By => {
             let served = trace.messages.served_by(input.history, id);
             match served.filter(|served| served.responded_at.is_some()) {
-                Some(served) => node_name(input, served.node),
+                Some(served) => escape(&trace.names().node(served.node), input.style),
                 None => "no node".to_owned(),
             }
         }
@@ -73,9 +74,7 @@ fn describe_fact(
                 Operation::Write(written) => clock_of(input.events, record.key, written),
                 _ => None,
             };
-            let node = |node: NodeId| input.nodes.get(node.index()).map(|node| &*node.name);
-            let names = Names::new(input.history, node);
-            clock.map_or_else(|| "no timestamp".to_owned(), |clock| clock.format(&names))
+            clock.map_or_else(|| "no timestamp".to_owned(), |clock| clock.format(&trace.names()))
         }
     }
 }
@@ -125,11 +124,6 @@ fn describe_reads(steps: &[Step], results: &[Value], style: Style) -> String {
     steps.iter().zip(results).map(assignment).collect::<Vec<_>>().join(", ")
 }
 
-fn node_name(input: &TimelineInput<'_>, node: NodeId) -> String {
-    let name = input.nodes.get(node.index()).map_or_else(|| node.to_string(), |node| node.name.clone());
-    escape(&name, input.style)
-}
-
 /// Describes the values that a node stores, with their keys if the history has several.
 fn stored_values(input: &TimelineInput<'_>, trace: &TraceIndex<'_>, node: NodeId, at: VirtualTime) -> String {
     let keys = &input.history.keys;
@@ -161,5 +155,5 @@ fn leader_name(input: &TimelineInput<'_>, trace: &TraceIndex<'_>, at: VirtualTim
         .filter(|(status, _)| status.is_active_leader())
         .map(|(status, node)| (status.term, node))
         .max();
-    newest.map_or_else(|| "no node".to_owned(), |(_, node)| node_name(input, node))
+    newest.map_or_else(|| "no node".to_owned(), |(_, node)| escape(&trace.names().node(node), input.style))
 }

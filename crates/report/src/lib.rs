@@ -26,6 +26,7 @@ pub mod levels;
 mod listing;
 pub mod matrix;
 pub mod number;
+mod phrases;
 pub mod plot;
 mod renamed;
 mod style;

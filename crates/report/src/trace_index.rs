@@ -1,6 +1,6 @@
 //! Indexes a trace to determine what the nodes did and which writes they had.
 //!
-//! The cause of a violation, the walkthrough, captions and the summary in the HTML report all query
+//! The cause of a violation, the explanation of another failure, the walkthrough and all captions query
 //! [`TraceIndex`], so they cannot contradict each other.
 //!
 //! Free text, such as a label or a note, is never parsed. The index uses each message's sender, receiver,
@@ -12,27 +12,34 @@ mod log;
 mod messages;
 mod missing_write;
 mod status;
+mod steps;
 mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::History;
-use anachron_node::{Change, Datum, Property, RequestId};
+use anachron_node::{Datum, Naming, Property, RequestId};
 use anachron_trace::{Endpoint, Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
 
-use causality::StepTriggers;
 pub(crate) use causality::grants_vote;
 pub(crate) use clocks::{clock_of, is_greater};
 pub(crate) use log::Log;
 pub(crate) use messages::{Delivery, Message, Messages, ServedBy};
 pub use missing_write::{MissingReason, ResultSource};
 pub(crate) use status::{Status, statuses, subject};
+pub(crate) use steps::{Change, Step};
+
+use crate::NodeName;
+use crate::describe::Names;
 
 /// The state of one node over time.
 #[derive(Default)]
 struct NodeHistory<'a> {
-    statuses: Vec<(VirtualTime, Status)>,
+    /// The node's steps, as indices into [`TraceIndex::steps`].
+    steps: Vec<usize>,
+    /// The latest published state.
+    facts: BTreeMap<Property, &'a Datum>,
     /// The stored values. An entry without a key clears all of them, and marks a restart.
     values: Vec<(VirtualTime, Option<Key>, Option<&'a Datum>)>,
     log: Log,
@@ -53,6 +60,8 @@ pub(crate) struct RoleChange {
 /// A fault and its duration. A crash that no fault caused has an empty label.
 #[derive(Default)]
 pub(crate) struct FaultSpan<'a> {
+    /// The index in the schedule.
+    pub(crate) number: Option<usize>,
     pub(crate) at: VirtualTime,
     pub(crate) until: Option<VirtualTime>,
     pub(crate) label: &'a str,
@@ -71,6 +80,7 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) history: &'a History,
     pub(crate) events: &'a [Event],
     pub(crate) messages: Messages<'a>,
+    pub(crate) steps: Vec<Step<'a>>,
     /// The end of the period of interest.
     pub(crate) until: VirtualTime,
     /// The operations of interest, in the order of their calls.
@@ -83,7 +93,7 @@ pub(crate) struct TraceIndex<'a> {
     pub(crate) operator_commands: BTreeSet<(VirtualTime, NodeId)>,
     pub(crate) requests: Requests,
     nodes: Vec<NodeHistory<'a>>,
-    steps: StepTriggers,
+    names: &'a [NodeName],
     /// The nodes that store or are sent client writes, as opposed to proxies and observers.
     replicas: BTreeSet<NodeId>,
     /// Whether any node publishes its state to the trace. A node program does so only through `@state` lines.
@@ -99,7 +109,7 @@ impl<'a> TraceIndex<'a> {
     pub(crate) fn new(
         history: &'a History,
         events: &'a [Event],
-        node_count: usize,
+        names: &'a [NodeName],
         operations: Vec<OperationId>,
         until: VirtualTime,
     ) -> Self {
@@ -114,22 +124,20 @@ impl<'a> TraceIndex<'a> {
             faults: Vec::new(),
             restarts: Vec::new(),
             operator_commands: BTreeSet::new(),
-            requests: Requests::new(),
-            nodes: (0..node_count).map(|_| NodeHistory::default()).collect(),
-            steps: StepTriggers::default(),
+            requests: requests(history, events),
+            nodes: names.iter().map(|_| NodeHistory::default()).collect(),
+            names,
+            steps: Vec::new(),
             replicas: BTreeSet::new(),
             has_state: events.iter().any(|event| matches!(event.what, EventKind::Facts { .. })),
         };
-        trace.steps = StepTriggers::new(events, &trace.messages);
-        let requests = requests(history, events);
-        let mut open_faults = BTreeMap::new();
-        for event in events {
+        for (position, event) in events.iter().enumerate() {
             if event.time <= until || matches!(event.what, EventKind::FaultEnds { .. }) {
-                trace.record_event(event, &mut open_faults);
+                trace.record_event(event);
             }
-            trace.update_node(event, &requests);
+            trace.add_to_steps(position);
+            trace.update_node(event);
         }
-        trace.requests = requests;
         let with_data = trace.messages.all.iter().filter(|message| message.carries_data());
         trace.replicas = with_data.filter_map(Message::receiving_peer).collect();
         for (node, state) in trace.nodes.iter().enumerate() {
@@ -141,7 +149,7 @@ impl<'a> TraceIndex<'a> {
     }
 
     /// Adds an event to the lists of leaders, candidates, faults, restarts and operator commands.
-    fn record_event(&mut self, event: &'a Event, open_faults: &mut BTreeMap<usize, usize>) {
+    fn record_event(&mut self, event: &'a Event) {
         let at = event.time;
         match &event.what {
             &EventKind::Role { node, role, term, leads, .. } => {
@@ -163,8 +171,8 @@ impl<'a> TraceIndex<'a> {
             EventKind::Booted { node, boot: 2.. } => self.restarts.push((at, *node)),
             EventKind::Operator { node, .. } => drop(self.operator_commands.insert((at, *node))),
             EventKind::FaultBegins { fault, label, nodes, separates, cuts } => {
-                open_faults.insert(*fault, self.faults.len());
                 self.faults.push(FaultSpan {
+                    number: Some(*fault),
                     at,
                     label,
                     nodes,
@@ -174,25 +182,23 @@ impl<'a> TraceIndex<'a> {
                 });
             }
             EventKind::FaultEnds { fault } => {
-                if let Some(index) = open_faults.remove(fault) {
-                    self.faults[index].until = Some(at);
+                if let Some(span) = self.faults.iter_mut().rfind(|span| span.number == Some(*fault)) {
+                    span.until.get_or_insert(at);
                 }
             }
             _ => {}
         }
     }
 
-    fn update_node(&mut self, event: &'a Event, requests: &Requests) {
+    fn update_node(&mut self, event: &'a Event) {
         let at = event.time;
         let Some(state) = status::subject(&event.what).and_then(|node| self.nodes.get_mut(node.index()))
         else {
             return;
         };
         if let EventKind::Facts { changed, .. } = &event.what {
-            return state.apply(at, changed, requests);
+            return state.apply(at, changed, &self.requests);
         }
-        let before = state.statuses.last().map(|&(_, status)| status).unwrap_or_default();
-        state.statuses.push((at, before.after(&event.what)));
         // After a restart, a node publishes everything that it recovered.
         if let EventKind::Booted { boot: 2.., .. } = event.what {
             state.values.push((at, None, None));
@@ -205,10 +211,13 @@ impl<'a> TraceIndex<'a> {
         (0..self.nodes.len()).map(NodeId::from_index)
     }
 
+    pub(crate) fn names(&self) -> impl Naming + use<'a> {
+        let names = self.names;
+        Names::new(self.history, move |node: NodeId| names.get(node.index()).map(|node| &*node.name))
+    }
+
     pub(crate) fn status(&self, node: NodeId, at: VirtualTime) -> Status {
-        let statuses = self.nodes.get(node.index()).map_or(&[][..], |state| &state.statuses);
-        let known = &statuses[..statuses.partition_point(|&(since, _)| since <= at)];
-        known.last().map(|&(_, status)| status).unwrap_or_default()
+        self.steps_back(node, |step| step.at <= at).next().map(|(_, step)| step.after).unwrap_or_default()
     }
 
     /// Returns what a node stores for a key. For a crashed node, this is the last value before the crash.
@@ -240,7 +249,7 @@ impl<'a> TraceIndex<'a> {
 }
 
 impl<'a> NodeHistory<'a> {
-    fn apply(&mut self, at: VirtualTime, changes: &'a [Change], requests: &Requests) {
+    fn apply(&mut self, at: VirtualTime, changes: &'a [anachron_node::Change], requests: &Requests) {
         let operation = |datum: Option<&Datum>| match datum? {
             Datum::Entry(entry) => requests.get(&entry.command.request()?).copied(),
             _ => None,

@@ -7,9 +7,8 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, OperationId, VirtualTime};
 
 use super::{BRIEF_LINES, CauseLine, Detail, MAX_CAUSE_LINES, Priority};
-use crate::describe::{format_virtual_time, phrase, round_time};
-use crate::number::count;
-use crate::text::{escape, truncate};
+use crate::describe::{format_virtual_time, phrase};
+use crate::phrases::Phrases;
 use crate::timeline::TimelineInput;
 use crate::trace_index::{RoleChange, TraceIndex};
 
@@ -17,11 +16,16 @@ use crate::trace_index::{RoleChange, TraceIndex};
 pub(super) struct Chain<'a> {
     pub(super) input: &'a TimelineInput<'a>,
     pub(super) trace: &'a TraceIndex<'a>,
+    pub(super) phrases: Phrases<'a>,
     pub(super) detail: Detail,
     pub(super) lines: Vec<(Priority, CauseLine)>,
 }
 
-impl Chain<'_> {
+impl<'a> Chain<'a> {
+    pub(super) fn new(input: &'a TimelineInput<'a>, trace: &'a TraceIndex<'a>, detail: Detail) -> Self {
+        Self { input, trace, phrases: Phrases::new(trace, input.style), detail, lines: Vec::new() }
+    }
+
     pub(super) fn push(&mut self, priority: Priority, at: VirtualTime, text: String) {
         // One event may trigger several identical faults.
         let line = (priority, CauseLine { at, text });
@@ -39,15 +43,8 @@ impl Chain<'_> {
         self.lines.into_iter().map(|(_, line)| line).collect()
     }
 
-    fn shorten(&self, text: &str, columns: usize) -> String {
-        truncate(&escape(text, self.input.style), columns, self.input.style)
-    }
-
     pub(super) fn name(&self, node: NodeId) -> String {
-        self.input
-            .nodes
-            .get(node.index())
-            .map_or_else(|| node.to_string(), |node| self.shorten(&node.name, 20))
+        self.phrases.node(node)
     }
 
     fn label(&self, id: OperationId) -> Option<String> {
@@ -64,7 +61,10 @@ impl Chain<'_> {
             Some(label) if self.detail == Detail::Brief => label,
             Some(label) => format!("{label} ({phrase})"),
             None => {
-                format!("{}'s `{phrase}`", self.shorten(history.client_name(history.record(id).client), 20))
+                format!(
+                    "{}'s `{phrase}`",
+                    self.phrases.shorten(history.client_name(history.record(id).client))
+                )
             }
         }
     }
@@ -83,6 +83,19 @@ impl Chain<'_> {
             0 if status.is_leader => format!(" as {}", status.role),
             0 => String::new(),
             term => format!(" as {} in term {term}", status.role),
+        }
+    }
+
+    /// Adds a line for each of the first `limit` lost results of an operation, which is called `label`.
+    pub(super) fn add_lost_results(
+        &mut self,
+        priority: Priority,
+        id: OperationId,
+        label: &str,
+        limit: usize,
+    ) {
+        for (node, at) in self.trace.messages.lost_results(id).take(limit) {
+            self.push(priority, at, format!("{}'s response to {label} was lost", self.name(node)));
         }
     }
 
@@ -111,48 +124,19 @@ impl Chain<'_> {
 
     /// Adds the crashes and restarts of these nodes from `since` on.
     pub(super) fn add_crashes(&mut self, nodes: &[NodeId], since: VirtualTime) {
-        let trace = self.trace;
-        for (index, event) in trace.events.iter().enumerate() {
-            let EventKind::Crashed { node, lost_records } = event.what else { continue };
-            if !nodes.contains(&node) || !(since..=trace.until).contains(&event.time) {
+        let steps = self.trace.early_steps();
+        for (index, step) in steps.iter().enumerate().filter(|(_, step)| step.at >= since) {
+            let Some(&EventKind::Crashed { node, .. }) = step.input else { continue };
+            if !nodes.contains(&node) {
                 continue;
             }
-            // The restart after an earlier crash may be at the same instant, so search by position.
-            let mut later = trace.events[index..].iter().take_while(|later| later.time <= trace.until);
-            let restart = later
-                .find(|later| matches!(later.what, EventKind::Booted { node: other, .. } if other == node));
+            let restart = steps[index..].iter().find(|later| later.actor == step.actor && later.is_boot());
             let restart = restart.map_or_else(String::new, |restart| {
-                format!("; it restarted at {}", format_virtual_time(restart.time, self.input.style))
+                format!("; it restarted at {}", format_virtual_time(restart.at, self.input.style))
             });
-            let lost = self.data_loss(index, node, lost_records);
-            self.push(Priority::Crash, event.time, format!("{} crashed{lost}{restart}", self.name(node)));
-        }
-    }
-
-    /// Describes what a crash removed from a node's disk: ` and lost 2 unsynced records`.
-    fn data_loss(&self, crash_index: usize, node: NodeId, lost: u64) -> String {
-        let (mut appended, mut synced, mut lost_before) = (0, 0, 0);
-        for event in &self.trace.events[..crash_index] {
-            match event.what {
-                EventKind::Appended { node: other, .. } if other == node => appended += 1,
-                // The trace may begin after some records were appended.
-                EventKind::Synced { node: other, records } if other == node => {
-                    (appended, synced) = (records.max(appended), records);
-                }
-                EventKind::Crashed { node: other, lost_records } if other == node => {
-                    lost_before += lost_records;
-                }
-                _ => {}
-            }
-        }
-        let records = count(lost, "record");
-        // Only a destroyed or faulty disk loses synced records.
-        let lost_synced = synced > 0 && lost > appended.max(synced) - synced;
-        match lost {
-            0 => String::new(),
-            _ if lost_synced && lost + lost_before == appended => format!(" and lost its disk ({records})"),
-            _ if lost_synced => format!(" and lost {records}, including synced data"),
-            _ => format!(" and lost {}", count(lost, "unsynced record")),
+            let lost =
+                self.phrases.data_loss(step).map_or_else(String::new, |data| format!(" and lost {data}"));
+            self.push(Priority::Crash, step.at, format!("{} crashed{lost}{restart}", self.name(node)));
         }
     }
 
@@ -169,21 +153,8 @@ impl Chain<'_> {
             if !affects || is_crash || fault.until.is_some_and(|end| end < since) {
                 continue;
             }
-            let duration = match fault.until {
-                Some(end) if end == fault.at => String::new(),
-                Some(end) => {
-                    format!(
-                        " (until {})",
-                        format_virtual_time(VirtualTime(round_time(end.0)), self.input.style)
-                    )
-                }
-                None => " (until the end of the run)".to_owned(),
-            };
-            self.push(
-                Priority::Fault,
-                fault.at,
-                format!("fault: {}{duration}", self.shorten(fault.label, 60)),
-            );
+            let endless = if fault.until.is_none() { " (until the end of the run)" } else { "" };
+            self.push(Priority::Fault, fault.at, self.phrases.fault_line(fault) + endless);
         }
     }
 
@@ -192,28 +163,26 @@ impl Chain<'_> {
         let trace = self.trace;
         let history = trace.history;
         let mut latest: BTreeMap<(NodeId, Key), OperationId> = BTreeMap::new();
-        for event in trace.events.iter().take_while(|event| event.time <= trace.until) {
-            let EventKind::Facts { node, changed } = &event.what else { continue };
-            let is_resource = trace.status(*node, trace.until).role == "resource";
-            let Some(message) = trace.delivered_in(event.step).filter(|_| is_resource) else { continue };
-            for (property, _) in changed {
+        for step in trace.early_steps().iter().filter(|step| step.after.role == "resource") {
+            let (Some(node), Some(message)) = (step.node(), trace.delivered_in(step)) else { continue };
+            for (property, ..) in &step.changes {
                 let Property::Value(key) = *property else { continue };
                 let writes_key = |id: &&OperationId| {
                     history.records.get(id.index()).is_some_and(|record| record.key == key)
                 };
                 let Some(&id) = message.operations.iter().find(writes_key) else { continue };
                 let newer = latest
-                    .insert((*node, key), id)
+                    .insert((node, key), id)
                     .filter(|&other| history.record(id).call < history.record(other).call);
                 if let (Some(newer), Some(worker)) = (newer, message.sender()) {
                     let text = format!(
                         "{} applied {}, which arrived late from {}, and overwrote {}",
-                        self.name(*node),
+                        self.name(node),
                         self.operation(id),
                         self.name(worker),
                         self.short_label(newer)
                     );
-                    self.push(Priority::Replication, event.time, text);
+                    self.push(Priority::Replication, step.at, text);
                 }
             }
         }

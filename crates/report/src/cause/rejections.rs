@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use anachron_node::Property;
-use anachron_trace::{EventKind, Loss};
+use anachron_trace::Loss;
 use anachron_vocabulary::{NodeId, OperationId, Outcome, Reply, VirtualTime};
 
 use super::chain::Chain;
@@ -25,8 +25,8 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Vec<CauseLine>
     }
     let end = history.records.iter().filter_map(|record| record.end).max().map_or(0, |end| end.0);
     let operations = history.iter().map(|(id, _)| id).collect();
-    let trace = &TraceIndex::new(history, input.events, input.nodes.len(), operations, virtual_time(end));
-    let mut chain = Chain { input, trace, detail, lines: Vec::new() };
+    let trace = &TraceIndex::new(history, input.events, input.nodes, operations, virtual_time(end));
+    let mut chain = Chain::new(input, trace, detail);
     for &id in &trace.operations {
         chain.add_rejections(id);
         chain.add_remote_read(id);
@@ -66,12 +66,7 @@ impl Chain<'_> {
             return;
         }
         let lines_before = self.lines.len();
-        for (node, reply) in replies.iter().filter(|(_, reply)| reply.is_result()) {
-            if let Delivery::Lost { at, .. } = reply.delivery {
-                let text = format!("{}'s response to {} was lost", self.name(*node), self.operation(id));
-                self.push(Priority::Rejection, at, text);
-            }
-        }
+        self.add_lost_results(Priority::Rejection, id, &self.operation(id), usize::MAX);
         let mut silent = BTreeSet::new();
         for (node, received_at) in
             messages.requests(record.client, id).filter(|&(_, received_at)| received_at <= ended)
@@ -133,13 +128,9 @@ impl Chain<'_> {
     /// Returns the reason for a rejection if the request carried a stale fencing token.
     fn stale_token_reason(&self, node: NodeId, id: OperationId, at: VirtualTime) -> Option<String> {
         let fence = Property::Fence(self.trace.history.record(id).key);
-        let mut earlier = self.trace.events.iter().rev().skip_while(|event| event.time > at);
-        let (resource, seen) = earlier.find_map(|event| match &event.what {
-            EventKind::Facts { node, changed } => changed
-                .iter()
-                .rev()
-                .find_map(|(property, token)| Some((*node, token.as_ref().filter(|_| *property == fence)?))),
-            _ => None,
+        let mut earlier = self.trace.steps.iter().rev().skip_while(|step| step.at > at);
+        let (resource, seen) = earlier.find_map(|step| {
+            Some((step.node()?, step.changes.iter().find(|(property, ..)| *property == fence)?.2?))
         })?;
         let sent = self
             .trace

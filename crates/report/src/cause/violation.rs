@@ -4,16 +4,17 @@
 //! that write, retried requests, leader changes, crashes and faults.
 
 use anachron_node::{Clock, Datum, Property};
-use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Value, VirtualTime};
 
 use super::chain::Chain;
 use super::{CauseLine, Detail, Involved, Priority};
-use crate::describe::{self, Names, format_virtual_time, round_time};
+use crate::describe;
 use crate::number::count;
 use crate::text::{format_value, sanitize, truncate};
 use crate::timeline::TimelineInput;
-use crate::trace_index::{Delivery, Messages, MissingReason, ServedBy, TraceIndex, clock_of, is_greater};
+use crate::trace_index::{
+    Delivery, Messages, MissingReason, ServedBy, Step, TraceIndex, clock_of, is_greater,
+};
 
 /// The operations behind an anomalous result, and how they were served.
 pub(super) struct Anomaly {
@@ -60,22 +61,18 @@ pub(super) fn lines(input: &TimelineInput<'_>, detail: Detail) -> Option<Vec<Cau
         Anomaly::new(input, &Messages::new(input.events))?;
     let others = || [missed, origin].into_iter().flatten();
     let operations = input.marks.numbered.iter().copied().chain(others().map(|(id, _)| id)).collect();
-    let trace = &TraceIndex::new(input.history, input.events, input.nodes.len(), operations, responded_at);
+    let trace = &TraceIndex::new(input.history, input.events, input.nodes, operations, responded_at);
     let (source, _) = trace.source(anomalous)?;
     let mut nodes = vec![served.node, source];
     nodes.extend(others().map(|(_, served)| served.node));
     // For a lock, the nodes that grant it matter too.
     let grant = Property::Grant(input.history.record(anomalous).key);
-    nodes.extend(input.events.iter().filter_map(|event| match &event.what {
-        EventKind::Facts { node, changed } if changed.iter().any(|(property, _)| *property == grant) => {
-            Some(*node)
-        }
-        _ => None,
-    }));
+    let grants = trace.steps.iter().filter(|step| step.changes(|property| property == grant));
+    nodes.extend(grants.filter_map(Step::node));
     nodes.sort_unstable();
     nodes.dedup();
 
-    let mut chain = Chain { input, trace, detail, lines: Vec::new() };
+    let mut chain = Chain::new(input, trace, detail);
     chain.add_response(anomalous, served.node, source, missed.map(|(id, _)| id));
     if let Some((id, from)) = missed {
         chain.add_acknowledgement(id, from);
@@ -303,10 +300,7 @@ impl Chain<'_> {
         {
             let first_arrival = sent.iter().filter_map(|message| message.arrived()).min();
             let delay = match first_arrival {
-                Some(at) => {
-                    let at = format_virtual_time(VirtualTime(round_time(at.0)), self.input.style);
-                    format!("did not reach {to} until {at}")
-                }
+                Some(at) => format!("did not reach {to} until {}", self.phrases.time(at)),
                 None => format!("did not reach {to} in time"),
             };
             if !self.extend_acknowledgement(&format!("; the update {delay}")) {
@@ -343,8 +337,7 @@ impl Chain<'_> {
     }
 
     fn format_clock(&self, clock: &Clock) -> String {
-        let name = |node: NodeId| self.input.nodes.get(node.index()).map(|node| &*node.name);
-        sanitize(&describe::clock(clock, &Names::new(self.input.history, name)), self.input.style)
+        sanitize(&describe::clock(clock, &self.trace.names()), self.input.style)
     }
 
     /// Adds the write that a read returned, if the write was never acknowledged or was served by a different
@@ -356,7 +349,7 @@ impl Chain<'_> {
         }
         // The client may have contacted a node that forwarded the request.
         let client = self.input.history.record(id).client;
-        let Some((node, at)) = self.trace.messages.requests(client, id).min_by_key(|&(_, at)| at) else {
+        let Some((node, at)) = self.trace.messages.first_request(client, id) else {
             return;
         };
         let remark = if is_unknown { " but was never acknowledged" } else { "" };
@@ -370,7 +363,7 @@ impl Chain<'_> {
     fn add_retries(&mut self, anomalous: OperationId) {
         let trace = self.trace;
         let key = trace.history.record(anomalous).key;
-        for (id, record) in
+        for (id, _) in
             trace.history.iter().filter(|(_, record)| record.key == key && !record.operation.is_read())
         {
             let duplicates = trace.logs().filter_map(|(node, log)| {
@@ -379,18 +372,7 @@ impl Chain<'_> {
                 Some((at, node, indices))
             });
             let Some((at, node, indices)) = duplicates.min() else { continue };
-            let lost =
-                trace.messages.replies(record.client, id).find_map(|(from, reply)| match reply.delivery {
-                    Delivery::Lost { at, .. } if reply.is_result() => Some((from, at)),
-                    _ => None,
-                });
-            if let Some((from, at)) = lost {
-                self.push(
-                    Priority::Retry,
-                    at,
-                    format!("{}'s response to {} was lost", self.name(from), self.short_label(id)),
-                );
-            }
+            self.add_lost_results(Priority::Retry, id, &self.short_label(id), 1);
             let indices = indices.iter().map(u64::to_string).collect::<Vec<_>>().join(" and ");
             let text = format!(
                 "{} was retried, and {} logged it at indices {indices}",

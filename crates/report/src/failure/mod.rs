@@ -1,27 +1,24 @@
 //! Explains a failure that the history does not show: an invariant violation, a liveness failure or divergence.
 //!
 //! ```text
-//! 500.0 ms  n1 receives the command `Remove n4`: members n1 n2 n3 → n1 n2
-//! 501.0 ms  n1 receives the command `Remove n2`: members n1 n2 → n1
+//! 500.0 ms  an operator tells n1 to remove n4. n1 records members = n1 n2 (was n1 n2 n4)
 //! ```
 //!
 //! Every line describes a step that occurred in the trace. As in [`cause`](crate::cause()), the steps are selected
 //! heuristically, so they are not proven to have caused the failure.
 
-mod phrases;
 mod selection;
-mod steps;
 
 use anachron_trace::MessageId;
 use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualTime};
 
 use crate::content::capitalize_word;
+use crate::phrases::Phrases;
 use crate::style::Ink;
 use crate::text::{paragraph, sanitize, truncate};
+use crate::trace_index::TraceIndex;
 use crate::walkthrough::{CandidateOrders, DrawnMessage, MAX_STEPS, Walkthrough, WalkthroughStep};
 use crate::{CauseLine, Marks, ReportInput, Span, Style, TimelineInput, Window, verdict};
-use phrases::Phrases;
-use steps::Steps;
 
 /// The maximum number of nodes whose state is listed.
 const MAX_NODES: usize = 12;
@@ -169,12 +166,14 @@ pub struct FailureTrace {
 impl FailureTrace {
     /// Selects the steps that explain a failure. The cost is linear in the size of the trace.
     pub fn new(input: &ReportInput<'_>, failure: &Failure, style: Style) -> Self {
-        let steps = Steps::new(input, failure.time().unwrap_or(VirtualTime::MAX));
-        let phrases = Phrases::new(input, &steps, style);
-        let selection = selection::select(input, &steps, &phrases, failure);
+        let until = failure.time().unwrap_or(VirtualTime::MAX);
+        let events = &input.events[..input.events.partition_point(|event| event.time <= until)];
+        let trace = TraceIndex::new(input.history, events, input.nodes, Vec::new(), until);
+        let phrases = Phrases { is_exact: true, multiple_keys: true, ..Phrases::new(&trace, style) };
+        let selection = selection::select(input, &phrases, failure);
         let contents = |node: NodeId| failure.contents.get(node.index()).filter(|_| failure.time().is_none());
         let state =
-            |&node: &NodeId| (phrases.node(node), phrases.state(node, contents(node), &selection.keys));
+            |&node: &NodeId| (phrases.node(node), phrases.final_state(node, contents(node), &selection.keys));
         let (from, to) = selection.interval;
         let margin = (to.since(from).0 / 8).max(1_000_000);
         let (cause, subjects): (Vec<_>, Vec<_>) = (selection.lines.into_iter())

@@ -3,15 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_node::{Datum, Property};
-use anachron_trace::{Endpoint, Event, EventKind};
+use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{Key, NodeId, OperationId, Outcome, VirtualTime};
 
-use super::phrases::{Phrases, is_essential};
-use super::steps::{Step, Steps};
 use super::{Failure, Kind};
 use crate::ReportInput;
 use crate::number::count;
-use crate::trace_index::{Delivery, Message};
+use crate::phrases::{Phrases, is_essential};
+use crate::trace_index::{Delivery, FaultSpan, Message, Step, TraceIndex};
 use crate::walkthrough::DrawnMessage;
 
 /// The maximum number of lines. With the start and the failure, they fill a walkthrough.
@@ -41,22 +40,18 @@ pub(super) struct Selection {
 
 /// Collects lines from the most to the least important, until there are [`MAX_LINES`].
 struct Selector<'a> {
-    steps: &'a Steps<'a>,
+    trace: &'a TraceIndex<'a>,
     phrases: &'a Phrases<'a>,
     added: BTreeSet<usize>,
     selection: Selection,
 }
 
-pub(super) fn select<'a>(
-    input: &ReportInput<'_>,
-    steps: &'a Steps<'a>,
-    phrases: &'a Phrases<'a>,
-    failure: &Failure,
-) -> Selection {
-    let end = steps.events.last().map_or(VirtualTime::ZERO, |event| event.time);
+pub(super) fn select<'a>(input: &ReportInput<'_>, phrases: &'a Phrases<'a>, failure: &Failure) -> Selection {
+    let trace = phrases.trace;
+    let end = trace.events.last().map_or(VirtualTime::ZERO, |event| event.time);
     let nodes = (0..input.nodes.len()).map(NodeId::from_index).collect();
     let selection = Selection { at: end, interval: (VirtualTime::ZERO, end), nodes, ..Selection::default() };
-    let mut selector = Selector { steps, phrases, added: BTreeSet::new(), selection };
+    let mut selector = Selector { trace, phrases, added: BTreeSet::new(), selection };
     match failure.kind {
         Kind::Invariant(at) => selector.invariant(at, named_nodes(input, &failure.text)),
         Kind::Liveness(request) => selector.liveness(request),
@@ -90,17 +85,35 @@ impl Selector<'_> {
         }
     }
 
-    fn add_event(&mut self, event: &Event, text: String) {
+    fn drawn(&self, message: &Message<'_>) -> DrawnMessage {
+        DrawnMessage { message: message.id, text: self.phrases.shorten(&message.summary.kind) }
+    }
+
+    /// Returns the index of a node's last matching step before the step at index `before`.
+    fn last(&self, node: NodeId, before: usize, is_match: impl Fn(&Step<'_>) -> bool) -> Option<usize> {
+        let mut steps = self.trace.steps_back(node, |_| true);
+        steps.find(|&(index, step)| index < before && is_match(step)).map(|(index, _)| index)
+    }
+
+    /// Returns the index of the step that sent the message that the step at `index` handled.
+    fn sender_of(&self, index: usize) -> Option<usize> {
+        let message = self.trace.delivered_in(&self.trace.steps[index])?;
+        self.last(message.sender()?, index, |step| step.sent().any(|id| id == message.id))
+    }
+
+    /// Adds a line for the event at `position` in the trace.
+    fn add_event(&mut self, position: usize) {
+        let (step, event) = (self.trace.step_of(position), &self.trace.events[position]);
+        let text = self.phrases.event(step, &event.what);
         self.push(Line { at: event.time, number: event.step, text, node: None, message: None });
     }
 
     fn add_repeated(&mut self, index: usize, repeats: usize) {
-        let step = &self.steps.all[index];
+        let step = &self.trace.steps[index];
         if self.added.insert(index) {
-            let message = step.delivered().and_then(|id| self.steps.message(id));
-            let message = message.map(|message| self.phrases.drawn(message));
-            let text = self.phrases.step(step) + &repetitions(repeats);
-            self.push(Line { at: step.at, number: step.number, text, node: Some(step.node), message });
+            let message = self.trace.delivered_in(step).map(|message| self.drawn(message));
+            let text = self.phrases.step(step, step.input) + &repetitions(repeats);
+            self.push(Line { at: step.at, number: step.number, text, node: step.node(), message });
         }
     }
 
@@ -110,17 +123,15 @@ impl Selector<'_> {
 
     /// Adds the first lost message of each link and type among those that match.
     fn add_losses(&mut self, is_match: impl Fn(&Message<'_>) -> bool) {
-        let lost = self.steps.messages.all.iter().filter_map(|message| match message.delivery {
+        let lost = self.trace.messages.all.iter().filter_map(|message| match message.delivery {
             Delivery::Lost { at, reason } if is_match(message) => {
                 Some(((message.from, message.to, &message.summary.kind), (message, at, reason)))
             }
             _ => None,
         });
         for ((message, at, reason), repeats) in first_of_each(lost).into_iter().take(MAX_ALIKE) {
-            let [from, to] = [message.from, message.to].map(|endpoint| self.phrases.endpoint(endpoint));
-            let what = self.phrases.message(message);
-            let text = format!("{what} from {from} to {to} is lost ({reason}){}", repetitions(repeats));
-            let drawn = Some(self.phrases.drawn(message));
+            let text = self.phrases.loss(Some(message), reason) + &repetitions(repeats);
+            let drawn = Some(self.drawn(message));
             self.push(Line { at, number: message.step, text, node: None, message: drawn });
         }
     }
@@ -135,54 +146,60 @@ impl Selector<'_> {
     /// Selects the steps at the violation, the earlier steps that produced the state that they changed or contradict,
     /// and the steps that sent their messages.
     fn invariant(&mut self, at: VirtualTime, mut nodes: Vec<NodeId>) {
-        let (steps, end) = (self.steps, self.steps.all.len());
-        let now = steps.all.partition_point(|step| step.at < at)..end;
-        let is_named = |step: &Step<'_>| nodes.is_empty() || nodes.contains(&step.node);
-        let criteria: [&dyn Fn(&Step<'_>) -> bool; 4] =
-            [&|step| step.has_violation, &|step| is_named(step) && step.has_effect(), &is_named, &|step| {
-                step.has_effect()
-            }];
+        let (steps, end) = (&self.trace.steps, self.trace.steps.len());
+        let now = steps.partition_point(|step| step.at < at)..end;
+        let is_named =
+            |step: &Step<'_>| step.node().is_some_and(|node| nodes.is_empty() || nodes.contains(&node));
+        let criteria: [&dyn Fn(&Step<'_>) -> bool; 4] = [
+            &|step| step.has(|event| matches!(event, EventKind::Broken { .. })),
+            &|step| is_named(step) && step.has_effect(),
+            &is_named,
+            &|step| step.has_effect(),
+        ];
         let matching = |is_match: &dyn Fn(&Step<'_>) -> bool| {
-            now.clone().filter(|&index| is_match(&steps.all[index])).take(MAX_ALIKE).collect::<Vec<_>>()
+            now.clone().filter(|&index| is_match(&steps[index])).take(MAX_ALIKE).collect::<Vec<_>>()
         };
         let failing = criteria.into_iter().map(matching).find(|found| !found.is_empty()).unwrap_or_default();
         for &index in &failing {
-            nodes.extend(Some(steps.all[index].node).filter(|node| !nodes.contains(node)));
+            nodes.extend(steps[index].node().filter(|node| !nodes.contains(node)));
         }
         self.add(failing.iter().copied());
         let first = failing.first().copied().unwrap_or(end);
-        for step in failing.iter().map(|&index| &steps.all[index]) {
-            let changed = step.changes.iter().filter(|(property, ..)| is_essential(*property)).take(2);
-            self.add(changed.filter_map(|&(property, ..)| {
-                // What a restart reports is covered below.
-                steps.last(step.node, first, |other| !is_boot(other) && other.changes(|p| p == property))
-            }));
+        // What a restart reports is covered by `add_restart`.
+        let add_last = |selector: &mut Self, node: NodeId, is_match: &dyn Fn(&Step<'_>) -> bool| {
+            selector.add(selector.last(node, first, |step| !step.is_boot() && is_match(step)));
+        };
+        for (step, node) in failing.iter().filter_map(|&index| Some((&steps[index], steps[index].node()?))) {
+            for &(property, ..) in
+                step.changes.iter().filter(|(property, ..)| is_essential(*property)).take(2)
+            {
+                add_last(self, node, &|step| step.changes(|other| other == property));
+            }
         }
-        self.add(failing.first().and_then(|&index| steps.sender_of(index)));
+        self.add(failing.first().and_then(|&index| self.sender_of(index)));
         let is_substantial = |step: &Step<'_>| {
-            !is_boot(step) && (step.changes(is_essential) || step.has_applied || !step.notes.is_empty())
+            step.changes(is_essential)
+                || step.has(|event| matches!(event, EventKind::Applied { .. } | EventKind::Note { .. }))
         };
         let main = || nodes.iter().copied().take(MAX_ALIKE);
-        self.add(main().filter_map(|node| steps.last(node, first, is_substantial)));
+        main().for_each(|node| add_last(self, node, &is_substantial));
         self.focus(at);
         main().for_each(|node| self.add_restart(node));
-        self.add(
-            main().filter_map(|node| steps.last(node, first, |step| step.changes_role() && !is_boot(step))),
-        );
+        main().for_each(|node| add_last(self, node, &|step| step.changes_role()));
         self.selection.nodes = nodes;
     }
 
     /// Selects a request that did not succeed, the steps that descend from it, and what else happened while it waited.
     fn liveness(&mut self, request: Option<OperationId>) {
-        let steps = self.steps;
-        let returns: BTreeMap<OperationId, (&Event, &Outcome)> = (steps.events.iter())
-            .filter_map(|event| match &event.what {
-                EventKind::Return { id, outcome, .. } => Some((*id, (event, outcome))),
+        let (trace, steps) = (self.trace, &self.trace.steps);
+        let returns: BTreeMap<OperationId, (usize, &Outcome)> = (trace.events.iter().enumerate())
+            .filter_map(|(position, event)| match &event.what {
+                EventKind::Return { id, outcome, .. } => Some((*id, (position, outcome))),
                 _ => None,
             })
             .collect();
         let unsuccessful = |is_over: bool| {
-            steps.events.iter().rev().find(|event| match event.what {
+            trace.events.iter().rposition(|event| match event.what {
                 EventKind::Call { id, .. } if request.is_some() => request == Some(id),
                 EventKind::Call { id, .. } => {
                     returns.get(&id).map_or(!is_over, |(_, outcome)| !matches!(outcome, Outcome::Ok(_)))
@@ -191,30 +208,24 @@ impl Selector<'_> {
             })
         };
         // A request that is still pending may have been sent just before the end of the run.
-        let Some(call) = unsuccessful(true).or_else(|| unsuccessful(false)) else { return };
-        let EventKind::Call { client, id, key, operation } = &call.what else { return };
-        let client = self.phrases.endpoint(Endpoint::Client(*client));
-        let operation = self.phrases.shorten(&self.phrases.names().operation(*key, operation), 80);
-        self.add_event(call, format!("{client} calls `{operation}`"));
-        let until = returns.get(id).map_or(self.selection.at, |(event, _)| event.time);
-        if let Some((event, outcome)) = returns.get(id) {
-            let result = match outcome {
-                Outcome::Ok(_) => "receives a result",
-                Outcome::Failed => "learns that the operation failed",
-                Outcome::Unknown => "gives up without a result",
-            };
-            self.add_event(event, format!("{client} {result}"));
-        }
+        let Some(position) = unsuccessful(true).or_else(|| unsuccessful(false)) else { return };
+        let call @ Event { what: EventKind::Call { id, .. }, .. } = &trace.events[position] else { return };
+        let end = returns.get(id).map(|&(position, _)| position);
+        [position].into_iter().chain(end).for_each(|position| self.add_event(position));
+        let until = end.map_or(self.selection.at, |position| trace.events[position].time);
         let is_own = |message: &Message<'_>| message.operations.contains(id);
         let (mut descendants, mut related, mut others) = (BTreeSet::new(), Vec::new(), Vec::new());
-        let waiting = steps.all.iter().enumerate().filter(|(_, step)| (call.time..=until).contains(&step.at));
+        let waiting = steps
+            .iter()
+            .enumerate()
+            .filter(|(_, step)| step.node().is_some() && (call.time..=until).contains(&step.at));
         for (index, step) in waiting {
-            let message = step.delivered().and_then(|id| steps.message(id));
-            let key = (step.node, message.map(|message| (message.from, &message.summary.kind)));
+            let message = trace.delivered_in(step);
+            let key = (step.actor, message.map(|message| (message.from, &message.summary.kind)));
             if message.is_some_and(|message| is_own(message) || descendants.contains(&message.id)) {
-                descendants.extend(step.sent.iter().copied());
+                descendants.extend(step.sent());
                 related.push((key, index));
-            } else if step.changes_role() || !step.notes.is_empty() || message.is_some() {
+            } else if step.changes_role() || step.has_note() || message.is_some() {
                 others.push((key, index));
             }
         }
@@ -223,24 +234,19 @@ impl Selector<'_> {
         }
         let is_related = |message: &Message<'_>| is_own(message) || descendants.contains(&message.id);
         self.add_losses(is_related);
-        let role_changes = self.selection.nodes.iter().map(|&node| {
-            steps
-                .last(node, steps.all.len(), |step| step.at <= until && step.changes_role() && !is_boot(step))
-        });
+        let is_role_change = |step: &Step<'_>| step.at <= until && step.changes_role() && !step.is_boot();
         // The latest change of role shows how the cluster reached the state in which the request found it.
-        self.add(role_changes.flatten().max());
+        self.add(steps.iter().rposition(is_role_change));
         let mut others = first_of_each(others.into_iter());
-        let is_routine =
-            |step: &Step<'_>| !step.has_effect() && step.notes.is_empty() && step.sent.is_empty();
-        others.retain(|&(index, _)| !is_routine(&steps.all[index]));
-        others.sort_by_key(|&(index, _)| !steps.all[index].has_effect() && steps.all[index].notes.is_empty());
+        others.retain(|&(index, _)| !steps[index].is_idle());
+        others.sort_by_key(|&(index, _)| !steps[index].has_effect() && !steps[index].has_note());
         others.into_iter().take(MAX_ALIKE).for_each(|(index, repeats)| self.add_repeated(index, repeats));
         (self.selection.at, self.selection.interval) = (call.time, (call.time, until));
     }
 
     /// Selects each node's last change to a value on which the replicas differ, and the lost messages that carried one.
     fn divergence(&mut self, failure: &Failure) {
-        let steps = self.steps;
+        let (trace, steps) = (self.trace, &self.trace.steps);
         let stored: BTreeSet<Key> = failure.contents.iter().flatten().map(|(key, _)| *key).collect();
         let differs = |key: &Key| {
             let values = failure.contents.iter().map(|node| node.iter().find(|(other, _)| other == key));
@@ -250,60 +256,56 @@ impl Selector<'_> {
         let key = keys.first().copied();
         let is_value =
             |property| matches!(property, Property::Value(other) if key.is_none_or(|key| key == other));
-        let last_change = |&node: &NodeId| steps.last(node, steps.all.len(), |step| step.changes(is_value));
+        let last_change = |&node: &NodeId| self.last(node, steps.len(), |step| step.changes(is_value));
         let last: Vec<usize> =
             self.selection.nodes.iter().filter_map(last_change).take(MAX_LINES / 2).collect();
         self.add(last.iter().copied());
-        let finals: Vec<&Datum> = (self.selection.nodes.iter().flat_map(|&node| steps.facts(node)))
+        let finals: Vec<&Datum> = (self.selection.nodes.iter().flat_map(|&node| trace.facts(node)))
             .filter_map(|(property, datum)| is_value(property).then_some(datum))
             .collect();
         self.add_losses(|message| {
             finals.iter().flat_map(|datum| datum.values()).any(|value| message.carries(value))
         });
         if let Some(&latest) = last.iter().max() {
-            self.focus(steps.all[latest].at);
+            self.focus(steps[latest].at);
         }
-        self.add(last.iter().filter_map(|&index| steps.sender_of(index)).take(2));
+        self.add(last.iter().filter_map(|&index| self.sender_of(index)).take(2).collect::<Vec<_>>());
         self.selection.keys = keys;
     }
 
     /// Adds a node's last crash and its restart.
     fn add_restart(&mut self, node: NodeId) {
-        let (steps, end) = (self.steps, self.steps.all.len());
-        let crash = steps.last(node, end, |step| !step.before.down && step.after.down);
+        let end = self.trace.steps.len();
+        let crash = self.last(node, end, |step| !step.before.down && step.after.down);
         self.add(crash);
-        self.add(steps.last(node, end, is_boot).filter(|&boot| crash.is_some_and(|crash| crash <= boot)));
+        self.add(
+            self.last(node, end, |step| step.is_boot())
+                .filter(|&boot| crash.is_some_and(|crash| crash <= boot)),
+        );
     }
 
     /// Adds the latest faults and operator commands.
     fn add_context(&mut self) {
-        let (steps, until) = (self.steps, self.selection.interval.1);
-        let mut ends = BTreeMap::new();
-        let mut remaining = MAX_ALIKE;
-        for event in steps.events.iter().rev() {
-            match &event.what {
-                EventKind::FaultEnds { fault } => drop(ends.insert(*fault, event.time)),
-                EventKind::FaultBegins { fault, label, .. } if event.time <= until && remaining > 0 => {
-                    // A crash that is already listed needs no second line.
-                    let is_listed = |&index: &usize| steps.all[index].number == event.step;
-                    if !self.added.iter().any(is_listed) {
-                        let end = ends.get(fault).filter(|&&end| end > event.time);
-                        let end = end.map(|end| format!(" (until {end})")).unwrap_or_default();
-                        self.add_event(event, format!("fault: {}{end}", self.phrases.shorten(label, 60)));
-                        remaining -= 1;
-                    }
-                }
-                _ => {}
-            }
+        let (steps, until) = (&self.trace.steps, self.selection.interval.1);
+        // A crash that is already listed needs no second line.
+        let is_listed = |fault: &FaultSpan<'_>| {
+            let mut listed = self.added.iter().map(|&index| &steps[index]);
+            listed.any(|step| {
+                step.at == fault.at
+                    && (step.before.down, step.before.paused) != (step.after.down, step.after.paused)
+                    && step.node().is_some_and(|node| fault.nodes.contains(&node))
+            })
+        };
+        let faults = self.trace.faults.iter().rev();
+        let faults = faults.filter(|fault| fault.number.is_some() && fault.at <= until && !is_listed(fault));
+        for fault in faults.take(MAX_ALIKE).collect::<Vec<_>>() {
+            let text = self.phrases.fault_line(fault);
+            self.push(Line { at: fault.at, number: 0, text, node: None, message: None });
         }
         let is_command =
             |step: &Step<'_>| step.at <= until && matches!(step.input, Some(EventKind::Operator { .. }));
-        self.add((0..steps.all.len()).rev().filter(|&index| is_command(&steps.all[index])).take(2));
+        self.add((0..steps.len()).rev().filter(|&index| is_command(&steps[index])).take(2));
     }
-}
-
-fn is_boot(step: &Step<'_>) -> bool {
-    matches!(step.input, Some(EventKind::Booted { .. }))
 }
 
 /// Returns the first item of each key, in order, with the number of later items that have the same key.

@@ -1,69 +1,36 @@
 //! Follows events back to the messages that caused them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anachron_node::{Datum, Property};
-use anachron_trace::{Endpoint, Event, EventKind};
+use anachron_trace::{Endpoint, EventKind};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
-use super::{Delivery, Message, Messages, RoleChange, TraceIndex};
+use super::{Delivery, Message, RoleChange, Step, TraceIndex};
 
 /// The maximum length of a causal chain. No built-in strategy needs more messages to serve a request.
 const MAX_CHAIN: usize = 12;
 
-/// The trigger of each step of the simulation.
-#[derive(Default)]
-pub(super) struct StepTriggers {
-    /// The message that was delivered in a step, as an index into [`Messages::all`].
-    deliveries: BTreeMap<u64, usize>,
-    /// The steps that a timer, an operator or a boot triggered.
-    spontaneous: BTreeSet<u64>,
-    /// The steps in which each node wrote to its disk. A sync completes in a later step.
-    disk_writes: BTreeSet<(NodeId, u64)>,
-}
-
-impl StepTriggers {
-    pub(super) fn new(events: &[Event], messages: &Messages<'_>) -> Self {
-        let deliveries =
-            messages.all.iter().enumerate().filter_map(|(index, message)| match message.delivery {
-                Delivery::Delivered { step, .. } => Some((step, index)),
-                Delivery::Lost { .. } | Delivery::InFlight => None,
-            });
-        let mut steps = Self { deliveries: deliveries.collect(), ..Self::default() };
-        for event in events {
-            match event.what {
-                EventKind::Booted { .. } | EventKind::Timer { .. } | EventKind::Operator { .. } => {
-                    steps.spontaneous.insert(event.step);
-                }
-                EventKind::Appended { node, .. } => drop(steps.disk_writes.insert((node, event.step))),
-                _ => {}
-            }
-        }
-        steps
-    }
-}
-
 impl<'a> TraceIndex<'a> {
-    /// Returns the message that was delivered in a step.
-    pub(crate) fn delivered_in(&self, step: u64) -> Option<&Message<'a>> {
-        self.steps.deliveries.get(&step).map(|&index| &self.messages.all[index])
+    /// Returns the message that a step handled.
+    pub(crate) fn delivered_in(&self, step: &Step<'_>) -> Option<&Message<'a>> {
+        self.messages.get(step.delivered()?)
     }
 
     /// Returns the index of the message that caused a node's step, looking back across disk syncs.
-    pub(crate) fn cause(&self, node: NodeId, mut step: u64) -> Option<usize> {
-        loop {
-            if let Some(&index) = self.steps.deliveries.get(&step) {
-                return Some(index);
-            }
-            if self.steps.spontaneous.contains(&step) {
-                return None;
-            }
-            step = self.steps.disk_writes.range((node, 0)..(node, step)).next_back()?.1;
-        }
+    pub(crate) fn cause(&self, node: NodeId, number: u64) -> Option<usize> {
+        let earlier = self.steps_back(node, |step| step.number <= number).map(|(_, step)| step);
+        let mut candidates = earlier.filter(|step| {
+            step.number == number || step.has(|event| matches!(event, EventKind::Appended { .. }))
+        });
+        let step = candidates.find(|step| {
+            !matches!(step.input, None | Some(EventKind::Synced { .. } | EventKind::Crashed { .. }))
+        })?;
+        self.messages.index_of(step.delivered()?)
     }
 
     /// Returns the index of the message that caused `message` to be sent.
-    fn trigger(&self, message: &Message<'_>) -> Option<usize> {
+    pub(crate) fn trigger(&self, message: &Message<'_>) -> Option<usize> {
         self.cause(message.sender()?, message.step)
     }
 
@@ -105,7 +72,10 @@ impl<'a> TraceIndex<'a> {
     /// election.
     pub(crate) fn votes(&self, leader: &RoleChange) -> Vec<usize> {
         let all = &self.messages.all;
-        let Some(last) = self.delivered_in(leader.step) else { return Vec::new() };
+        let step = self
+            .steps_back(leader.node, |step| step.number <= leader.step)
+            .find(|(_, step)| step.after.is_leader);
+        let Some(last) = step.and_then(|(_, step)| self.delivered_in(step)) else { return Vec::new() };
         let is_response =
             self.trigger(last).is_some_and(|request| all[request].sender() == Some(leader.node));
         if !is_response || term(last).is_none() {

@@ -28,6 +28,8 @@ pub(crate) struct Message<'a> {
     /// The client operations that it belongs to.
     pub(crate) operations: &'a [OperationId],
     pub(crate) summary: &'a Summary,
+    /// The message as text, or an empty string if the trace has none.
+    pub(crate) label: &'a str,
 }
 
 impl Message<'_> {
@@ -35,6 +37,14 @@ impl Message<'_> {
         match self.delivery {
             Delivery::Delivered { at, .. } => Some(at),
             Delivery::Lost { .. } | Delivery::InFlight => None,
+        }
+    }
+
+    /// Returns the time of its arrival or loss, or `VirtualTime::MAX` if it is still in flight at the end.
+    pub(crate) fn ended(&self) -> VirtualTime {
+        match self.delivery {
+            Delivery::Delivered { at, .. } | Delivery::Lost { at, .. } => at,
+            Delivery::InFlight => VirtualTime::MAX,
         }
     }
 
@@ -105,10 +115,10 @@ impl<'a> Messages<'a> {
         for event in events {
             let (at, step) = (event.time, event.step);
             let (id, delivery) = match event.what {
-                EventKind::Sent { message: id, from, to, ref operations, ref summary, .. } => {
+                EventKind::Sent { message: id, from, to, ref operations, ref summary, ref label } => {
                     indices.insert(id, all.len());
                     let delivery = Delivery::InFlight;
-                    all.push(Message { id, from, to, sent: at, step, delivery, operations, summary });
+                    all.push(Message { id, from, to, sent: at, step, delivery, operations, summary, label });
                     continue;
                 }
                 EventKind::Return { id, .. } => {
@@ -129,6 +139,10 @@ impl<'a> Messages<'a> {
     /// Returns the index of a message in [`all`](Self::all).
     pub(crate) fn index_of(&self, id: MessageId) -> Option<usize> {
         self.indices.get(&id).copied()
+    }
+
+    pub(crate) fn get(&self, id: MessageId) -> Option<&Message<'a>> {
+        self.index_of(id).map(|index| &self.all[index])
     }
 
     /// Returns the node whose response completed an operation or, failing that, the first node that received
@@ -168,6 +182,25 @@ impl<'a> Messages<'a> {
     ) -> impl Iterator<Item = (NodeId, &Message<'a>)> {
         let replies = self.for_operation(id).filter(move |message| message.to == Endpoint::Client(client));
         replies.filter_map(|message| Some((message.sender()?, message)))
+    }
+
+    /// Returns the sender and the time of loss of each lost result of an operation.
+    pub(crate) fn lost_results(&self, id: OperationId) -> impl Iterator<Item = (NodeId, VirtualTime)> {
+        self.for_operation(id).filter_map(|message| match message.delivery {
+            Delivery::Lost { at, .. } if message.is_result() => Some((message.sender()?, at)),
+            _ => None,
+        })
+    }
+
+    /// Returns the first node that a client's requests for an operation reached, and when.
+    pub(crate) fn first_request(&self, client: ClientId, id: OperationId) -> Option<(NodeId, VirtualTime)> {
+        self.requests(client, id).min_by_key(|&(_, at)| at)
+    }
+
+    /// Returns the indices of the messages of the same type that were sent in the same step as the one at `index`.
+    pub(crate) fn broadcast(&self, index: usize) -> impl Iterator<Item = usize> {
+        let key = |index: usize| (self.all[index].step, &self.all[index].summary.kind);
+        (0..self.all.len()).filter(move |&other| key(other) == key(index))
     }
 
     /// Returns the messages that belong to an operation.

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Everything is derived from the trace and the verdict, not from the scenario. [`named_walkthrough`] instead
-//! takes the steps and their captions from a scenario.
+//! takes the steps and their captions from a scenario, and [`Narration`] has a caption for every event.
 //!
 //! # Steps
 //!
@@ -19,6 +19,7 @@
 //! Overlapping operations share a step. If there are more than [`MAX_STEPS`] steps, the `selection` module
 //! drops the least important.
 
+mod captions;
 mod events;
 mod messages;
 mod named;
@@ -26,7 +27,6 @@ mod narration;
 mod node_facts;
 mod node_state;
 mod orders;
-mod phrases;
 mod reversal;
 mod selection;
 mod summary;
@@ -35,6 +35,7 @@ use std::fmt::Write as _;
 
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
+pub use captions::{Caption, Narration};
 pub use messages::DrawnMessage;
 pub use named::{MissingEvent, NamedStep, named_walkthrough};
 pub use node_state::{NodeSnapshot, NodeState, node_snapshots, node_states};
@@ -43,11 +44,11 @@ pub use summary::{Summary, summary};
 
 pub use crate::trace_index::{MissingReason, ResultSource};
 
+use crate::phrases::Phrases;
 pub use crate::renamed::walkthrough::*;
 use crate::trace_index::{TraceIndex, virtual_time};
 use crate::{ReportContent, ReportInput, Span, Style};
 use messages::{VisibleMessage, select_messages};
-use phrases::Phrases;
 use selection::{DraftStep, StepKind};
 
 /// The maximum number of steps in a walkthrough, unless a scenario specifies the steps.
@@ -107,19 +108,18 @@ pub(crate) fn build_walkthrough(input: &ReportInput<'_>, headline: &[Span], styl
         return Walkthrough::default();
     }
     let index_until = |until: VirtualTime| {
-        let covered = covered_operations(input, until);
-        let phrases = Phrases::new(input.history, input.nodes, &covered, style);
-        let trace = TraceIndex::new(input.history, input.events, input.nodes.len(), covered, until);
-        let visible = select_messages(&trace, &phrases, &[]);
-        (phrases, trace, visible)
+        TraceIndex::new(input.history, input.events, input.nodes, covered_operations(input, until), until)
     };
-    let (mut phrases, mut trace, mut visible) = index_until(end_time(input));
+    let mut trace = index_until(end_time(input));
+    let mut visible = select_messages(&Phrases::new(&trace, style), &[]);
     let reversal = reversal::find_reversal(input, trace.until);
     let drafts = selection::select_steps(input, &trace, &visible, reversal.as_ref());
     if let Some(reversal) = reversal {
         // Indexing up to a later time only appends leaders and faults, so the drafts' indices remain valid.
-        (phrases, trace, visible) = index_until(reversal.at);
+        trace = index_until(reversal.at);
+        visible = select_messages(&Phrases::new(&trace, style), &[]);
     }
+    let phrases = Phrases::new(&trace, style);
     let orders = orders::candidate_orders(input, &phrases);
     let narrator =
         Narrator { input, trace: &trace, phrases: &phrases, visible: &visible, orders: &orders, headline };

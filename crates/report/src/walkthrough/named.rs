@@ -8,13 +8,13 @@ use anachron_sorted::SortedSet;
 use anachron_trace::{Event, EventKind};
 use anachron_vocabulary::{OperationId, VirtualTime};
 
-use super::events::EventNamer;
+use super::events::event_names;
 use super::messages::{VisibleMessage, select_messages};
-use super::phrases::Phrases;
 use super::selection::{DraftStep, StepKind};
 use super::{MAX_OPERATIONS, Narrator, Walkthrough, covered_operations, end_time, orders};
+use crate::phrases::Phrases;
 use crate::text::sanitize;
-use crate::trace_index::{Delivery, Messages, TraceIndex};
+use crate::trace_index::{Delivery, TraceIndex};
 use crate::{ReportInput, Span, Style};
 
 /// The name of the initial state.
@@ -84,15 +84,15 @@ pub fn named_walkthrough(
     covered.dedup();
     covered.truncate(MAX_OPERATIONS);
 
-    let phrases = Phrases::new(history, input.nodes, &covered, style);
-    let trace = TraceIndex::new(history, input.events, input.nodes.len(), covered, until);
+    let trace = TraceIndex::new(history, input.events, input.nodes, covered, until);
+    let phrases = Phrases::new(&trace, style);
     let causes: Vec<Vec<usize>> = events
         .iter()
         .map(|event| event.map(|event| causing_messages(&trace, event)).unwrap_or_default())
         .collect();
     let mut extra = causes.concat();
     extra.extend(events.iter().flatten().flat_map(|event| pending_writes(&trace, event.time)));
-    let visible = select_messages(&trace, &phrases, &extra);
+    let visible = select_messages(&phrases, &extra);
     let orders = orders::candidate_orders(input, &phrases);
     let narrator = Narrator {
         input,
@@ -125,10 +125,10 @@ fn find_events<'a>(
     steps: &[NamedStep],
     style: Style,
 ) -> Result<Vec<Option<&'a Event>>, MissingEvent> {
-    let phrases = Phrases::new(input.history, input.nodes, &[], style);
-    let messages = Messages::new(input.events);
-    let mut namer = EventNamer::new(&phrases, &messages, input.nodes.len());
-    let mut remaining = input.events.iter().map(|event| (event, namer.names(&event.what)));
+    let trace = TraceIndex::new(input.history, input.events, input.nodes, Vec::new(), VirtualTime::MAX);
+    let phrases = Phrases::new(&trace, style);
+    let mut remaining =
+        input.events.iter().enumerate().map(|(position, event)| (event, event_names(&phrases, position)));
     let (mut found, mut previous) = (Vec::new(), VirtualTime::ZERO);
     for (index, step) in steps.iter().enumerate() {
         if index == 0 && step.event == START {
@@ -166,22 +166,17 @@ fn step_kind(input: &ReportInput<'_>, trace: &TraceIndex<'_>, event: &Event) -> 
     }
 }
 
-/// Returns the messages that led to an event, as indices into [`Messages::all`].
+/// Returns the messages that led to an event, as indices into `trace.messages.all`.
 fn causing_messages(trace: &TraceIndex<'_>, event: &Event) -> Vec<usize> {
     let all = &trace.messages.all;
     let with_causes = |index: usize| {
         let message = &all[index];
-        let broadcast = (0..all.len()).filter(|&other| {
-            all[other].step == message.step && all[other].summary.kind == message.summary.kind
-        });
         let chain = message.sender().map(|sender| trace.chain(sender, message.step)).unwrap_or_default();
-        broadcast.chain(chain).collect::<Vec<usize>>()
+        trace.messages.broadcast(index).chain(chain).collect::<Vec<usize>>()
     };
     let chain: Vec<usize> = match event.what {
         EventKind::Delivered { message } | EventKind::Lost { message, .. } => {
-            let Some(named) = trace.messages.index_of(message).map(|index| &all[index]) else {
-                return Vec::new();
-            };
+            let Some(named) = trace.messages.get(message) else { return Vec::new() };
             // Include the messages of the same type that were sent to the same node at the same time, such as
             // votes.
             let is_simultaneous = |&index: &usize| {
@@ -192,8 +187,9 @@ fn causing_messages(trace: &TraceIndex<'_>, event: &Event) -> Vec<usize> {
         }
         EventKind::Role { node, .. } | EventKind::Facts { node, .. } => trace.chain(node, event.step),
         EventKind::Return { .. } => {
-            let response =
-                trace.delivered_in(event.step).and_then(|message| trace.messages.index_of(message.id));
+            let response = all.iter().position(
+                |message| matches!(message.delivery, Delivery::Delivered { step, .. } if step == event.step),
+            );
             response.map(with_causes).unwrap_or_default()
         }
         _ => Vec::new(),
@@ -205,12 +201,8 @@ fn causing_messages(trace: &TraceIndex<'_>, event: &Event) -> Vec<usize> {
 fn pending_writes(trace: &TraceIndex<'_>, at: VirtualTime) -> Vec<usize> {
     let mut links = SortedSet::new();
     let pending = trace.messages.all.iter().enumerate().filter(|(_, message)| {
-        let has_ended = match message.delivery {
-            Delivery::Delivered { at: end, .. } | Delivery::Lost { at: end, .. } => end <= at,
-            Delivery::InFlight => false,
-        };
         message.sent < at
-            && !has_ended
+            && message.ended() > at
             && message.carries_data()
             && message.receiving_peer().is_some()
             && links.insert((message.from, message.to))

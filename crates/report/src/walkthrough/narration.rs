@@ -8,15 +8,14 @@ mod faults;
 mod responses;
 
 use anachron_checker::{ObjectState, Specification as _, VerdictKind};
-use anachron_trace::Endpoint;
 use anachron_vocabulary::{Key, NodeId, Operation, OperationId, Outcome, Value, VirtualTime};
 
 use super::orders::{CandidateOrder, OrderStep};
-use super::phrases::{capitalize, list, number};
 use super::selection::{DraftStep, StepKind};
 use super::{MAX_SENTENCE_WORDS, MissingReason, Narrator};
 use crate::Span;
 use crate::content::capitalize_word;
+use crate::phrases::{capitalize, list, number};
 
 /// The maximum number of objects whose differing initial values are listed.
 const MAX_LISTED_OBJECTS: usize = 3;
@@ -65,7 +64,10 @@ impl Narrator<'_> {
             StepKind::LostResponse { id, node } => self.lost_response(*id, *node, at),
             StepKind::NoResult(ids) => self.no_result(ids, at),
             StepKind::Faults(faults) => self.faults_begin(faults, at),
-            StepKind::Heal(fault) => self.heal(*fault, at),
+            StepKind::Heal(fault) => first_that_fits([
+                self.phrases.heal(&self.trace.faults[*fault]).map(|clause| clause + ".").unwrap_or_default(),
+                "One of the partitions heals.".to_owned(),
+            ]),
             StepKind::Restart(nodes) => self.restart(nodes, at),
             StepKind::Anomaly => return self.anomaly(),
             StepKind::Reversal(reads) => return self.reversal(reads),
@@ -241,13 +243,8 @@ impl Narrator<'_> {
         let cause = candidacy
             .and_then(|candidacy| self.trace.cause(node, candidacy.step))
             .map(|index| &messages[index]);
-        let is_pre_vote = cause.is_some_and(|cause| match cause.from {
-            Endpoint::Node(other) => self
-                .trace
-                .cause(other, cause.step)
-                .is_some_and(|index| messages[index].from == Endpoint::Node(node)),
-            Endpoint::Client(_) => false,
-        });
+        let request = cause.and_then(|cause| self.trace.trigger(cause));
+        let is_pre_vote = request.is_some_and(|index| messages[index].sender() == Some(node));
         match if is_pre_vote { "pre-candidate" } else { candidacy.map_or("", |candidacy| candidacy.role) } {
             _ if cause.is_some() && !is_pre_vote => {
                 format!("{name} is asked to take over and starts an election.")

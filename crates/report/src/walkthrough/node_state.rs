@@ -1,24 +1,21 @@
 //! The state of each node during a walkthrough: its role, stored values and log.
 
 use anachron_checker::{Model, ObjectState, Specification as _};
-use anachron_node::{Command, Datum, Property, RequestId, State, Version};
-use anachron_trace::{Event, EventKind, MessageId};
-use anachron_vocabulary::{Key, NodeId, Operation, Value, VirtualTime};
+use anachron_node::{Datum, Property, State, Version};
+use anachron_trace::{Event, EventKind};
+use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
 
 use super::Walkthrough;
 use super::node_facts::{Disk, facts, has_contested_votes, is_slow_sync, lease};
-use super::phrases::{MAX_VALUE_WIDTH, Phrases};
-use crate::describe::Names;
+use crate::phrases::{MAX_VALUE_WIDTH, Phrases};
 use crate::text::{sanitize, truncate};
-use crate::trace_index::{Messages, Requests, Status, requests, subject};
+use crate::trace_index::{Message, TraceIndex, subject};
 use crate::{ReportInput, Style};
 
 /// The number of most recent log entries that are shown.
 const MAX_LOG_ENTRIES: usize = 8;
 /// The maximum number of objects that are shown for a node.
 const MAX_OBJECTS: usize = 3;
-/// The label of a log entry that holds no known request, such as a leader's no-op.
-pub(super) const NO_REQUEST: &str = "·";
 
 /// The text that is added to a node's facts during a slow sync.
 const WAITING_FOR_DISK: &str = "waiting for disk";
@@ -91,41 +88,37 @@ pub fn node_snapshots(
     let is_worker = |event: &Event| matches!(event.what, EventKind::Role { role: "worker", .. });
     let serves_workers = input.events.iter().any(is_worker);
     let until = walkthrough.all.last().map_or(VirtualTime::ZERO, |step| step.to);
+    let events = &input.events[..input.events.partition_point(|event| event.time <= until)];
+    let trace = TraceIndex::new(history, events, input.nodes, walkthrough.operations.clone(), until);
     let builder = SnapshotBuilder {
-        until,
         shows_votes: has_contested_votes(input.events, until),
         input,
         walkthrough,
-        phrases: Phrases::new(history, input.nodes, &walkthrough.operations, style),
+        phrases: Phrases::new(&trace, style),
         keys,
-        requests: requests(history, input.events),
-        worker_messages: serves_workers.then(|| Messages::new(input.events)),
+        serves_workers,
     };
     (0..input.nodes.len()).map(|node| builder.snapshots(NodeId::from_index(node))).collect()
 }
 
 struct SnapshotBuilder<'a> {
-    until: VirtualTime,
     shows_votes: bool,
     input: &'a ReportInput<'a>,
     walkthrough: &'a Walkthrough,
     phrases: Phrases<'a>,
     /// The objects to show.
     keys: Vec<Key>,
-    requests: Requests,
-    /// The run's messages, if workers use a lock service.
-    worker_messages: Option<Messages<'a>>,
+    /// Whether workers use a lock service.
+    serves_workers: bool,
 }
 
 impl SnapshotBuilder<'_> {
     fn snapshots(&self, node: NodeId) -> Vec<NodeSnapshot> {
         let mut snapshots = Vec::<NodeSnapshot>::new();
-        let (mut state, mut status, mut disk) = (State::default(), Status::default(), Disk::default());
-        let (mut delivered, mut grantee) = (None, None);
-        let (events, mut is_waiting) = (self.input.events, false);
-        for (index, event) in events.iter().enumerate().take_while(|(_, event)| event.time <= self.until) {
+        let (mut state, mut disk, mut grantee) = (State::default(), Disk::default(), None);
+        let (trace, events, mut is_waiting) = (self.phrases.trace, self.input.events, false);
+        for (index, event) in trace.events.iter().enumerate() {
             match event.what {
-                EventKind::Delivered { message } => delivered = Some((event.step, message)),
                 EventKind::Appended { node: writer, .. } if writer == node => {
                     disk.append(event.step);
                     is_waiting = is_waiting || is_slow_sync(&events[index..], node);
@@ -140,7 +133,8 @@ impl SnapshotBuilder<'_> {
             if !is_sync && subject(&event.what) != Some(node) {
                 continue;
             }
-            status = status.after(&event.what);
+            let step = trace.step_of(index);
+            let status = step.after;
             let mut next = snapshots.last().cloned().unwrap_or_default();
             match &event.what {
                 // After a restart, a node publishes everything that it recovered.
@@ -152,8 +146,10 @@ impl SnapshotBuilder<'_> {
                     state.apply(changed);
                     disk.log_changed(event.step, changed);
                     if changed.iter().any(|(property, _)| matches!(property, Property::Grant(_))) {
-                        let request = delivered.filter(|&(step, _)| step == event.step);
-                        grantee = request.and_then(|(_, message)| self.sender(message));
+                        grantee = trace
+                            .delivered_in(step)
+                            .and_then(Message::sender)
+                            .filter(|_| self.serves_workers);
                     }
                     self.fill_snapshot(&state, status.role, grantee, &mut next);
                 }
@@ -176,7 +172,7 @@ impl SnapshotBuilder<'_> {
                 next.facts.insert(0, WAITING_FOR_DISK.to_owned());
             }
             // A lock service replicates only its locks, not the objects that they protect.
-            let stores_objects = self.worker_messages.is_none() || status.role == "resource";
+            let stores_objects = !self.serves_workers || status.role == "resource";
             if stores_objects && self.walkthrough.keepers.contains(&node) {
                 self.add_initial_values(&mut next.state);
             }
@@ -185,17 +181,12 @@ impl SnapshotBuilder<'_> {
         snapshots
     }
 
-    fn sender(&self, message: MessageId) -> Option<NodeId> {
-        let messages = self.worker_messages.as_ref()?;
-        messages.all[messages.index_of(message)?].sender()
-    }
-
     /// Copies a node's published state to a snapshot. `grantee` is the worker whose request last changed a
     /// grant.
     fn fill_snapshot(&self, state: &State, role: &str, grantee: Option<NodeId>, snapshot: &mut NodeSnapshot) {
         let Self { input, phrases, keys, .. } = self;
         // Lock servers identify workers by IDs that are not the history's client IDs.
-        let knows_clients = self.worker_messages.is_none() || role == "worker";
+        let knows_clients = !self.serves_workers || role == "worker";
         let stored = |&key: &Key| match state.get(Property::Holder(key)) {
             // A restarted client has a new ID in each later session.
             Some(Datum::Holder(holder))
@@ -214,7 +205,7 @@ impl SnapshotBuilder<'_> {
                 Some(Datum::Value(Value::List(record))) => {
                     lease_label(record).map(|label| (None, label, String::new()))
                 }
-                _ => phrases.stored_value(input, state, key),
+                _ => phrases.stored_value(state, key),
             },
         };
         snapshot.state.holds = keys.iter().filter_map(stored).collect();
@@ -222,10 +213,8 @@ impl SnapshotBuilder<'_> {
         log.reverse();
         let term = |entry: &Datum| if let Datum::Entry(entry) = entry { entry.term } else { 0 };
         snapshot.terms = log.iter().map(|(_, entry)| term(entry)).collect();
-        snapshot.state.log =
-            log.iter().map(|&(index, entry)| (index, phrases.entry_label(entry, &self.requests))).collect();
-        let node = |node: NodeId| input.nodes.get(node.index()).map(|node| &*node.name);
-        let facts = facts(state, keys, &Names::new(input.history, node), self.shows_votes);
+        snapshot.state.log = log.iter().map(|&(index, entry)| (index, phrases.entry_label(entry))).collect();
+        let facts = facts(state, keys, &phrases.trace.names(), self.shows_votes);
         snapshot.facts = facts.iter().map(|fact| sanitize(fact, phrases.style)).collect();
         snapshot.lease = lease(state, keys);
     }
@@ -272,14 +261,8 @@ fn push_if_changed(snapshots: &mut Vec<NodeSnapshot>, mut next: NodeSnapshot) {
 
 impl Phrases<'_> {
     /// Returns the key, value and timestamp that a node stores for an object.
-    fn stored_value(
-        &self,
-        input: &ReportInput<'_>,
-        state: &State,
-        key: Key,
-    ) -> Option<(Option<Key>, String, String)> {
-        let node = |node: NodeId| input.nodes.get(node.index()).map(|node| &*node.name);
-        let names = Names::new(input.history, node);
+    fn stored_value(&self, state: &State, key: Key) -> Option<(Option<Key>, String, String)> {
+        let names = self.trace.names();
         if let Some(Datum::Holder(holder)) = state.get(Property::Holder(key)) {
             return Some((None, format!("held by {}", self.client(holder.client)), String::new()));
         }
@@ -301,31 +284,5 @@ impl Phrases<'_> {
                 Some((Some(key), truncate(&text, MAX_VALUE_WIDTH, self.style), String::new()))
             }
         }
-    }
-
-    /// Returns a short label for a log entry: `10`, `1→2`, or `·` if it holds no known request.
-    pub(super) fn entry_label(&self, entry: &Datum, requests: &Requests) -> String {
-        let command = if let Datum::Entry(entry) = entry { Some(&entry.command) } else { None };
-        let lookup =
-            |request_id: &RequestId| requests.get(request_id).map(|&id| &self.history.record(id).operation);
-        // A transaction's entry is its commit request. Label it `txn`, because `commit` would suggest a
-        // committed entry.
-        let transaction = command.and_then(Command::request).and_then(|request| requests.get(&request));
-        if let Some(record) = transaction.map(|&id| self.history.record(id))
-            && matches!(record.operation, Operation::Transaction(_))
-        {
-            return format!("txn {}", self.client(record.client));
-        }
-        let operation = match command {
-            // The arguments of an internal request, such as a worker's claim of a lease, mean nothing to
-            // the user.
-            Some(Command::Request(request)) if !requests.contains_key(&request.id) => {
-                return request.operation.name().to_owned();
-            }
-            Some(Command::Request(request)) => Some(&request.operation),
-            Some(Command::Named(request_id)) => lookup(request_id),
-            Some(Command::Own(_)) | None => None,
-        };
-        operation.map_or_else(|| NO_REQUEST.to_owned(), |operation| self.log_label(operation))
     }
 }

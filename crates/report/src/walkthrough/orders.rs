@@ -14,8 +14,8 @@ use anachron_checker::{
 use anachron_history::{Record, Timestamp};
 use anachron_vocabulary::{Key, Operation, OperationId, Outcome, Reply, Value};
 
-use super::phrases::{MAX_VALUE_WIDTH, Phrases};
 use crate::ReportInput;
+use crate::phrases::{MAX_VALUE_WIDTH, Phrases};
 use crate::text::{sanitize, truncate};
 
 /// The maximum number of operations in a displayed order.

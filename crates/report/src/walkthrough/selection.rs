@@ -1,14 +1,12 @@
 //! Selects the steps of a walkthrough by listing all candidates, merging related ones and dropping the least
 //! important.
 
-use anachron_trace::Endpoint;
 use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, VirtualTime};
 
 use super::MAX_STEPS;
 use super::messages::VisibleMessage;
 use super::reversal::Reversal;
 use crate::ReportInput;
-use crate::trace_index::Delivery;
 use crate::trace_index::{TraceIndex, virtual_time};
 
 /// A walkthrough with fewer steps than this is padded by giving requests their own steps.
@@ -271,8 +269,7 @@ fn add_request_steps(
 
 /// Returns the first node that received an operation's request, and when.
 fn first_request(trace: &TraceIndex<'_>, id: OperationId) -> Option<(NodeId, VirtualTime)> {
-    let client = trace.history.record(id).client;
-    trace.messages.requests(client, id).min_by_key(|&(_, at)| at)
+    trace.messages.first_request(trace.history.record(id).client, id)
 }
 
 /// Returns all candidate steps.
@@ -291,12 +288,7 @@ fn candidates(input: &ReportInput<'_>, trace: &TraceIndex<'_>) -> Vec<DraftStep>
     let mut requests = Vec::new();
     for id in &trace.operations {
         let record = history.record(*id);
-        let lost =
-            trace.messages.replies(record.client, *id).find_map(|(node, message)| match message.delivery {
-                Delivery::Lost { at, .. } if message.is_result() && at <= trace.until => Some((node, at)),
-                _ => None,
-            });
-        if let Some((node, at)) = lost {
+        if let Some((node, at)) = trace.messages.lost_results(*id).find(|&(_, at)| at <= trace.until) {
             steps.push(DraftStep::new(at, 7, StepKind::LostResponse { id: *id, node }));
         }
         let has_violation = input.explanation.is_some();
@@ -373,11 +365,9 @@ fn election_steps(trace: &TraceIndex<'_>, first_call: VirtualTime) -> Vec<DraftS
             .rfind(|candidacy| candidacy.node == leader.node && candidacy.at <= leader.at);
         if let Some(candidacy) = candidacy.filter(|candidacy| is_elected && candidacy.at >= first_call) {
             // A candidate requests votes only after its own vote is durable.
-            let request_times = trace.votes(leader).into_iter().filter_map(|vote| {
-                let message = &trace.messages.all[vote];
-                let Endpoint::Node(voter) = message.from else { return None };
-                trace.cause(voter, message.step).map(|request| trace.messages.all[request].sent)
-            });
+            let all = &trace.messages.all;
+            let requests = trace.votes(leader).into_iter().filter_map(|vote| trace.trigger(&all[vote]));
+            let request_times = requests.map(|request| all[request].sent);
             let at = request_times.min().filter(|&at| at < leader.at).unwrap_or(candidacy.at);
             steps.push(DraftStep::new(
                 at,

@@ -5,9 +5,9 @@ use anachron_vocabulary::{NodeId, Operation, OperationId, Outcome, Reply, Virtua
 
 use super::{first_that_fits, word_count};
 use crate::contradiction::operation_value;
+use crate::phrases::{capitalize, list, number};
+use crate::trace_index::Message;
 use crate::trace_index::virtual_time;
-use crate::trace_index::{Delivery, Message};
-use crate::walkthrough::phrases::{capitalize, list, number};
 use crate::walkthrough::{MAX_SENTENCE_WORDS, Narrator};
 
 impl Narrator<'_> {
@@ -93,11 +93,7 @@ impl Narrator<'_> {
         let (trace, history) = (self.trace, self.trace.history);
         let record = history.record(id);
         let mut clause = self.operation_clause(id);
-        let is_lost = |(_, message): (NodeId, &Message<'_>)| {
-            message.is_result()
-                && matches!(message.delivery, Delivery::Lost { at: lost_at, .. } if lost_at < at)
-        };
-        if trace.messages.replies(record.client, id).any(is_lost) {
+        if trace.messages.lost_results(id).any(|(_, lost_at)| lost_at < at) {
             let client = self.phrases.client(record.client);
             let served = trace.messages.served_by(history, id);
             clause = match self.phrases.write_result(record).zip(served) {

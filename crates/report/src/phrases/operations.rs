@@ -1,86 +1,14 @@
-//! Short phrases for operations, nodes and clients: `A writes 10`, `C1 acquires the lock`.
+//! Phrases for operations and their results: `A writes 10`, `C1 acquires the lock`.
 
-use anachron_history::{History, Record};
-use anachron_vocabulary::{ClientId, Key, NodeId, Operation, OperationId, Outcome, Reply, Step, Value};
+use anachron_history::Record;
+use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 
-use super::MissingReason;
-use crate::text::{escape, format_value, truncate};
-use crate::{NodeName, Style};
+use super::{Phrases, list};
+use crate::trace_index::MissingReason;
 
-/// The width at which names and values are truncated, to keep sentences short.
-pub(super) const MAX_VALUE_WIDTH: usize = 24;
-
-pub(crate) struct Phrases<'a> {
-    pub(super) history: &'a History,
-    nodes: &'a [NodeName],
-    pub(super) style: Style,
-    /// Whether the walkthrough covers several keys, so that values must be labelled with their key.
-    pub(super) multiple_keys: bool,
-}
-
-impl<'a> Phrases<'a> {
-    pub(crate) fn new(
-        history: &'a History,
-        nodes: &'a [NodeName],
-        operations: &[OperationId],
-        style: Style,
-    ) -> Self {
-        let key = |id: &OperationId| history.record(*id).key;
-        let multiple_keys = operations.iter().any(|id| key(id) != key(&operations[0]));
-        Self { history, nodes, style, multiple_keys }
-    }
-
-    /// Escapes untrusted text and truncates it to [`MAX_VALUE_WIDTH`] columns.
-    pub(super) fn shorten(&self, text: &str) -> String {
-        truncate(&escape(text, self.style), MAX_VALUE_WIDTH, self.style)
-    }
-
-    pub(super) fn node(&self, node: NodeId) -> String {
-        self.nodes.get(node.index()).map_or_else(|| node.to_string(), |node| self.shorten(&node.name))
-    }
-
-    pub(super) fn nodes(&self, nodes: &[NodeId]) -> String {
-        list(&nodes.iter().map(|&node| self.node(node)).collect::<Vec<_>>())
-    }
-
-    /// Returns a client's name, prefixed with `client` if it is a number.
-    pub(super) fn client(&self, client: ClientId) -> String {
-        let name = self.history.client_name(client);
-        if name.chars().all(|c| c.is_ascii_digit()) { format!("client {name}") } else { self.shorten(name) }
-    }
-
-    pub(crate) fn value(&self, raw: &Value) -> String {
-        match raw {
-            Value::Null => "nothing".to_owned(),
-            raw => truncate(&format_value(raw, self.style), MAX_VALUE_WIDTH, self.style),
-        }
-    }
-
-    /// Names an object: `x`, `key 5`, `the lock`.
-    pub(super) fn object(&self, key: Key, kind: &str) -> String {
-        match self.history.key_name(key) {
-            "" => format!("the {kind}"),
-            name if name == kind => format!("the {kind}"),
-            name if name.chars().all(|c| c.is_ascii_digit()) => format!("key {}", self.shorten(name)),
-            name => self.shorten(name),
-        }
-    }
-
-    /// Formats a value as `10`, or as `x=10` if there are several keys.
-    pub(super) fn keyed_value(&self, key: Key, value: &Value) -> String {
-        if self.multiple_keys {
-            let (object, value) = (self.object(key, "register"), self.value(value));
-            match object.strip_prefix("key ") {
-                Some(number) => format!("key[{number}]={value}"),
-                None => format!("{object}={value}"),
-            }
-        } else {
-            self.value(value)
-        }
-    }
-
+impl Phrases<'_> {
     /// Returns the label of a request message: `write 10`, `1→2?`.
-    pub(super) fn request_label(&self, record: &Record) -> String {
+    pub(crate) fn request_label(&self, record: &Record) -> String {
         match &record.operation {
             Operation::Read if self.multiple_keys => format!("read {}", self.object(record.key, "register")),
             Operation::Write(value) => format!("write {}", self.keyed_value(record.key, value)),
@@ -93,7 +21,7 @@ impl<'a> Phrases<'a> {
     }
 
     /// Returns the label of an operation in a log: `10`, `1→2`, `+1`.
-    pub(super) fn log_label(&self, operation: &Operation) -> String {
+    pub(crate) fn log_label(&self, operation: &Operation) -> String {
         let arrow = self.style.glyphs().arrow;
         match operation {
             Operation::Write(value)
@@ -121,7 +49,7 @@ impl<'a> Phrases<'a> {
 
     /// Returns the phrase that follows "A asks n1": `to write 10`, `for the lock`. The infinitive is not used
     /// where it would suggest that the node, not the client, acquires something.
-    pub(super) fn request(&self, record: &Record) -> String {
+    pub(crate) fn request(&self, record: &Record) -> String {
         let object = |kind| self.object(record.key, kind);
         match &record.operation {
             Operation::Acquire => format!("for {}", object("lock")),
@@ -134,7 +62,7 @@ impl<'a> Phrases<'a> {
     }
 
     /// Returns an operation's infinitive, without `to`: `write 10`, `acquire the lock`.
-    pub(super) fn infinitive(&self, record: &Record) -> String {
+    pub(crate) fn infinitive(&self, record: &Record) -> String {
         let object = |kind| self.object(record.key, kind);
         match &record.operation {
             Operation::Read => format!("read {}", object("register")),
@@ -161,16 +89,20 @@ impl<'a> Phrases<'a> {
 
     /// Describes an operation and its result: `A writes 10`, `C2 dequeues 1 from the queue`. `from` is empty
     /// or names the source of a read, as in ` from n2`.
-    pub(super) fn operation(&self, id: OperationId, from: &str) -> String {
+    pub(crate) fn operation(&self, id: OperationId, from: &str) -> String {
         let record = self.history.record(id);
-        let client = self.client(record.client);
+        format!("{} {}", self.client(record.client), self.predicate(record, from))
+    }
+
+    /// Describes an operation and its result without the client: `writes 10`.
+    pub(crate) fn predicate(&self, record: &Record, from: &str) -> String {
         let object = |kind| self.object(record.key, kind);
         let (result, succeeded) = match &record.outcome {
             Outcome::Ok(Reply::Value(value)) => (Some(value), true),
             Outcome::Ok(Reply::Answer(flag)) => (None, *flag),
             _ => (None, true),
         };
-        let predicate = match (&record.operation, result) {
+        match (&record.operation, result) {
             (Operation::Read, Some(Value::Null)) => {
                 format!("finds {} empty{}", object("register"), from.replacen(" from ", " at ", 1))
             }
@@ -217,13 +149,12 @@ impl<'a> Phrases<'a> {
             (_, Some(value)) if record.operation.is_read() => format!("reads {}{from}", self.value(value)),
             _ if !succeeded => format!("fails to {}", self.infinitive(record)),
             _ => third_person(&self.infinitive(record)),
-        };
-        format!("{client} {predicate}")
+        }
     }
 
     /// Describes the result of a write without implying when it took effect: `1 is written`,
     /// `x changed from 0 to 1`.
-    pub(super) fn write_result(&self, record: &Record) -> Option<String> {
+    pub(crate) fn write_result(&self, record: &Record) -> Option<String> {
         let object = self.object(record.key, "register");
         Some(match (&record.operation, &record.outcome) {
             (Operation::Write(value), Outcome::Ok(_)) => {
@@ -264,7 +195,7 @@ impl<'a> Phrases<'a> {
 
     /// Describes a write that a node is missing, in the present tense: `has not yet received 10`,
     /// `does not know that C1 holds the lock`.
-    pub(super) fn missing_write_present_tense(&self, id: OperationId, reason: MissingReason) -> String {
+    pub(crate) fn missing_write_present_tense(&self, id: OperationId, reason: MissingReason) -> String {
         self.missing_phrase(
             id,
             reason.present_tense(),
@@ -275,7 +206,7 @@ impl<'a> Phrases<'a> {
 
     /// Describes a write that a node was missing, in the past tense and for a sentence that has already named
     /// the lock: `had not yet received 10`, `did not know that C1 held it`.
-    pub(super) fn missing_write_past_tense(&self, id: OperationId, reason: MissingReason) -> String {
+    pub(crate) fn missing_write_past_tense(&self, id: OperationId, reason: MissingReason) -> String {
         self.missing_phrase(id, reason.past_tense(), ["did not know that", "held", "was the leader"], "it")
     }
 
@@ -315,28 +246,4 @@ fn third_person(phrase: &str) -> String {
     let (verb, rest) = phrase.split_once(' ').unwrap_or((phrase, ""));
     let ending = if verb.ends_with(['h', 's', 'o']) { "es" } else { "s" };
     format!("{verb}{ending} {rest}").trim_end().to_owned()
-}
-
-/// Joins items as `a`, `a and b` or `a, b and c`.
-pub(super) fn list(items: &[String]) -> String {
-    match items {
-        [] => String::new(),
-        [only] => only.clone(),
-        [rest @ .., last] => format!("{} and {last}", rest.join(", ")),
-    }
-}
-
-/// Formats a count, spelling it out if it is at most twelve. Zero becomes `no`.
-pub(super) fn number(number: usize) -> String {
-    const WORDS: [&str; 13] = [
-        "no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten", "eleven",
-        "twelve",
-    ];
-    WORDS.get(number).map_or_else(|| crate::number::thousands(number as u64), |&word| word.to_owned())
-}
-
-/// Capitalizes the first character.
-pub(super) fn capitalize(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
