@@ -175,7 +175,8 @@ impl Supervisor {
             else {
                 return None;
             };
-            let is_same = if Some(thread.process) == process {
+            let is_same = if process.is_some_and(|process| self.threads.share_memory(process, thread.process))
+            {
                 address == target
             } else {
                 is_shared

@@ -15,6 +15,7 @@
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
 //! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
 //! | SDK output and crashed child processes | `reports.rs` |
+//! | LeakSanitizer's use of `ptrace` | `leak_check.rs` |
 //! | Aimed crashes, stalls and short sends | `process_faults.rs` |
 //! | System call traces and packet captures | `call_trace.rs`, `wire.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
@@ -33,6 +34,7 @@ mod go;
 mod identity;
 mod image;
 mod interfaces;
+mod leak_check;
 mod listing;
 mod locks;
 mod metadata_calls;

@@ -96,6 +96,8 @@ pub(crate) struct Process {
     /// The Go runtime's monitor thread, once it has been recognized.
     pub(crate) go_monitor: Option<u32>,
     pub(crate) has_had_threads: bool,
+    /// Whether the process is on a host and is LeakSanitizer's helper, which may stop its parent.
+    pub(crate) is_leak_checker: bool,
     pub(crate) limits: Limits,
     /// The signal that a process on a host gets when its parent exits, or 0.
     pub(crate) parent_death_signal: u64,
@@ -118,6 +120,7 @@ impl Process {
             is_go: false,
             go_monitor: None,
             has_had_threads: false,
+            is_leak_checker: false,
             limits: Limits::default(),
             parent_death_signal: 0,
             pidfd,
@@ -193,6 +196,14 @@ impl Threads {
     pub(crate) fn process_of(&mut self, thread: u32) -> Result<&mut Process, Errno> {
         let id = self.all[self.position(thread).ok_or(Errno::ESRCH)?].process;
         self.processes.iter_mut().find(|process| process.id == id).ok_or(Errno::ESRCH)
+    }
+
+    /// Returns whether two processes are the same, or one is the other's [leak checker](Process::is_leak_checker).
+    pub(crate) fn share_memory(&self, first: u32, second: u32) -> bool {
+        let owner = |id| {
+            self.process(id).filter(|process| process.is_leak_checker).map_or(id, |process| process.parent)
+        };
+        first == second || owner(first) == owner(second)
     }
 
     pub(crate) fn has_children(&self, process: u32) -> bool {

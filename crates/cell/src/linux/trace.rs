@@ -55,6 +55,16 @@ impl StoppedThread {
         self.id.as_raw().cast_unsigned()
     }
 
+    /// Returns the registers in the layout of `user_regs_struct`.
+    #[rustfmt::skip]
+    pub(crate) fn register_words(&self) -> [u64; 27] {
+        let r = &self.registers;
+        [
+            r.r15, r.r14, r.r13, r.r12, r.rbp, r.rbx, r.r11, r.r10, r.r9, r.r8, r.rax, r.rcx, r.rdx, r.rsi, r.rdi, r.orig_rax,
+            r.rip, r.cs, r.eflags, r.rsp, r.ss, r.fs_base, r.gs_base, r.ds, r.es, r.fs, r.gs,
+        ]
+    }
+
     /// Resumes a thread for which a signal is pending and unblocked, and gives that signal these details. glibc, for example,
     /// ignores a request to cancel a thread unless it comes from the same process.
     pub(crate) fn deliver(self, signal: u64, info: SignalInfo) -> Result<(), Errno> {

@@ -48,7 +48,7 @@ signatures! {
     SYS_pwritev | SYS_pwritev2 => [Fd, Hex, Int, Size]
     SYS_sendfile => [Fd, Fd, Hex, Size]
     SYS_readv | SYS_writev | SYS_recvmsg | SYS_sendmsg | SYS_close | SYS_fsync | SYS_fdatasync | SYS_syncfs | SYS_fstat
-        | SYS_fstatfs | SYS_fchmod | SYS_fchown | SYS_getdents64 | SYS_bind | SYS_listen | SYS_connect | SYS_accept | SYS_accept4
+        | SYS_fstatfs | SYS_fchmod | SYS_fchown | SYS_getdents | SYS_getdents64 | SYS_bind | SYS_listen | SYS_connect | SYS_accept | SYS_accept4
         | SYS_getsockname | SYS_getpeername | SYS_sync_file_range | SYS_timerfd_settime => [Fd]
     SYS_fcntl | SYS_flock | SYS_shutdown | SYS_dup2 | SYS_dup3 => [Fd, Int]
     SYS_ioctl => [Fd, Hex]

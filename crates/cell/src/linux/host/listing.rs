@@ -30,7 +30,7 @@ pub(super) fn hash_name(salt: u64, name: &[u8]) -> u64 {
 }
 
 impl Context<'_> {
-    /// Handles `getdents64`.
+    /// Handles `getdents64` and `getdents`.
     ///
     /// A reader sees a snapshot of the directory, taken at the reader's first call. The file offset identifies the snapshot
     /// and an index into it.
@@ -67,7 +67,8 @@ impl Context<'_> {
         }
         let (listing, mut bytes) = (self.program.guest.listings.get(&(position / MAX_ENTRIES)), Vec::new());
         for (name, kind, inode) in listing.into_iter().flatten().skip((position % MAX_ENTRIES) as usize) {
-            // A `linux_dirent64` consists of the inode, the next position, its own length, the type and the name.
+            // A `linux_dirent64` consists of the inode, the next position, its own length, the type and the name. A
+            // `linux_dirent` has the type in its last byte instead.
             let length = (name.len() + 20).next_multiple_of(8);
             let end = bytes.len() + length;
             if end > capacity as usize {
@@ -79,8 +80,11 @@ impl Context<'_> {
             }
             position += 1;
             bytes.extend([*inode, position].map(u64::to_ne_bytes).as_flattened());
-            bytes.extend([&(length as u16).to_ne_bytes()[..], &[*kind], name].concat());
-            bytes.resize(end, 0);
+            bytes.extend((length as u16).to_ne_bytes());
+            let kind_offset = if self.call.number == libc::SYS_getdents { end - 1 } else { bytes.len() };
+            bytes.extend(name);
+            bytes.resize(end - 1, 0);
+            bytes.insert(kind_offset, *kind);
         }
         if bytes.is_empty() {
             self.program.guest.unfinished_listings.remove(&(position / MAX_ENTRIES));

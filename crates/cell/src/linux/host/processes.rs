@@ -10,6 +10,7 @@ use nix::errno::Errno;
 
 use super::dispatch::{Context, Outcome};
 use super::identity::USER_ID;
+use super::leak_check::HELPER_FLAGS;
 use crate::Supervisor;
 use crate::linux::arguments::Pointer;
 use crate::linux::kernel::{Response, SignalInfo};
@@ -38,6 +39,17 @@ impl ChildEvent {
         Self { parent: child.parent, virtual_pid: child.virtual_pid, group: child.group, code, value }
     }
 
+    /// Returns the event that tells a tracer that a thread has stopped.
+    pub(super) fn attached(tracer: u32, virtual_id: u32) -> Self {
+        Self {
+            parent: tracer,
+            virtual_pid: virtual_id,
+            group: 0,
+            code: libc::CLD_TRAPPED,
+            value: libc::SIGSTOP,
+        }
+    }
+
     fn info(self) -> SignalInfo {
         SignalInfo { code: self.code, source: self.virtual_pid, detail: USER_ID, value: self.value as u64 }
     }
@@ -47,6 +59,8 @@ impl ChildEvent {
         match self.code {
             libc::CLD_EXITED => (libc::WEXITED, self.value << 8),
             libc::CLD_STOPPED => (libc::WSTOPPED, self.value << 8 | 0x7f),
+            // Every wait reports the stop of a traced thread.
+            libc::CLD_TRAPPED => (-1, self.value << 8 | 0x7f),
             libc::CLD_CONTINUED => (libc::WCONTINUED, 0xffff),
             _ => (libc::WEXITED, self.value),
         }
@@ -101,9 +115,11 @@ impl Supervisor {
                 });
             }
         }
-        if self.threads.process(process.parent).is_none() {
+        let Some(parent) = self.threads.processes.iter_mut().find(|parent| parent.id == process.parent)
+        else {
             return;
-        }
+        };
+        parent.is_stopped &= !process.is_leak_checker;
         let event = match status & 0x7f {
             0 => ChildEvent::new(process, libc::CLD_EXITED, status >> 8),
             signal => ChildEvent::new(process, libc::CLD_KILLED, signal),
@@ -139,7 +155,9 @@ impl Context<'_> {
         };
         let &mut Process { id: parent, group, limits, .. } = self.process()?;
         let mut args = self.call.args;
-        (args[0], args[1]) = ((flags | libc::CLONE_PARENT).cast_unsigned().into(), stack);
+        // `CLONE_UNTRACED` would hide the child from the supervisor, and has no other effect.
+        let real_flags = flags & !libc::CLONE_UNTRACED | libc::CLONE_PARENT;
+        (args[0], args[1]) = (real_flags.cast_unsigned().into(), stack);
         let mut thread = StoppedThread::new(&self.call, Response::Continue)?;
         let child = match thread.start_clone(&self.program.listener, args) {
             Ok(child) => child,
@@ -152,6 +170,7 @@ impl Context<'_> {
         self.program.register_thread(child.id(), State::Running);
         if let Ok(process) = self.program.threads.process_of(child.id()) {
             (process.parent, process.group, process.limits) = (parent, group, limits);
+            process.is_leak_checker = flags & HELPER_FLAGS == HELPER_FLAGS;
         }
         if is_vfork {
             self.program.threads.vfork_child = Some(child.id());

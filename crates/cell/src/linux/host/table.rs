@@ -94,7 +94,6 @@ pub(crate) fn classify(number: i64) -> Class {
         SYS_mq_open..=SYS_mq_getsetattr => Class::Unsupported("POSIX message queues"),
         SYS_rt_tgsigqueueinfo => Class::Unsupported("pthread_sigqueue"),
         SYS_perf_event_open => Class::Unsupported("performance counters"),
-        SYS_ptrace => Class::Unsupported("ptrace"),
         SYS_process_vm_readv | SYS_process_vm_writev | SYS_kcmp | SYS_pidfd_getfd | SYS_process_madvise | SYS_process_mrelease => {
             Class::Unsupported("access to other processes")
         }
@@ -197,7 +196,7 @@ handlers! { file_handler(cx):
     SYS_utimes(path, times) => cx.set_times(CWD, Some(path), times, TimeFormat::Timeval, 0),
     SYS_futimesat(base, path, times) => cx.set_times(base, path, times, TimeFormat::Timeval, 0),
     SYS_utimensat(base, path, times, flags) => cx.set_times(base, path, times, TimeFormat::Timespec, flags),
-    SYS_getdents64(fd, output, capacity) => cx.list_directory(fd, output, capacity),
+    SYS_getdents | SYS_getdents64(fd, output, capacity) => cx.list_directory(fd, output, capacity),
     SYS_getcwd(output, capacity) => cx.working_directory(output, capacity),
     SYS_readlink(path, output, capacity) => cx.read_link(CWD, path, output, capacity),
     SYS_readlinkat(base, path, output, capacity) => cx.read_link(base, path, output, capacity),
@@ -221,6 +220,7 @@ handlers! { other_handler(cx):
     SYS_vfork() => cx.clone_process(CLONE_VM | CLONE_VFORK | SIGCHLD, 0),
     SYS_wait4(target, status, options, usage) => cx.wait_for_status(target, status, options, usage),
     SYS_waitid(kind, id, info, options, usage) => cx.wait_for_info(kind, id, info, options, usage),
+    SYS_ptrace(request, target, set, data) => cx.trace_parent(request, target, set, data),
     SYS_setsid() => cx.set_group(0, 0).and_then(|_| cx.group(0)),
     SYS_setpgid(pid, group) => cx.set_group(pid, group),
     SYS_getsid | SYS_getpgid(pid) => cx.group(pid),
@@ -267,10 +267,10 @@ mod tests {
     fn only_obsolete_calls_are_unlisted() {
         let is_unlisted = |number: &i64| matches!(classify(*number), Class::Unsupported(UNKNOWN));
         let unlisted: Vec<i64> = (0..=libc::SYS_rseq).filter(is_unlisted).collect();
-        // `getdents`, `uselib`, `ustat`, `sysfs`, `remap_file_pages`, and the calls that Linux does not implement.
+        // `uselib`, `ustat`, `sysfs`, `remap_file_pages`, and the calls that Linux does not implement.
         assert_eq!(
             unlisted,
-            [78, 134, 136, 139, 156, 174, 177, 178, 180, 181, 182, 183, 185, 212, 214, 215, 216, 236]
+            [134, 136, 139, 156, 174, 177, 178, 180, 181, 182, 183, 185, 212, 214, 215, 216, 236]
         );
     }
 }
