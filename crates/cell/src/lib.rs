@@ -52,6 +52,7 @@
 //! | Thread scheduling and preemption | `linux/scheduler.rs`, `linux/call_counter.rs` |
 //! | Virtual clocks | `linux/clock.rs`, `linux/exec.rs` |
 //! | The CPU's cycle counter | `linux/cycles.rs` |
+//! | Sanitizer reports and stack traces in a log | `diagnostics.rs` |
 //! | All `unsafe` code | `linux/kernel.rs` |
 
 use std::fmt;
@@ -74,6 +75,7 @@ mod unsupported;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unsupported::Supervisor;
 
+pub mod diagnostics;
 mod renamed;
 pub use renamed::root::*;
 

@@ -3,6 +3,8 @@
 use std::collections::VecDeque;
 use std::fmt;
 
+use anachron_cell::diagnostics::strip_colors;
+
 pub(crate) const MAX_LINES: usize = 10;
 
 /// The last lines of standard output and standard error, in the order received. Long lines are truncated.
@@ -14,7 +16,7 @@ impl LastLines {
         if self.0.len() == MAX_LINES {
             self.0.pop_front();
         }
-        self.0.push_back(line.chars().take(200).collect());
+        self.0.push_back(strip_colors(line).chars().take(200).collect());
     }
 }
 
