@@ -2,7 +2,7 @@
 //!
 //! As in Maelstrom, a client ignores every message but the response to its latest request, and a malformed
 //! response makes the operation's outcome unknown. Malformed responses fail the test if no request of
-//! the same type succeeds (except for `list_committed_offsets`), or if a transaction has the wrong length.
+//! the same type succeeds (except for `list_committed_offsets`), or if a transaction differs from its request.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -122,7 +122,7 @@ impl Clients {
                 action
             }
             Err(problem) => {
-                // A transaction of the wrong length passes Maelstrom's schema, and then breaks its checker.
+                // A transaction that differs from its request passes Maelstrom's schema, and then misleads its checker.
                 let is_fatal = response.is_ok() && matches!(operation, Operation::Transaction(_));
                 record_malformed("an answer fits its question", problem, is_fatal);
                 // A final poll keeps the messages of its earlier responses, and retries.

@@ -25,7 +25,7 @@ use anachron_vocabulary::{Operation, Reply, Step, Value};
 use serde_json::{Value as Json, json};
 
 use crate::json::Raw;
-use crate::message::{Body, to_json};
+use crate::message::{Body, to_json, truncate};
 use crate::schema::Response;
 
 /// A set of requests that nodes must support, and the guarantee that they must provide.
@@ -212,6 +212,17 @@ impl Workload {
                         results.len()
                     ));
                 }
+                if let Some((index, (step, result))) = (1..)
+                    .zip(steps.iter().zip(&results))
+                    .find(|(_, (step, result))| !is_result_of(step, **result))
+                {
+                    return Err(format!(
+                        "`txn` with micro-operations that are not those of the request, in order: number {index} is {} in \
+                         the request, but {} in the response",
+                        encode_step(step),
+                        truncate(result.0)
+                    ));
+                }
                 let read = steps.iter().zip(results).map(|(step, result)| match step {
                     Step::Read(_) => match result.elements().nth(2).map(Raw::to_value).unwrap_or_default() {
                         // A Go map returns 0 for a missing key, and no client writes 0.
@@ -265,6 +276,18 @@ fn encode_step(step: &Step) -> Json {
     json!([step.name(), register, step.value().map(to_json)])
 }
 
+/// Returns whether a micro-operation of a response has the function and the key of `step` and, unless it is a read, its value.
+fn is_result_of(step: &Step, result: Raw<'_>) -> bool {
+    // Many nodes store keys as strings, or numbers as floats.
+    let spell = |value: Raw<'_>| {
+        let text = value.as_str().map_or_else(|| value.canonical(), Into::into);
+        text.strip_suffix(".0").unwrap_or(&text).to_owned()
+    };
+    let request = encode_step(step).to_string();
+    let length = if matches!(step, Step::Read(_)) { 2 } else { 3 };
+    Raw(&request).elements().take(length).map(spell).eq(result.elements().take(length).map(spell))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -307,6 +330,30 @@ mod tests {
         let read = |value| Ok(Answer::Ok(Reply::Value(Value::from_iter([value]))));
         assert_eq!(decode(Workload::TxnRwRegister), read(Value::Null));
         assert_eq!(decode(Workload::TxnListAppend), read(0.into()));
+    }
+
+    #[test]
+    fn response_must_repeat_the_micro_operations_of_its_request() {
+        for (workload, write) in [
+            (Workload::TxnRwRegister, Step::Write("2".into(), 6.into())),
+            (Workload::TxnListAppend, Step::Append("2".into(), 6.into())),
+        ] {
+            let name = write.name();
+            let operation = Operation::Transaction([Step::Read("1".into()), write].into());
+            for (response, is_valid) in [
+                (r#"[["r",1,null],["W",2,6]]"#, true),
+                (r#"[["r","1",null],["W",2.0,6.0]]"#, true),
+                (r#"[["W",2,6],["r",1,null]]"#, false),
+                (r#"[["r",2,null],["W",2,6]]"#, false),
+                (r#"[["r",1,null],["r",2,6]]"#, false),
+                (r#"[["r",1,null],["W",2,7]]"#, false),
+                (r#"[["r",1,null]]"#, false),
+            ] {
+                let response = response.replace('W', name);
+                let answer = workload.decode_response(&operation, &Value::Null, Response::Ok(Raw(&response)));
+                assert_eq!(answer.is_ok(), is_valid, "{response}");
+            }
+        }
     }
 
     #[test]
