@@ -30,7 +30,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
-pub use anachron_cell::{CrashPoint, LostChange, check_support};
+pub use anachron_cell::{CrashPoint, LostChange, check_support, diagnostics};
 use anachron_sim::{Environment, Fault};
 use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
@@ -44,6 +44,15 @@ pub const UPTIME: u64 = 1_000_000_000_000;
 
 /// The wall-clock time at the start of a run (1 January 2026), in nanoseconds since the Unix epoch.
 pub const EPOCH: u64 = 1_767_225_600_000_000_000;
+
+/// The start of a log line that the command of an action has written.
+pub const ACTION_PREFIX: &str = "[action] ";
+
+/// The start of a log line that was written to the output file of the Antithesis SDKs.
+pub const SDK_PREFIX: &str = "[sdk] ";
+
+/// Replaces [`SDK_PREFIX`] if the program ended before it had written the newline.
+pub const UNFINISHED_SDK_PREFIX: &str = "[sdk, unfinished] ";
 
 /// The configuration of one host: its name, commands, environment and initial files.
 #[derive(Clone, Debug, Default)]

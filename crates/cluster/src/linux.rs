@@ -17,12 +17,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
-use anachron_cell::{DiskImage, Host, Packet};
+use anachron_cell::diagnostics::find_reports;
+use anachron_cell::{Host, Packet};
 use anachron_sim::{Ending, Environment, Stage, simulate_in_stages};
 use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
-use crate::{HostSpec, Inspector, Options, Outcome, PacketRecord, START_LIMIT, Termination};
+use crate::{
+    ACTION_PREFIX, HostSpec, Inspector, Options, Outcome, PacketRecord, SDK_PREFIX, START_LIMIT, Termination,
+    UNFINISHED_SDK_PREFIX,
+};
 use capture::Capture;
 use faults::HostFaults;
 use machine::Machine;
@@ -34,8 +38,11 @@ const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 1);
 /// host name starts with a dot.
 const SCRATCH: &str = ".scratch";
 
-/// The number of events after which further log lines are dropped.
+/// The number of events after which further log lines are dropped, unless they report a failure.
 const MAX_EVENTS: usize = 500_000;
+
+/// The number of lines that are kept after the first line of a sanitizer's report, despite [`MAX_EVENTS`].
+const REPORT_LINES: usize = 200;
 
 /// The note with which a machine makes the [`Recorder`] collect its reports. A machine has only its local clock, so it cannot
 /// add the times itself.
@@ -46,7 +53,7 @@ struct Cluster {
     specs: Vec<HostSpec>,
     hosts: Vec<Host>,
     /// For each host, the result of its cached setup, until the host first starts.
-    images: RefCell<Vec<Option<Arc<DiskImage>>>>,
+    images: RefCell<Vec<Option<Arc<setup::SetupResult>>>>,
     faults: RefCell<HostFaults>,
     progress: RefCell<Progress>,
     inspector: Option<Inspector>,
@@ -67,6 +74,8 @@ struct Progress {
     new_packets: Vec<Packet>,
     /// The system calls that have been traced since then.
     new_calls: Vec<String>,
+    /// The unfinished log lines of the machines that have been dropped since the last event.
+    last_words: Vec<EventKind>,
 }
 
 impl Progress {
@@ -111,12 +120,20 @@ pub(crate) fn simulate(
         cluster.hosts.iter().for_each(Host::trace_calls);
     }
     let capture = options.captures_packets.then(Capture::new);
-    let mut recorder = Recorder { cluster: &cluster, events: Vec::new(), calls: Vec::new(), capture };
+    let mut recorder = Recorder {
+        cluster: &cluster,
+        events: Vec::new(),
+        calls: Vec::new(),
+        capture,
+        now: (VirtualTime::ZERO, 0),
+        report_end: 0,
+    };
     let stage = || cluster.progress.borrow().stage();
     let simulated = cluster.faults.borrow().for_simulator(environment);
     let run = with_interrupts(&cluster.hosts, interrupted, || {
         simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage)
     });
+    recorder.collect_last_words();
     // Apply any pending power loss to the disks of hosts that were still down when the run ended.
     for (index, host) in cluster.hosts.iter().enumerate() {
         cluster.faults.borrow_mut().apply_power_loss(index, host, environment.seed)?;
@@ -192,7 +209,17 @@ fn create_hosts(
 
 /// Returns whether a log line is addressed to the simulator, as a failed assertion is.
 fn is_report(line: &str) -> bool {
-    line.contains("anachron: ") || line.contains("\"antithesis_assert\"")
+    line.contains("anachron: ")
+        || line.contains("\"antithesis_assert\"")
+        || line.starts_with(SDK_PREFIX)
+        || line.starts_with(UNFINISHED_SDK_PREFIX)
+}
+
+/// Returns whether a log line is the first of a sanitizer's report.
+fn starts_sanitizer_report(line: &str) -> bool {
+    find_reports(&[line.strip_prefix(ACTION_PREFIX).unwrap_or(line)])
+        .iter()
+        .any(|report| report.kind.is_bug())
 }
 
 /// Keeps the events that a report shows, and tracks which faults are active.
@@ -201,9 +228,27 @@ struct Recorder<'a> {
     events: Vec<Event>,
     calls: Vec<(VirtualTime, NodeId, String)>,
     capture: Option<Capture>,
+    /// The time and the step of the latest event.
+    now: (VirtualTime, u64),
+    /// The number of events up to which log lines may belong to a sanitizer's report.
+    report_end: usize,
 }
 
 impl Recorder<'_> {
+    fn collect_last_words(&mut self) {
+        let ((time, step), progress) = (self.now, &mut *self.cluster.progress.borrow_mut());
+        self.events.extend(progress.last_words.drain(..).map(|what| Event { time, step, what }));
+    }
+
+    /// Decides whether to keep a log line.
+    fn keeps(&mut self, line: &str) -> bool {
+        let count = self.events.len();
+        if count + REPORT_LINES >= MAX_EVENTS && starts_sanitizer_report(line) {
+            self.report_end = count + REPORT_LINES;
+        }
+        count < MAX_EVENTS.max(self.report_end) || is_report(line)
+    }
+
     /// Records the packets and system calls that a machine has reported at `time`.
     fn collect(&mut self, time: VirtualTime, node: NodeId) {
         let progress = &mut *self.cluster.progress.borrow_mut();
@@ -225,6 +270,8 @@ impl Observer for Recorder<'_> {
 
     fn observe(&mut self, mut event: Event) {
         let (time, step) = (event.time, event.step);
+        self.now = (time, step);
+        self.collect_last_words();
         let is_real = self.cluster.faults.borrow_mut().observe(&mut event.what);
         match event.what {
             _ if !is_real => {}
@@ -234,7 +281,7 @@ impl Observer for Recorder<'_> {
                     termination.time = time;
                 }
             }
-            EventKind::Note { ref text, .. } if self.events.len() >= MAX_EVENTS && !is_report(text) => {}
+            EventKind::Note { ref text, .. } if !self.keeps(text) => {}
             EventKind::FaultBegins { .. }
             | EventKind::FaultEnds { .. }
             | EventKind::Booted { .. }

@@ -5,14 +5,19 @@
 //! {"antithesis_assert":{"assert_type":"always","message":"NAME","hit":true,"must_hit":true,"condition":false}}
 //! ```
 
+mod record;
+
 use std::collections::BTreeMap;
 
-use anachron_cluster::Outcome;
+use anachron_cluster::{ACTION_PREFIX, Outcome, SDK_PREFIX, UNFINISHED_SDK_PREFIX};
+use anachron_report::Style;
+use anachron_report::number::count;
+use anachron_report::text::{sanitize, truncate};
+use anachron_scenario::Scenario;
 use anachron_vocabulary::{NodeId, VirtualTime};
-use serde::Deserialize;
-use serde_json::Value as Json;
 
-use super::run::log_lines;
+use super::run::{Breakage, log_lines};
+use record::{Kind, Parsed, Record};
 
 const FAILURE_PREFIX: &str = "anachron: assertion failed: ";
 
@@ -33,40 +38,21 @@ pub(super) struct Assertions {
     pub(super) failed: Vec<FailedAssertion>,
     /// For each assertion that was evaluated or has to be, whether it was. A `sometimes` must also have been true.
     pub(super) reached: BTreeMap<String, bool>,
+    /// The records that could not be read in full.
+    malformed: Vec<MalformedRecord>,
+    /// The first of those that has no result, although its program finished writing it.
+    unreadable: Option<MalformedRecord>,
 }
 
-#[derive(Deserialize)]
-struct SdkLine {
-    antithesis_assert: SdkRecord,
-}
-
-/// A declaration of an assertion or, if `hit` is set, an evaluation.
-#[derive(Deserialize)]
-struct SdkRecord {
-    assert_type: SdkType,
-    #[serde(default)]
-    message: String,
-    #[serde(default)]
-    id: String,
-    hit: bool,
-    must_hit: bool,
-    #[serde(default)]
-    condition: bool,
-    #[serde(default)]
-    details: Json,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum SdkType {
-    Always,
-    Sometimes,
-    /// `reachable` if `must_hit` is set, and otherwise `unreachable`.
-    Reachability,
+#[derive(Debug)]
+struct MalformedRecord {
+    node: NodeId,
+    text: String,
 }
 
 /// Returns whether a log line is a record of an SDK.
 pub(super) fn is_sdk_record(line: &str) -> bool {
+    let line = line.strip_prefix(SDK_PREFIX).unwrap_or(line);
     line.strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with("\"antithesis_"))
 }
 
@@ -74,42 +60,179 @@ impl Assertions {
     pub(super) fn find(outcome: &Outcome) -> Self {
         let mut assertions = Self::default();
         for (time, node, line) in log_lines(outcome) {
-            if let Some((name, details)) = assertions.read(line)
-                && assertions.failed.iter().all(|failed| failed.name != name)
-            {
-                assertions.failed.push(FailedAssertion { name, details, node, time });
-            }
+            assertions.read(time, node, line);
         }
         assertions
     }
 
-    /// Reads a log line. Returns the name and the details of the assertion that it reports as failed, if any.
-    fn read(&mut self, line: &str) -> Option<(String, String)> {
-        if let Some(report) = line.strip_prefix("[action] ").unwrap_or(line).strip_prefix(FAILURE_PREFIX) {
+    fn read(&mut self, time: VirtualTime, node: NodeId, line: &str) {
+        let line = line.strip_prefix(ACTION_PREFIX).unwrap_or(line);
+        if let Some(report) = line.strip_prefix(FAILURE_PREFIX) {
             let (name, details) = report.split_once(": ").unwrap_or((report, ""));
-            return Some((name.to_owned(), details.to_owned()));
+            return self.fail(FailedAssertion {
+                name: name.to_owned(),
+                details: details.to_owned(),
+                node,
+                time,
+            });
         }
-        let record = serde_json::from_str::<SdkLine>(line).ok()?.antithesis_assert;
-        let name = if record.message.is_empty() { record.id } else { record.message };
-        if record.hit || record.must_hit {
-            *self.reached.entry(name.clone()).or_default() |=
-                record.hit && (record.condition || record.assert_type != SdkType::Sometimes);
+        let unfinished = line.strip_prefix(UNFINISHED_SDK_PREFIX);
+        // An SDK may also be configured to write to the log.
+        let logged = || Some(line.trim_start()).filter(|line| record::has_assertion(line));
+        let Some(records) = line.strip_prefix(SDK_PREFIX).or(unfinished).or_else(logged) else { return };
+        let records = record::split(records);
+        for (index, text) in records.iter().enumerate().filter(|(_, text)| !text.trim().is_empty()) {
+            let malformed = || MalformedRecord { node, text: (*text).to_owned() };
+            let is_cut_off = unfinished.is_some() || index + 1 < records.len();
+            match record::parse(text) {
+                Parsed::Other => {}
+                Parsed::Record(record) => self.evaluate(record, node, time),
+                Parsed::Damaged(record) => {
+                    self.malformed.push(malformed());
+                    self.evaluate(record, node, time);
+                }
+                Parsed::Unreadable => {
+                    self.malformed.push(malformed());
+                    // A fault may kill a correct program while it writes a record.
+                    if !is_cut_off {
+                        self.unreadable.get_or_insert_with(malformed);
+                    }
+                }
+            }
         }
-        let has_failed = match record.assert_type {
-            SdkType::Always => !record.condition,
-            SdkType::Sometimes => false,
-            SdkType::Reachability => !record.must_hit,
-        };
-        let is_empty =
-            record.details.is_null() || record.details.as_object().is_some_and(serde_json::Map::is_empty);
-        (record.hit && has_failed)
-            .then(|| (name, if is_empty { String::new() } else { record.details.to_string() }))
     }
+
+    fn evaluate(&mut self, record: Record, node: NodeId, time: VirtualTime) {
+        let Record { kind, name, hit, must_hit, condition, details } = record;
+        if hit || must_hit {
+            *self.reached.entry(name.clone()).or_default() |= hit && (condition || kind != Kind::Sometimes);
+        }
+        let has_failed = match kind {
+            Kind::Always => !condition,
+            Kind::Sometimes => false,
+            Kind::Reachability => !must_hit,
+        };
+        if hit && has_failed {
+            self.fail(FailedAssertion { name, details, node, time });
+        }
+    }
+
+    fn fail(&mut self, failure: FailedAssertion) {
+        if self.failed.iter().all(|failed| failed.name != failure.name) {
+            self.failed.push(failure);
+        }
+    }
+
+    /// Returns the error for a record that may hide a failure, if there is one.
+    pub(super) fn breakage(&self, scenario: &Scenario) -> Option<Breakage> {
+        let MalformedRecord { node, text } = self.unreadable.as_ref()?;
+        Some(Breakage {
+            problem: format!("{} wrote an assertion record that cannot be read", scenario.node_name(*node)),
+            details: format!(
+                "  {}\nhint: a record is a JSON object on one line, and an assertion needs `assert_type`, `hit` and `must_hit`",
+                quote(text)
+            ),
+        })
+    }
+
+    /// Returns a warning if any record was malformed.
+    pub(super) fn warning(&self, scenario: &Scenario) -> Option<String> {
+        let MalformedRecord { node, text } = self.malformed.first()?;
+        Some(format!(
+            "warning: {} could not be read in full; the first is from {}: {}",
+            count(self.malformed.len() as u64, "assertion record"),
+            scenario.node_name(*node),
+            quote(text)
+        ))
+    }
+}
+
+fn quote(record: &str) -> String {
+    truncate(&sanitize(record, Style::default()), 200, Style::default())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn read(line: &str) -> Assertions {
+        let mut assertions = Assertions::default();
+        assertions.read(VirtualTime::ZERO, NodeId(0), line);
+        assertions
+    }
+
+    /// Returns a record as Python's `json.dumps` writes it.
+    fn always(condition: &str, details: &str) -> String {
+        let fields = r#""must_hit": true, "hit": true, "message": "a\udcff", "assert_type": "always""#;
+        format!(r#"{{"antithesis_assert": {{"condition": {condition}, {fields}, "details": {details}}}}}"#)
+    }
+
+    /// Returns the numbers of failures and of malformed records, and whether one of those breaks the test.
+    fn results(line: &str) -> (usize, usize, bool) {
+        let assertions = read(line);
+        (assertions.failed.len(), assertions.malformed.len(), assertions.unreadable.is_some())
+    }
+
+    #[test]
+    fn a_condition_is_as_true_as_in_python() {
+        let huge = "9".repeat(400);
+        let falsy = ["false", "null", "0", "0.0", "-0.0", "\"\"", "[]", "{}"];
+        let truthy = [
+            "true",
+            "1",
+            "-1",
+            "1e-300",
+            &huge,
+            "NaN",
+            "-Infinity",
+            "\"0\"",
+            "[0]",
+            "[[]]",
+            r#"{"a": null}"#,
+        ];
+        for (conditions, failures) in [(&falsy[..], 1), (&truthy[..], 0)] {
+            for condition in conditions {
+                assert_eq!(results(&always(condition, "{}")), (failures, 0, false), "{condition}");
+            }
+        }
+    }
+
+    #[test]
+    fn details_do_not_affect_the_result() {
+        let (huge, deep) = ("9".repeat(400), "[".repeat(5_000) + &"]".repeat(5_000));
+        let nested = always("true", "null");
+        for details in
+            [r#"{"key": "\udcff"}"#, r#"{"a\"}": "\\"}"#, r#"{"rate": NaN}"#, &huge, &deep, &nested]
+        {
+            assert_eq!(results(&always("false", details)), (1, 0, false), "{details}");
+            assert_eq!(results(&always("true", details)), (0, 0, false), "{details}");
+        }
+    }
+
+    #[test]
+    fn a_malformed_record_is_never_dropped() {
+        let (failure, pass) = (always("false", "{}"), always("true", "{}"));
+        for (line, expected) in [
+            (format!("{SDK_PREFIX}{}", always("false", "[")), (1, 1, false)),
+            (format!("{SDK_PREFIX}{}", always("maybe", "{}")), (0, 1, true)),
+            (format!("{SDK_PREFIX}{}", pass.replace("always", "eventually")), (0, 1, true)),
+            (format!("{SDK_PREFIX}not JSON"), (0, 1, true)),
+            (format!("{SDK_PREFIX}{pass}{failure}"), (1, 0, false)),
+            (format!("{SDK_PREFIX}{}{failure}", &pass[..40]), (1, 1, false)),
+            (format!("{UNFINISHED_SDK_PREFIX}{failure}"), (1, 0, false)),
+            (format!(r#"{SDK_PREFIX}{{"elected": {{"term": 3}}}}"#), (0, 0, false)),
+            (r#"{"level": "info", "text": "antithesis_assert is off"#.to_owned(), (0, 0, false)),
+        ] {
+            assert_eq!(results(&line), expected, "{line}");
+        }
+        for length in 1..pass.len() {
+            assert_eq!(
+                results(&format!("{UNFINISHED_SDK_PREFIX}{}", &pass[..length])),
+                (0, 1, false),
+                "{length}"
+            );
+        }
+    }
 
     #[test]
     fn only_a_false_always_and_a_reached_unreachable_fail() {
@@ -129,8 +252,8 @@ mod tests {
             let line = serde_json::json!({ "antithesis_assert": {
                 "assert_type": kind, "message": "a", "must_hit": must_hit, "hit": hit, "condition": condition,
             } });
-            let mut assertions = Assertions::default();
-            assert_eq!(assertions.read(&line.to_string()).is_some(), fails, "{line}");
+            let assertions = read(&line.to_string());
+            assert_eq!(!assertions.failed.is_empty(), fails, "{line}");
             assert_eq!(assertions.reached.get("a").copied(), reached, "{line}");
         }
     }

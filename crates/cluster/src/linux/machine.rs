@@ -18,10 +18,12 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process;
 use std::rc::Rc;
 
+use anachron_cell::diagnostics::strip_colors;
 use anachron_cell::{
     Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, SDK_OUTPUT, Supervisor,
 };
 use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
+use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
 use super::{Cluster, FIRST_ADDRESS, TICK, address};
@@ -102,8 +104,9 @@ fn clocks(cx: &Context<'_, Machine>) -> Clocks {
     }
 }
 
-/// Removes the slashes with which the paths in a host's environment are padded to a fixed length.
-fn remove_padding(mut line: String) -> String {
+/// Removes a log line's colours, and the slashes with which the paths in a host's environment are padded to a fixed length.
+pub(super) fn tidy(line: &str) -> String {
+    let mut line = strip_colors(line).into_owned();
     while let Some(start) = line.find("////////") {
         let end = line.len() - line[start..].trim_start_matches('/').len();
         line.replace_range(start..end, "/");
@@ -181,11 +184,13 @@ impl Machine {
         let faults = self.cluster.faults.borrow();
         faults.configure(self.node, &self.host, cx.random());
         self.revision = faults.revision(self.node);
-        if std::mem::replace(&mut self.kills, faults.kills(self.node)) != self.kills {
-            (self.program, self.action) = (None, None);
+        let kills = faults.kills(self.node);
+        drop(faults);
+        if std::mem::replace(&mut self.kills, kills) != kills {
+            self.end_program(cx);
+            self.end_action(cx);
             self.host.advance(clocks(cx));
         }
-        drop(faults);
         if self.program.is_none() {
             let delay = cx.random().between(VirtualDuration::ZERO, MAX_START_DELAY);
             cx.set_timer(Timer::Start, delay);
@@ -205,7 +210,9 @@ impl Machine {
         let Some(index) = self.host.take_crash() else { return };
         self.send_packets(cx);
         let (is_power_loss, downtime) = self.cluster.faults.borrow_mut().trigger(index, self.node);
-        (self.program, self.action, self.has_power) = (None, None, !is_power_loss);
+        self.end_program(cx);
+        self.end_action(cx);
+        self.has_power = !is_power_loss;
         if self.has_power {
             self.host.advance(clocks(cx));
         }
@@ -225,7 +232,10 @@ impl Machine {
         // A host whose disk is wiped later runs its setup again, as a new machine would.
         let image = self.cluster.images.borrow_mut()[index].take();
         if let Some(image) = &image {
-            self.host.restore_disk(image)?;
+            self.host.restore_disk(&image.disk)?;
+            for line in &image.log {
+                cx.note(|| line.clone());
+            }
         }
         let (script, kind) = match &spec.setup {
             Some(setup) if starts == 0 && !is_set_up && image.is_none() => {
@@ -287,7 +297,7 @@ impl Machine {
                     self.cluster.specs[..cx.nodes() - 1].iter().position(|spec| spec.name == name.trim());
                 self.cluster.faults.borrow_mut().set_leader(index.map(NodeId::from_index));
             }
-            cx.note(|| remove_padding(line));
+            cx.note(|| tidy(&line));
         }
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);
@@ -297,7 +307,7 @@ impl Machine {
         // A server that was asked to stop may exit with any code, or through the request itself, but must not crash.
         self.is_stopping &=
             code.is_some() || matches!(status, RunStatus::Ended(status) if status.signal() == Some(SIGTERM));
-        self.program = None;
+        self.end_program(cx);
         self.host.advance(now);
         self.on_exit(
             Termination {
@@ -376,13 +386,16 @@ impl Machine {
 }
 
 impl Drop for Machine {
-    /// Shows the program to the inspector, unless a power loss is the reason for the drop.
+    /// Shows the program to the inspector, unless a power loss is the reason for the drop, and logs its unfinished lines.
     fn drop(&mut self) {
         if let (Some(inspect), Some((supervisor, _))) = (&self.cluster.inspector, &self.program)
             && !self.cluster.faults.borrow().is_down(self.node)
         {
             inspect(self.node, &supervisor.main_processes());
         }
+        let lines = [self.unfinished_action_lines(), self.unfinished_program_lines()].concat();
+        let lines = lines.into_iter().map(|text| EventKind::Note { node: self.node, text });
+        self.cluster.progress.borrow_mut().last_words.extend(lines);
     }
 }
 

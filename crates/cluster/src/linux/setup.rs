@@ -1,4 +1,4 @@
-//! Runs a cached setup command, and keeps the disk that it leaves.
+//! Runs a cached setup command, and keeps the disk and the log that it leaves.
 //!
 //! The command runs alone, with a fixed seed, before the simulation starts. A run is therefore the same whether it fills the cache
 //! or finds it filled.
@@ -12,12 +12,19 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anachron_cell::{Clocks, DiskImage, Host, RunStatus, Supervisor};
 
-use super::machine::shell_command;
+use super::machine::{shell_command, tidy};
 use super::with_interrupts;
-use crate::{EPOCH, HostSpec, START_LIMIT, UPTIME};
+use crate::{EPOCH, HostSpec, SDK_PREFIX, START_LIMIT, UNFINISHED_SDK_PREFIX, UPTIME};
 
 /// The contents of a [`SetupCache`](crate::SetupCache).
-pub(crate) type Slot = Mutex<Option<(Inputs, Arc<DiskImage>)>>;
+pub(crate) type Slot = Mutex<Option<(Inputs, Arc<SetupResult>)>>;
+
+/// What a setup command leaves.
+pub(crate) struct SetupResult {
+    pub(super) disk: DiskImage,
+    /// Every run repeats these lines, because they may report a failure.
+    pub(super) log: Vec<String>,
+}
 
 /// What a setup command receives.
 #[derive(PartialEq, Eq)]
@@ -28,7 +35,7 @@ pub(crate) struct Inputs {
     index: usize,
 }
 
-/// Returns the disk that the setup of the host at `index` leaves, if it is to be cached.
+/// Returns what the setup of the host at `index` leaves, if it is to be cached.
 ///
 /// Also returns `None` if the command fails or does not finish alone. It then runs in the simulation, which reports a failure
 /// together with its log.
@@ -38,7 +45,7 @@ pub(super) fn cached_disk(
     index: usize,
     scratch: &Path,
     interrupted: &AtomicBool,
-) -> io::Result<Option<Arc<DiskImage>>> {
+) -> io::Result<Option<Arc<SetupResult>>> {
     let (Some(script), Some(cache)) = (&spec.setup, &spec.setup_cache) else { return Ok(None) };
     let inputs = Inputs {
         script: script.clone(),
@@ -52,17 +59,28 @@ pub(super) fn cached_disk(
         let [disk, scratch] =
             ["setup", "setup-scratch"].map(|suffix| scratch.join(format!("{}.{suffix}", spec.name)));
         let host = Host::new(hosts, index, &disk, &scratch)?;
+        let mut log = Vec::new();
         let has_succeeded = with_interrupts(std::slice::from_ref(&host), interrupted, || {
-            run_alone(&host, spec, &inputs, interrupted)
+            run_alone(&host, spec, &inputs, &mut log, interrupted)
         })?;
-        *slot = if has_succeeded { Some((inputs, Arc::new(host.save_disk()?))) } else { None };
+        *slot = if has_succeeded {
+            Some((inputs, Arc::new(SetupResult { disk: host.save_disk()?, log })))
+        } else {
+            None
+        };
         host.erase_disk()?;
     }
     Ok(slot.as_ref().map(|(_, image)| Arc::clone(image)))
 }
 
 /// Runs a setup command during the [`START_LIMIT`] that precedes a simulation. Returns whether it has succeeded.
-fn run_alone(host: &Host, spec: &HostSpec, inputs: &Inputs, interrupted: &AtomicBool) -> io::Result<bool> {
+fn run_alone(
+    host: &Host,
+    spec: &HostSpec,
+    inputs: &Inputs,
+    log: &mut Vec<String>,
+    interrupted: &AtomicBool,
+) -> io::Result<bool> {
     let clocks = |monotonic: u64| Clocks { monotonic, wall: EPOCH - (UPTIME - monotonic) };
     // Hosts that generate an ID must get different ones.
     let (seed, mut now) = (inputs.index as u64, clocks(UPTIME - START_LIMIT.0));
@@ -72,6 +90,8 @@ fn run_alone(host: &Host, spec: &HostSpec, inputs: &Inputs, interrupted: &Atomic
     let mut supervisor = Supervisor::start_on(host, command, seed, now).map_err(io::Error::other)?;
     while !interrupted.load(Ordering::Relaxed) {
         let status = supervisor.run(now);
+        log.extend(supervisor.take_stdout().iter().chain(&supervisor.take_stderr()).map(|line| tidy(line)));
+        log.extend(host.take_sdk_output()?.iter().map(|line| format!("{SDK_PREFIX}{line}")));
         if !host.take_packets().is_empty() {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
@@ -81,6 +101,9 @@ fn run_alone(host: &Host, spec: &HostSpec, inputs: &Inputs, interrupted: &Atomic
                 ),
             ));
         } else if !matches!(status, RunStatus::Quiet) {
+            log.extend(
+                host.take_unfinished_sdk_output().map(|line| format!("{UNFINISHED_SDK_PREFIX}{line}")),
+            );
             return Ok(matches!(status, RunStatus::Ended(status) if status.success()));
         }
         let next = supervisor.wakes_at(now).into_iter().chain(host.wakes_at()).min();

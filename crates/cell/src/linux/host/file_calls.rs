@@ -40,7 +40,12 @@ impl Context<'_> {
         let last =
             if is_exclusive || flags.contains(OFlag::O_NOFOLLOW) { LastLink::Keep } else { LastLink::Follow };
         let name = name.read_path()?;
-        if name == Path::new(super::SDK_OUTPUT) {
+        let Location { path, place, is_redirected } = if flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC) {
+            self.locate_for_change(base, &name, last)?
+        } else {
+            self.locate(base, &name, last)?
+        };
+        if place == Place::Private && self.host.virtual_path(path.clone()) == Path::new(super::SDK_OUTPUT) {
             let real = self.host.reports.sdk_path()?;
             return self.open_on_behalf(
                 &real,
@@ -48,11 +53,6 @@ impl Context<'_> {
                 mode,
             );
         }
-        let Location { path, place, is_redirected } = if flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC) {
-            self.locate_for_change(base, &name, last)?
-        } else {
-            self.locate(base, &name, last)?
-        };
         match place {
             Place::Disk if flags.contains(OFlag::O_TMPFILE) => return Err(Errno::EOPNOTSUPP),
             Place::Disk if flags.contains(OFlag::O_PATH) || names_directory(&name) => {}

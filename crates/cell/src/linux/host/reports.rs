@@ -92,6 +92,13 @@ impl Host {
         Ok(String::from_utf8_lossy(&complete).lines().map(str::to_owned).collect())
     }
 
+    /// Returns the last line of [`SDK_OUTPUT`], if it has no newline. Call this after [`take_sdk_output`](Self::take_sdk_output),
+    /// once the program that was writing it has ended.
+    pub fn take_unfinished_sdk_output(&self) -> Option<String> {
+        let rest = std::mem::take(&mut self.lock().reports.sdk_output);
+        (!rest.is_empty()).then(|| String::from_utf8_lossy(&rest).into_owned())
+    }
+
     /// Returns the child processes that have crashed since the last call.
     pub fn take_child_crashes(&self) -> Vec<ChildCrash> {
         std::mem::take(&mut self.lock().reports.crashes)

@@ -3,8 +3,8 @@
 use anachron_cell::RunStatus;
 use anachron_vocabulary::VirtualDuration;
 
-use super::{Cx, Machine, Timer, clocks, describe_exit, remove_padding, set_deadline};
-use crate::{Command, ServerState};
+use super::{Cx, Machine, Timer, clocks, describe_exit, set_deadline, tidy};
+use crate::{ACTION_PREFIX, Command, ServerState};
 
 /// The time between `SIGTERM` and `SIGKILL`, as in `docker stop`.
 const STOP_LIMIT: VirtualDuration = VirtualDuration::secs(10);
@@ -57,7 +57,7 @@ impl Machine {
         let status = supervisor.run(now);
         set_deadline(Timer::Action, supervisor.wakes_at(now), cx);
         for line in supervisor.take_stdout().into_iter().chain(supervisor.take_stderr()) {
-            cx.note(|| format!("[action] {}", remove_padding(line)));
+            cx.note(|| format!("{ACTION_PREFIX}{}", tidy(&line)));
         }
         let has_run = supervisor.syscall_count() > calls || status != RunStatus::Quiet;
         // Like a setup command, an action reports failure through its exit code.
@@ -69,7 +69,7 @@ impl Machine {
     }
 
     fn finish_action(&mut self, has_succeeded: bool, description: &str, cx: Cx<'_, '_>) {
-        self.action = None;
+        self.end_action(cx);
         self.host.advance(clocks(cx));
         let name = self.cluster.faults.borrow_mut().finish_action(self.node);
         cx.note(|| format!("[the action `{name}` {description}]"));
@@ -84,7 +84,8 @@ impl Machine {
     }
 
     pub(super) fn on_stop_limit(&mut self, cx: Cx<'_, '_>) {
-        if self.is_stopping && self.program.take().is_some() {
+        if self.is_stopping && self.program.is_some() {
+            self.end_program(cx);
             cx.note(|| format!("[the server was killed {STOP_LIMIT} after SIGTERM]"));
             self.host.advance(clocks(cx));
             self.apply_faults(cx);

@@ -1,9 +1,11 @@
-//! Passes on what a host's programs report outside their logs: SDK output and crashed child processes.
+//! Passes on what a host's programs report outside the lines of their logs: SDK output, unfinished lines and crashed child
+//! processes.
 
+use anachron_cell::Supervisor;
 use anachron_vocabulary::VirtualTime;
 
-use super::{Cx, DISK_ERROR_GRACE, Machine, clocks};
-use crate::{Command, Termination};
+use super::{Cx, DISK_ERROR_GRACE, Machine, clocks, tidy};
+use crate::{ACTION_PREFIX, Command, SDK_PREFIX, Termination, UNFINISHED_SDK_PREFIX};
 
 /// The start of a message that Antithesis's Python SDK prints to standard output, followed by an empty line.
 const SDK_BANNER: &str = "Assertion output will be sent to: ";
@@ -19,6 +21,36 @@ pub(super) fn without_banner(mut lines: Vec<String>) -> Vec<String> {
 }
 
 impl Machine {
+    /// Takes the lines that the program has started in its log and in the SDK's file.
+    pub(super) fn unfinished_program_lines(&mut self) -> Vec<String> {
+        let lines = self.program.iter_mut().flat_map(|(supervisor, _)| supervisor.take_unfinished_lines());
+        let record =
+            self.host.take_unfinished_sdk_output().map(|line| format!("{UNFINISHED_SDK_PREFIX}{line}"));
+        lines.flatten().map(|line| tidy(&line)).chain(record).collect()
+    }
+
+    /// Takes the lines that the action's command has started.
+    pub(super) fn unfinished_action_lines(&mut self) -> Vec<String> {
+        let lines = self.action.iter_mut().flat_map(Supervisor::take_unfinished_lines).flatten();
+        lines.map(|line| format!("{ACTION_PREFIX}{}", tidy(&line))).collect()
+    }
+
+    /// Logs the program's unfinished lines, and kills it if it is still running.
+    pub(super) fn end_program(&mut self, cx: Cx<'_, '_>) {
+        for line in self.unfinished_program_lines() {
+            cx.note(|| line);
+        }
+        self.program = None;
+    }
+
+    /// Like [`end_program`](Self::end_program), for the action's command.
+    pub(super) fn end_action(&mut self, cx: Cx<'_, '_>) {
+        for line in self.unfinished_action_lines() {
+            cx.note(|| line);
+        }
+        self.action = None;
+    }
+
     /// Adds the SDK's output to the log, and ends the run if a child process of a server has crashed.
     pub(super) fn collect_reports(&self, command: Command, cx: Cx<'_, '_>) {
         let mut lines = Vec::new();
@@ -27,7 +59,7 @@ impl Machine {
             if Self::is_client(cx) && line.starts_with(r#"{"antithesis_setup""#) {
                 self.cluster.progress.borrow_mut().start.get_or_insert(cx.now());
             }
-            cx.note(|| line);
+            cx.note(|| format!("{SDK_PREFIX}{line}"));
         }
         for crash in self.host.take_child_crashes() {
             let description = format!("lost its child process `{}` to {}", crash.name, crash.signal);

@@ -1,0 +1,108 @@
+//! Finds what the hosts' logs say about a failure: sanitizer reports, stack traces and the last lines.
+
+use std::collections::BTreeMap;
+
+use anachron_cluster::diagnostics::{Report, ReportKind, find_reports};
+use anachron_cluster::{ACTION_PREFIX, Outcome};
+use anachron_report::Style;
+use anachron_report::text::{sanitize, truncate};
+use anachron_vocabulary::{NodeId, VirtualTime};
+
+use super::assertions::is_sdk_record;
+use super::run::log_lines;
+
+/// The maximum number of lines in an excerpt of a log.
+pub(super) const EXCERPT_LINES: usize = 10;
+/// The width to which the lines of an excerpt are truncated.
+pub(super) const EXCERPT_COLUMNS: usize = 200;
+
+/// The words that mark a log line as an error, the most serious first.
+const ERROR_WORDS: [&[&str]; 2] =
+    [&["fatal", "panic", "sigsegv", "sigabrt", "assertion"], &["error", "exception"]];
+
+/// A report of a sanitizer or a race detector.
+#[derive(Debug)]
+pub(super) struct SanitizerReport {
+    pub(super) node: NodeId,
+    pub(super) time: VirtualTime,
+    report: Report,
+}
+
+impl SanitizerReport {
+    /// Returns the first data race and the first report of any other sanitizer, in order of time.
+    pub(super) fn find(outcome: &Outcome) -> Vec<Self> {
+        let mut logs: BTreeMap<(NodeId, bool), (Vec<VirtualTime>, Vec<&str>)> = BTreeMap::new();
+        for (time, node, line) in log_lines(outcome).filter(|(.., line)| !is_sdk_record(line)) {
+            let of_action = line.strip_prefix(ACTION_PREFIX);
+            logs.entry((node, of_action.is_some())).or_default().extend([(time, of_action.unwrap_or(line))]);
+        }
+        let mut found = Vec::new();
+        for ((node, _), (times, lines)) in logs {
+            let reports = find_reports(&lines).into_iter().filter(|report| report.kind.is_bug());
+            found.extend(reports.map(|report| Self { node, time: times[report.start], report }));
+        }
+        found.sort_by_key(|found| (found.rule(), found.time));
+        found.dedup_by_key(|found| found.rule());
+        found.sort_by_key(|found| found.time);
+        found
+    }
+
+    /// Returns the property that the report refutes. It has the same name in `anachron test`.
+    pub(super) fn rule(&self) -> &'static str {
+        if self.report.kind == ReportKind::DataRace { "Data Race Freedom" } else { "No Sanitizer Errors" }
+    }
+
+    /// Returns a sentence that names the host and the time, which the caller has formatted.
+    pub(super) fn headline(&self, host: &str, time: &str) -> String {
+        let what = if self.report.kind == ReportKind::DataRace { "a data race" } else { "a sanitizer error" };
+        format!("{host} reported {what} at {time}")
+    }
+
+    /// Returns the report under a heading.
+    pub(super) fn excerpt(&self, host: &str) -> String {
+        section(&format!("The report that {host} logged"), &self.report.lines)
+    }
+}
+
+/// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
+pub(super) fn printable(line: &str) -> String {
+    sanitize(&line.replace('\t', "  "), Style::default())
+}
+
+pub(super) fn section(heading: &str, lines: &[impl AsRef<str>]) -> String {
+    let quote = |line: &str| truncate(&printable(line), EXCERPT_COLUMNS, Style::default());
+    lines.iter().fold(format!("{heading}:\n"), |text, line| text + "  " + &quote(line.as_ref()) + "\n")
+}
+
+/// Returns the last lines that a host has logged, under a heading, and the error that precedes them.
+pub(super) fn log_excerpt(outcome: &Outcome, host: NodeId, name: &str) -> String {
+    let (times, lines): (Vec<VirtualTime>, Vec<&str>) = log_lines(outcome)
+        .filter(|(_, node, line)| *node == host && !is_sdk_record(line))
+        .map(|(time, _, line)| (time, line))
+        .unzip();
+    if lines.is_empty() {
+        return format!("{name} logged nothing.\n");
+    }
+    let (earlier, last) = lines.split_at(lines.len().saturating_sub(EXCERPT_LINES));
+    // A stack trace or the messages of a shutdown often push the cause out of the last lines.
+    let final_report = find_reports(&lines).pop().filter(|report| times.get(report.start) == times.last());
+    let find = |words: &&[&str]| {
+        earlier.iter().find(|line| words.iter().any(|word| line.to_lowercase().contains(word)))
+    };
+    let cause = match final_report.filter(|report| report.start < earlier.len()) {
+        Some(report) => {
+            let text = section(&format!("The report that {name} logged"), &report.lines);
+            if report.kind != ReportKind::Traceback
+                || report.lines.last().map(String::as_str) == last.last().copied()
+            {
+                return text;
+            }
+            Some(text)
+        }
+        None => ERROR_WORDS
+            .iter()
+            .find_map(find)
+            .map(|line| section(&format!("An earlier error that {name} logged"), &[line])),
+    };
+    cause.unwrap_or_default() + &section(&format!("The last lines that {name} logged"), last)
+}
