@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use anachron_node::{Datum, Property, Summary};
 use anachron_sorted::{SortedMap, SortedSet};
 use anachron_trace::{Endpoint, EventKind};
-use anachron_vocabulary::{Key, NodeId, Operation};
+use anachron_vocabulary::{Key, NodeId, Operation, VirtualTime};
 
 use super::canvas::Row;
 use super::faults::Band;
 use super::scale::Scale;
 use super::{Marked, TimelineInput, time_of};
+use crate::describe::{format_virtual_time, round_time};
 use crate::style::{Ink, Style};
 use crate::text::{escape, format_value, truncate, width};
 
@@ -171,17 +172,15 @@ fn format_datum(datum: &Datum, style: Style) -> String {
     truncate(&text, MAX_VALUE_WIDTH, style)
 }
 
-/// Writes the labels on the node's bar and returns those that do not fit. Later labels have priority.
+/// Writes the labels on the node's bar and returns those that do not fit. Later labels have priority. A label on the bar
+/// never starts before its time.
 pub(super) fn write_labels(row: &mut Row, labels: &[Label], scale: Scale, style: Style) -> Vec<Band> {
     let glyphs = style.glyphs();
     let is_bar = |glyph: char| glyph == glyphs.leader || glyph == glyphs.role || glyph == glyphs.paused;
     let before = labels.partition_point(|label| label.at < scale.start);
     let visible: Vec<&Label> =
         labels[before.saturating_sub(1)..].iter().filter(|label| label.at <= scale.end).collect();
-    // Near the right edge a label starts early enough to fit; it still covers the column of the change.
-    let earliest = |label: &Label| {
-        scale.column(label.at.max(scale.start)).min(scale.columns.saturating_sub(width(&label.text) + 1))
-    };
+    let earliest = |label: &Label| scale.column(label.at);
     // Working backwards, find the last column at which each label can start and still leave room for all
     // later ones.
     let mut next = scale.columns;
@@ -205,6 +204,11 @@ pub(super) fn write_labels(row: &mut Row, labels: &[Label], scale: Scale, style:
             Some(first) => {
                 row.write(first, &label.text, Ink::Write);
                 next_free = first + label_width + 1;
+            }
+            // At the right edge, the label precedes its tick, so its position would suggest an earlier time.
+            None if earliest(label) + label_width >= scale.columns => {
+                let time = format_virtual_time(VirtualTime(round_time(at.unsigned_abs())), style);
+                overflow.push(Band { from: at, to: at, label: format!("from {time}: {}", label.text) });
             }
             None => overflow.push(Band { from: at, to: at, label: label.text.clone() }),
         }

@@ -1,9 +1,12 @@
 //! Tests of timelines for hand-written runs.
 
 use anachron_history::{History, TimeUnit, Timestamp};
+use anachron_node::{Datum, Property};
 use anachron_report::{Marks, NodeName, Style, TimelineInput, Window, detailed_timeline, timeline};
 use anachron_trace::EventKind;
-use anachron_vocabulary::{NodeId, Operation, OperationId, OperatorCommand, Outcome, Reply, Step, Value};
+use anachron_vocabulary::{
+    Key, NodeId, Operation, OperationId, OperatorCommand, Outcome, Reply, Step, Value,
+};
 
 use crate::build::{MS, Run};
 use crate::golden;
@@ -279,6 +282,27 @@ fn detailed_timeline_adds_terms_and_faults() {
     assert!(brief.contains("crashed") && brief.contains("follower") && brief.contains("leader"), "{brief}");
     for detail in ["leader (term 2)", "follower (term 1)", "power failure"] {
         assert!(detailed.contains(detail) && !brief.contains(detail), "{detail}\n{brief}\n{detailed}");
+    }
+}
+
+#[test]
+fn node_value_is_never_drawn_before_its_time() {
+    for (millisecond, width) in (1..=100).flat_map(|millisecond| [(millisecond, 60), (millisecond, 110)]) {
+        let mut run = Run::new();
+        run.write("c1", 1, 0.0, 100.0);
+        let changed = vec![(Property::Value(Key(0)), Some(Datum::Value(Value::Integer(123_456))))];
+        run.role(0.0, 0, "leader", 1)
+            .at(f64::from(millisecond), EventKind::Facts { node: NodeId(0), changed });
+        // The fault's band starts in the column of the change.
+        run.fault(0, "", &[], f64::from(millisecond), f64::from(millisecond));
+        run.sort_events();
+        let text =
+            draw(&run, &[], &NodeName::numbered(1), Window::Between(0, 100 * MS), Style { width, ..UNICODE });
+        let column =
+            |needle: &str| text.lines().find_map(|line| Some(line[..line.find(needle)?].chars().count()));
+        let (value, change) =
+            (column("x=123456").expect("the value is drawn"), column("░").expect("the fault is drawn"));
+        assert!(value >= change || text.contains(&format!("from {millisecond} ms: x=123456│")), "{text}");
     }
 }
 
