@@ -6,6 +6,7 @@
 mod faults;
 mod messages;
 mod operations;
+mod state;
 mod steps;
 
 use anachron_history::History;
@@ -13,8 +14,9 @@ use anachron_node::{Datum, Naming as _};
 use anachron_trace::Endpoint;
 use anachron_vocabulary::{ClientId, Key, NodeId, OperationId, Value, VirtualTime};
 
-pub(crate) use steps::is_essential;
+pub(crate) use state::is_essential;
 
+use crate::content::capitalize_word;
 use crate::describe::{format_virtual_time, round_time};
 use crate::text::{escape, format_value, sanitize, truncate};
 use crate::trace_index::TraceIndex;
@@ -91,6 +93,18 @@ impl<'a> Phrases<'a> {
         }
     }
 
+    /// Capitalizes a sentence, unless it starts with the name of a node or a client.
+    pub(crate) fn capitalized(&self, text: &str) -> String {
+        let word = text.split([' ', '\'']).next().unwrap_or_default();
+        let is_name = self.trace.nodes().any(|node| self.node(node) == word)
+            || self.history.clients.iter().any(|name| name == word);
+        match word {
+            _ if is_name => text.to_owned(),
+            "a" => capitalize(text),
+            _ => capitalize_word(text),
+        }
+    }
+
     pub(crate) fn nodes(&self, nodes: &[NodeId]) -> String {
         list(&nodes.iter().map(|&node| self.node(node)).collect::<Vec<_>>())
     }
@@ -110,7 +124,7 @@ impl<'a> Phrases<'a> {
 
     /// Names an object: `x`, `key 5`, `the lock`.
     pub(crate) fn object(&self, key: Key, kind: &str) -> String {
-        match self.history.key_name(key) {
+        match &*self.trace.names().key(key) {
             "" => format!("the {kind}"),
             name if name == kind => format!("the {kind}"),
             name if name.chars().all(|c| c.is_ascii_digit()) => format!("key {}", self.shorten(name)),
@@ -120,14 +134,16 @@ impl<'a> Phrases<'a> {
 
     /// Formats a value as `10`, or as `x=10` if there are several keys.
     pub(crate) fn keyed_value(&self, key: Key, value: &Value) -> String {
-        if self.multiple_keys {
-            let (object, value) = (self.object(key, "register"), self.value(value));
-            match object.strip_prefix("key ") {
-                Some(number) => format!("key[{number}]={value}"),
-                None => format!("{object}={value}"),
-            }
-        } else {
-            self.value(value)
+        let prefix = if self.multiple_keys { self.key_prefix(key) } else { String::new() };
+        prefix + &self.value(value)
+    }
+
+    /// Returns `x=`, or `key[5]=` for a key that would look like a value. Empty for an unnamed key.
+    fn key_prefix(&self, key: Key) -> String {
+        match self.shorten(&self.trace.names().key(key)) {
+            name if name.is_empty() => name,
+            name if name.chars().all(|c| c.is_ascii_digit()) => format!("key[{name}]="),
+            name => name + "=",
         }
     }
 }

@@ -98,6 +98,8 @@ pub(crate) struct TraceIndex<'a> {
     replicas: BTreeSet<NodeId>,
     /// Whether any node publishes its state to the trace. A node program does so only through `@state` lines.
     pub(crate) has_state: bool,
+    /// Whether the nodes replicate a log. If not, the commit index that they publish only counts updates.
+    pub(crate) has_log: bool,
 }
 
 /// Converts a timestamp of a simulated history to virtual time.
@@ -129,6 +131,7 @@ impl<'a> TraceIndex<'a> {
             names,
             steps: Vec::new(),
             replicas: BTreeSet::new(),
+            has_log: false,
             has_state: events.iter().any(|event| matches!(event.what, EventKind::Facts { .. })),
         };
         for (position, event) in events.iter().enumerate() {
@@ -138,6 +141,8 @@ impl<'a> TraceIndex<'a> {
             trace.add_to_steps(position);
             trace.update_node(event);
         }
+        let is_entry = |property| matches!(property, Property::Entry(_));
+        trace.has_log = trace.steps.iter().any(|step| step.changes(is_entry));
         let with_data = trace.messages.all.iter().filter(|message| message.carries_data());
         trace.replicas = with_data.filter_map(Message::receiving_peer).collect();
         for (node, state) in trace.nodes.iter().enumerate() {

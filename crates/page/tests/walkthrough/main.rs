@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods)] // reads the scenario files
 
 mod captions;
+mod narration;
 mod observer;
 mod responses;
 mod sentences;
@@ -52,7 +53,7 @@ fn with_run(scenario: &Scenario, variant: &Variant, seed: u64, visit: impl FnOnc
 }
 
 /// Runs each variant of each scenario with `seeds` consecutive seeds, starting at the variant's seed.
-fn for_each_run(seeds: u64, mut visit: impl FnMut(&str, &ReportInput<'_>, &Walkthrough)) {
+fn for_each_input(seeds: u64, mut visit: impl FnMut(&str, &ReportInput<'_>)) {
     for file in scenario_files() {
         let text = std::fs::read_to_string(&file).expect("a scenario is UTF-8");
         let scenario = Scenario::parse(&text).expect("catalogue scenarios are valid");
@@ -64,10 +65,14 @@ fn for_each_run(seeds: u64, mut visit: impl FnMut(&str, &ReportInput<'_>, &Walkt
             with_run(&scenario, variant, seed, |run| {
                 let input = run.report_input(&nodes);
                 let name = format!("{} --variant {} --seed {seed}", scenario.id, variant.name);
-                visit(&name, &input, &input.content(Style::default()).moments);
+                visit(&name, &input);
             });
         }
     }
+}
+
+fn for_each_run(seeds: u64, mut visit: impl FnMut(&str, &ReportInput<'_>, &Walkthrough)) {
+    for_each_input(seeds, |name, input| visit(name, input, &input.content(Style::default()).moments));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Explains a failure that the history does not show: an invariant violation, a liveness failure or divergence.
 //!
 //! ```text
-//! 500.0 ms  an operator tells n1 to remove n4. n1 records members = n1 n2 (was n1 n2 n4)
+//! 500.0 ms  an operator tells n1 to remove n4. n1 takes the members to be n1 n2 (was n1 n2 n4)
 //! ```
 //!
 //! Every line describes a step that occurred in the trace. As in [`cause`](crate::cause()), the steps are selected

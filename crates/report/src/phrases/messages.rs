@@ -27,16 +27,18 @@ impl Phrases<'_> {
             (Endpoint::Client(_), _, _, Some(record)) => {
                 return format!("a request {}", self.request(record));
             }
-            (Endpoint::Client(_), ..) => "a request",
+            (Endpoint::Client(_), ..) => return format!("a request to {}", self.shorten(kind)),
             (_, Endpoint::Client(_), "refused", _) => "a rejection",
             (_, Endpoint::Client(_), "unknown", _) => "an inconclusive response",
             (_, Endpoint::Client(_), _, Some(Record { operation: Operation::Transaction(_), .. })) => {
                 return "a response".to_owned();
             }
             (_, Endpoint::Client(_), ..) => {
-                let result = carries.iter().find_map(|(_, datum)| Some(self.value(datum.values().first()?)));
-                return result
-                    .map_or_else(|| "a response".to_owned(), |result| format!("the result {result}"));
+                return match carries.iter().find_map(|(_, datum)| datum.values().pop()) {
+                    Some(Value::Null) => "an empty result".to_owned(),
+                    Some(result) => format!("the result {}", self.value(result)),
+                    None => "a response".to_owned(),
+                };
             }
             _ => self.kind(message).1,
         };
@@ -47,7 +49,7 @@ impl Phrases<'_> {
         let mut payload: Vec<String> = self.entries(&entries.collect::<Vec<_>>()).into_iter().collect();
         payload.extend(carries.iter().filter_map(|(property, datum)| match property {
             Property::Value(key) => Some(self.stored(Some(*key), datum)),
-            Property::Own("holds") => Some(self.stored(None, datum)),
+            Property::Own("holds") => Some(format!("the value {}", self.stored(None, datum))),
             Property::Own("token") => Some(format!("token {}", self.datum(datum))),
             Property::Clock => Some(format!("logical clock {}", self.datum(datum))),
             _ => None,
@@ -126,7 +128,7 @@ impl Phrases<'_> {
                 "Query" => ("query", "a query"),
                 "Read" => ("read", "a read"),
                 "Write" => ("write", "a write"),
-                "Submit" | "Requests" => ("request", "a forwarded request"),
+                "Submit" | "Requests" => ("request", "a client's request"),
                 "Ask" => ("request", "a request"),
                 "Told" | "Found" | "Holds" | "NewState" | "RecoveryResponse" => ("response", "a response"),
                 "Updates" | "Store" => ("update", "an update"),

@@ -1,20 +1,18 @@
-//! Phrases for what starts a step, what the node or client does in it, and the state that results.
+//! Phrases for what starts a step, and for what the node or client does in it.
 //!
 //! ```text
-//! n2 receives a vote request from n1. n2 moves to term 2, votes for n1 and writes to its disk.
+//! n2 receives a vote request from n1. n2 moves to term 2 and votes for n1.
 //! ```
 
-use anachron_node::{Clock, Command, Datum, Naming as _, Property, Version};
+use anachron_node::{Datum, Naming as _, Property};
 use anachron_trace::{Endpoint, EventKind, Loss};
-use anachron_vocabulary::{Key, NodeId, OperationId, OperatorCommand, Outcome, Value, VirtualTime};
+use anachron_vocabulary::{Key, OperationId, OperatorCommand, Outcome, Reply};
 
-use super::{Phrases, list};
-use crate::content::capitalize_word;
+use super::state::MAX_LISTED;
+use super::{Phrases, is_essential, list};
 use crate::number::count;
 use crate::trace_index::{Change, FaultSpan, Message, Step};
 
-/// The maximum number of changes that are listed for a step, and of log entries and values for a node.
-const MAX_LISTED: usize = 4;
 /// The maximum number of notes, and of different messages, that are listed for a step.
 const MAX_OUTPUTS: usize = 3;
 
@@ -22,16 +20,24 @@ impl Phrases<'_> {
     /// Describes a step in one or two sentences, without the final period: `input`, and then its effects.
     pub(crate) fn step(&self, step: &Step<'_>, input: Option<&EventKind>) -> String {
         let mut effects = self.state_effects(step);
-        effects.extend(self.outputs(step, step.events.iter().map(|event| &event.what)));
-        let actor = step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default();
-        // The request that a client sends says what it has called.
-        let is_implied = |input: &&EventKind| matches!(input, EventKind::Call { .. }) && !effects.is_empty();
-        match (
-            input.filter(|input| !is_implied(input)).and_then(|input| self.input(step, input)),
-            list(&effects),
-        ) {
+        let outputs = || step.events.iter().map(|event| &event.what);
+        effects.extend(
+            self.outputs(step, outputs().filter(|event| !matches!(event, EventKind::Appended { .. }))),
+        );
+        // A write to the disk is worth mentioning only if nothing else happens.
+        if effects.is_empty() {
+            effects = self.outputs(step, outputs());
+        }
+        let (actor, effects) =
+            (step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default(), list(&effects));
+        // A client's request says what it has called, and its result usually says which node responded.
+        let is_implied = |input: &&EventKind| match input {
+            EventKind::Call { .. } => !effects.is_empty(),
+            _ => self.responder(step).is_some_and(|from| effects.contains(&from)),
+        };
+        match (input.filter(|input| !is_implied(input)).and_then(|input| self.input(step, input)), effects) {
             (Some(input), effects) if effects.is_empty() => input,
-            (Some(input), effects) => format!("{input}. {} {effects}", capitalize_word(&actor)),
+            (Some(input), effects) => format!("{input}. {} {effects}", self.capitalized(&actor)),
             (None, effects) if effects.is_empty() => format!("{actor} takes a step"),
             (None, effects) => format!("{actor} {effects}"),
         }
@@ -41,8 +47,8 @@ impl Phrases<'_> {
     pub(crate) fn event(&self, step: &Step<'_>, event: &EventKind) -> String {
         self.input(step, event).unwrap_or_else(|| {
             let effects = match event {
-                EventKind::Role { .. } => Self::status_effects(step),
-                EventKind::Facts { .. } => Self { is_exact: true, ..*self }.change_effects(step),
+                EventKind::Role { .. } => self.status_effects(step).into_iter().flatten().collect(),
+                EventKind::Facts { .. } => Self { is_exact: true, ..*self }.change_effects(step).concat(),
                 EventKind::Applied { changes, .. } => {
                     vec![format!("has applied {}", count(*changes, "update"))]
                 }
@@ -50,8 +56,7 @@ impl Phrases<'_> {
                 _ => self.outputs(step, [event].into_iter()),
             };
             let actor = step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default();
-            let effects =
-                if effects.is_empty() { "reports an unchanged state".to_owned() } else { list(&effects) };
+            let effects = if effects.is_empty() { "reports its state".to_owned() } else { list(&effects) };
             format!("{actor} {effects}")
         })
     }
@@ -95,9 +100,9 @@ impl Phrases<'_> {
                     return Some("a fault ends".to_owned());
                 };
                 match event {
-                    EventKind::FaultEnds { .. } => {
-                        self.heal(span).unwrap_or_else(|| format!("a fault ends: {}", self.text(span.label)))
-                    }
+                    EventKind::FaultEnds { .. } => self
+                        .heal(span)
+                        .unwrap_or_else(|| format!("the fault \"{}\" ends", self.text(span.label))),
                     _ if span.down_links.is_empty() => format!("a fault begins: {}", self.text(span.label)),
                     _ => self.fault_clause(span),
                 }
@@ -117,6 +122,11 @@ impl Phrases<'_> {
         format!("{} from {from} to {to} is lost because {reason}", self.message(message))
     }
 
+    fn lock(&self, key: Key) -> String {
+        let object = self.object(key, "lock");
+        if object == "the lock" { object } else { format!("the lock on {object}") }
+    }
+
     fn command(&self, command: &OperatorCommand) -> String {
         let nodes = self.nodes(command.nodes());
         match command {
@@ -131,26 +141,34 @@ impl Phrases<'_> {
 
     /// Returns a verb phrase for each change to a node's role, commit index and published state.
     pub(crate) fn state_effects(&self, step: &Step<'_>) -> Vec<String> {
-        [Self::status_effects(step), self.change_effects(step)].concat()
+        let ([role, commit], [log, others]) = (self.status_effects(step), self.change_effects(step));
+        role.into_iter().chain(log).chain(commit).chain(others).collect()
     }
 
-    fn status_effects(step: &Step<'_>) -> Vec<String> {
+    /// Returns the verb phrases for a new role or term, and for a new commit index.
+    fn status_effects(&self, step: &Step<'_>) -> [Option<String>; 2] {
         let (before, after) = (step.before, step.after);
+        // Some roles are activities, such as `recovering` and `view change`.
+        let becomes = match after.role {
+            role if role.ends_with("ing") || role.contains(' ') => format!("enters the {role} state"),
+            role => format!("becomes {role}"),
+        };
         let role = step.changes_role().then(|| match after.term {
             term if before.role == after.role => format!("moves to term {term}"),
-            0 => format!("becomes {}", after.role),
-            term => format!("becomes {} in term {term}", after.role),
+            0 => becomes,
+            term => format!("{becomes} in term {term}"),
         });
         let commit = match (before.commit_index, after.commit_index) {
-            (old, new) if old == new => None,
+            (old, new) if old == new || !self.trace.has_log => None,
             (old, new) if old > new => Some(format!("lowers its commit index from {old} to {new}")),
             (old, new) if old + 1 == new => Some(format!("commits entry {new}")),
             (old, new) => Some(format!("commits entries {} to {new}", old + 1)),
         };
-        role.into_iter().chain(commit).collect()
+        [role, commit]
     }
 
-    fn change_effects(&self, step: &Step<'_>) -> Vec<String> {
+    /// Returns the verb phrases for changes to the log, and those for other changes.
+    fn change_effects(&self, step: &Step<'_>) -> [Vec<String>; 2] {
         let entries = |select: for<'c> fn(&Change<'c>) -> Option<&'c Datum>| {
             let entries = step.changes.iter().filter_map(|change| match change.0 {
                 Property::Entry(index) => Some((index, select(change)?)),
@@ -168,7 +186,7 @@ impl Phrases<'_> {
             let rest = format!("makes {}", count((others.len() - MAX_LISTED) as u64, "more change"));
             others.splice(MAX_LISTED.., [rest]);
         }
-        [effects, others].concat()
+        [effects, others]
     }
 
     /// Returns a verb phrase for a change outside the log, or `None` if the reader does not need it.
@@ -176,17 +194,23 @@ impl Phrases<'_> {
         let name = self.property(property);
         let old = before.map(|datum| self.datum(datum));
         let Some(datum) = after else {
-            // A node that changes its role or term drops its vote and its bookkeeping as a matter of course.
-            let is_routine = property == Property::VotedFor && !step.is_boot() && !self.is_exact;
+            // A running node drops its bookkeeping, old votes and decided proposals as a matter of course.
+            let is_routine = matches!(property, Property::VotedFor | Property::Accepted(_))
+                && !step.is_boot()
+                && !self.is_exact;
             return match property {
                 Property::Entry(_) => None,
                 _ if is_routine || !is_essential(property) => None,
                 Property::VotedFor => Some(format!("forgets its vote for {}", old?)),
                 Property::Holder(key) | Property::Grant(key) => {
-                    Some(format!("considers {} free", self.object(key, "lock")))
+                    Some(format!("considers {} free", self.lock(key)))
                 }
                 Property::Lease => Some("gives up its lease".to_owned()),
-                _ => Some(format!("drops {name} ({})", old?)),
+                _ => Some(format!(
+                    "{} {name} (was {})",
+                    if step.is_boot() { "forgets" } else { "drops" },
+                    old?
+                )),
             };
         };
         let new = self.datum(datum);
@@ -201,11 +225,12 @@ impl Phrases<'_> {
             Property::Accepted(slot) => format!("accepts {} for slot {slot}", self.entry(datum)),
             Property::Follows if !is_self => format!("follows {new}"),
             Property::Lease if before.is_none() => format!("holds a lease until {new}"),
-            Property::Members | Property::InSync | Property::Holder(_) | Property::Fence(_) => {
-                format!("records {name} = {new}")
-            }
+            Property::Members => format!("takes the members to be {new}"),
+            Property::InSync => format!("takes the in-sync replicas to be {new}"),
+            Property::Holder(key) => format!("considers {} held by {new}", self.lock(key)),
+            Property::Fence(_) => format!("records {new} as the {name}"),
             _ if self.is_exact => format!("records {name} = {new}"),
-            Property::Grant(key) => format!("updates its record of {}", self.object(key, "lock")),
+            Property::Grant(key) => format!("updates its record of {}", self.lock(key)),
             _ => return None,
         };
         Some(
@@ -220,7 +245,7 @@ impl Phrases<'_> {
         let mut sent: Vec<(String, &Message<'_>, Vec<String>)> = Vec::new();
         for event in events {
             match event {
-                EventKind::Return { id, outcome, .. } => effects.push(self.result(*id, outcome)),
+                EventKind::Return { id, outcome, .. } => effects.push(self.result(step, *id, outcome)),
                 EventKind::Appended { .. } if !self.is_exact => effects.push("writes to its disk".to_owned()),
                 EventKind::Note { text, .. } if self.is_exact && notes < MAX_OUTPUTS => {
                     effects.push(format!("logs {}", self.quoted(text)));
@@ -257,121 +282,30 @@ impl Phrases<'_> {
         effects
     }
 
+    /// Returns ` from n1` if the step is a client's receipt of a result from n1.
+    fn responder(&self, step: &Step<'_>) -> Option<String> {
+        let response = self.trace.delivered_in(step).filter(|message| message.is_result())?;
+        Some(format!(" from {}", self.endpoint(response.from)))
+    }
+
     /// Returns a verb phrase for the end of an operation, from its client's point of view.
-    fn result(&self, id: OperationId, outcome: &Outcome) -> String {
+    fn result(&self, step: &Step<'_>, id: OperationId, outcome: &Outcome) -> String {
+        let from = self.responder(step).unwrap_or_default();
         match (outcome, self.history.records.get(id.index())) {
-            (Outcome::Ok(_), None) => "receives a result".to_owned(),
-            (Outcome::Ok(_), Some(record)) => self
-                .write_result(record)
-                .map_or_else(|| self.predicate(record, ""), |result| format!("learns that {result}")),
+            (Outcome::Ok(_), None) => "completes its operation".to_owned(),
+            (Outcome::Ok(reply), Some(record)) => match (self.write_result(record), reply) {
+                (Some(result), _) => format!("learns{from} that {result}"),
+                (None, Reply::Done) => {
+                    format!("learns{from} that its request {} succeeded", self.request(record))
+                }
+                (None, _) => self.predicate(record, &from),
+            },
             (Outcome::Failed, _) => "learns that the operation failed".to_owned(),
             (Outcome::Unknown, Some(record)) if !record.operation.is_read() => {
                 "gives up without a result, so the operation may or may not take effect".to_owned()
             }
             (Outcome::Unknown, _) => "gives up without a result".to_owned(),
         }
-    }
-
-    fn property(&self, property: Property) -> String {
-        self.text(&property.label(&self.trace.names()))
-    }
-
-    /// Describes a stored value: `x=5`, `x=5 (timestamp 2@n1)`, `the siblings x=1 (vector [1,0]) and x=2 (vector [0,1])`.
-    pub(super) fn stored(&self, key: Option<Key>, datum: &Datum) -> String {
-        let name = key.map(|key| self.property(Property::Value(key))).filter(|name| !name.is_empty());
-        let prefix = name.map(|name| name + "=").unwrap_or_default();
-        let show =
-            |value: &Value| if self.is_exact { self.text(&value.to_string()) } else { self.value(value) };
-        let version = |Version { value, clock }: &Version| {
-            let noun =
-                if matches!(clock, Clock::Vector(_) | Clock::Dotted { .. }) { "vector" } else { "timestamp" };
-            let value = value.as_ref().map_or_else(|| "deleted".to_owned(), show);
-            format!("{prefix}{value} ({noun} {})", self.text(&clock.format(&self.trace.names())))
-        };
-        match datum {
-            Datum::Value(value) => format!("{prefix}{}", show(value)),
-            Datum::Versions(versions) if versions.len() == 1 => version(&versions[0]),
-            Datum::Versions(versions) if (2..=MAX_LISTED).contains(&versions.len()) => {
-                format!("the siblings {}", list(&versions.iter().map(version).collect::<Vec<_>>()))
-            }
-            other => format!("{prefix}{}", self.datum(other)),
-        }
-    }
-
-    /// Describes the command in a log entry: `write x=5`.
-    fn entry(&self, datum: &Datum) -> String {
-        let (Datum::Entry(entry), false) = (datum, self.is_exact) else { return self.datum(datum) };
-        let names = self.trace.names();
-        let record = entry.command.request().and_then(|request| self.trace.requests.get(&request));
-        self.text(&match (&entry.command, record.map(|&id| self.history.record(id))) {
-            (_, Some(record)) => names.operation(record.key, &record.operation),
-            // The arguments of an internal request mean nothing to the user.
-            (Command::Request(request), None) => request.operation.name().to_owned(),
-            (Command::Named(request), None) => names.request(*request),
-            (Command::Own(description), None) => description.clone(),
-        })
-    }
-
-    /// Describes log entries that are sorted by index: `entry 3 (write x=5)`, `entries 3 to 5`. Returns `None` if there are none.
-    pub(super) fn entries(&self, entries: &[(u64, &Datum)]) -> Option<String> {
-        Some(match *entries {
-            [] => return None,
-            [(index, datum)] => format!("entry {index} ({})", self.entry(datum)),
-            [(first, _), .., (last, _)] if last.checked_sub(first) == Some(entries.len() as u64 - 1) => {
-                format!("entries {first} to {last}")
-            }
-            _ => format!("{} entries", entries.len()),
-        })
-    }
-
-    /// Describes a node's last state. `contents` replaces the values in the trace, and `keys` are listed first.
-    pub(crate) fn final_state(
-        &self,
-        node: NodeId,
-        contents: Option<&Vec<(Key, Value)>>,
-        keys: &[Key],
-    ) -> String {
-        let status = self.trace.status(node, VirtualTime::MAX);
-        let mut parts = vec![match status.role {
-            _ if status.down => "crashed".to_owned(),
-            "" => "running".to_owned(),
-            role => role.to_owned(),
-        }];
-        parts.extend(status.paused.then(|| "paused".to_owned()));
-        parts.extend((status.term > 0).then(|| format!("term {}", status.term)));
-        parts.extend((status.commit_index > 0).then(|| format!("commit index {}", status.commit_index)));
-        let mut parts = vec![parts.join(", ")];
-        let fact = |(property, datum)| format!("{} = {}", self.property(property), self.datum(datum));
-        let facts = || self.trace.facts(node);
-        let mut values: Vec<(Key, Option<Datum>)> = match contents {
-            Some(contents) => {
-                contents.iter().map(|(key, value)| (*key, Some(Datum::Value(value.clone())))).collect()
-            }
-            None => facts()
-                .filter_map(|(property, datum)| match property {
-                    Property::Value(key) => Some((key, Some(datum.clone()))),
-                    _ => None,
-                })
-                .collect(),
-        };
-        let missing = keys.iter().filter(|&&key| values.iter().all(|(other, _)| *other != key));
-        values.extend(missing.map(|&key| (key, None)).collect::<Vec<_>>());
-        values.sort_by_key(|(key, _)| (!keys.contains(key), *key));
-        parts.extend(values.iter().take(MAX_LISTED).map(|(key, datum)| match datum {
-            Some(datum) => format!("{} = {}", self.property(Property::Value(*key)), self.datum(datum)),
-            None => format!("no {}", self.property(Property::Value(*key))),
-        }));
-        if values.len() > MAX_LISTED {
-            parts.push(count((values.len() - MAX_LISTED) as u64, "more key"));
-        }
-        let is_indexed = |property| matches!(property, Property::Entry(_) | Property::Accepted(_));
-        let others =
-            facts().filter(|&(property, _)| !is_indexed(property) && !matches!(property, Property::Value(_)));
-        parts.extend(others.take(3 * MAX_LISTED).map(fact));
-        let last: Vec<_> =
-            facts().rev().filter(|&(property, _)| is_indexed(property)).take(MAX_LISTED - 1).collect();
-        parts.extend(last.into_iter().rev().map(fact));
-        parts.join("; ")
     }
 }
 
@@ -392,9 +326,4 @@ fn timer_name(label: &str) -> String {
             spaced.collect::<String>().trim().to_owned()
         }
     }
-}
-
-/// Returns whether a property is replicated or durable state, as opposed to a node's bookkeeping.
-pub(crate) fn is_essential(property: Property) -> bool {
-    !matches!(property, Property::Matched(_) | Property::Follows | Property::Clock | Property::Own(_))
 }

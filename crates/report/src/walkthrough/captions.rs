@@ -6,7 +6,6 @@ use std::ops::Range;
 use anachron_trace::{Endpoint, EventKind, MessageId};
 use anachron_vocabulary::VirtualTime;
 
-use crate::content::capitalize_word;
 use crate::phrases::Phrases;
 use crate::trace_index::{Step, TraceIndex};
 use crate::{ReportInput, Style};
@@ -14,9 +13,9 @@ use crate::{ReportInput, Style};
 /// Describes any event of a run in plain words.
 ///
 /// ```text
-/// n2's election timer fires. n2 becomes candidate in term 2, votes for itself and writes to its disk.
+/// n2's election timer fires. n2 becomes candidate in term 2 and votes for itself.
 /// Entry 1 (write x=10) from n1 to n2 is lost because the link is cut.
-/// B receives the result 5 from n2. B reads 5.
+/// B reads 5 from n2.
 /// ```
 pub struct Narration<'a> {
     trace: TraceIndex<'a>,
@@ -78,7 +77,7 @@ impl<'a> Narration<'a> {
                 actor: step.actor,
                 message,
                 is_routine: is_routine(&phrases, index, message),
-                text: sentence(&phrases.step(step, Some(first))),
+                text: sentence(&phrases, &phrases.step(step, Some(first))),
             }
         })
     }
@@ -88,8 +87,8 @@ impl<'a> Narration<'a> {
     /// # Panics
     /// Panics if the trace has no such position.
     pub fn event(&self, position: usize) -> String {
-        let event = &self.trace.events[position].what;
-        sentence(&Phrases::new(&self.trace, self.style).event(self.trace.step_of(position), event))
+        let (phrases, event) = (Phrases::new(&self.trace, self.style), &self.trace.events[position].what);
+        sentence(&phrases, &phrases.event(self.trace.step_of(position), event))
     }
 
     /// Returns the few words to draw on a message, such as `write 10` or `vote?`. Empty if the trace lacks the message.
@@ -99,9 +98,8 @@ impl<'a> Narration<'a> {
     }
 }
 
-fn sentence(text: &str) -> String {
-    let text = text.strip_prefix("a ").map_or_else(|| capitalize_word(text), |rest| format!("A {rest}"));
-    format!("{}.", text.trim_end_matches('.'))
+fn sentence(phrases: &Phrases<'_>, text: &str) -> String {
+    format!("{}.", phrases.capitalized(text.trim_end_matches('.')))
 }
 
 fn kind(step: &Step<'_>) -> &'static str {
@@ -126,12 +124,15 @@ fn kind(step: &Step<'_>) -> &'static str {
 
 fn is_routine(phrases: &Phrases<'_>, index: usize, message: Option<MessageId>) -> bool {
     let (trace, step) = (phrases.trace, &phrases.trace.steps[index]);
-    let has_same_cause = |other: Option<&Step<'_>>| other.is_some_and(|other| other.number == step.number);
-    let is_shown_by_node = has_same_cause(trace.steps.get(index + 1).filter(|next| next.node().is_some()));
+    let next = trace.steps.get(index + 1).filter(|next| next.at == step.at);
+    let is_shown_by_node =
+        next.is_some_and(|next| matches!(kind(next), "crash" | "restart" | "pause" | "resume"));
     match (kind(step), step.input) {
         (_, Some(EventKind::FaultBegins { cuts, .. })) => is_shown_by_node && cuts.is_empty(),
         // An instantaneous fault ends in the step in which it begins.
-        ("fault-ends", _) => is_shown_by_node || has_same_cause(trace.steps[..index].last()),
+        ("fault-ends", _) => {
+            is_shown_by_node || trace.steps[..index].last().is_some_and(|last| last.number == step.number)
+        }
         ("delivery" | "loss" | "timer" | "sync" | "other", _) => {
             let mut messages = message.into_iter().chain(step.sent()).filter_map(|id| trace.messages.get(id));
             phrases.state_effects(step).is_empty()

@@ -1,0 +1,118 @@
+//! Phrases for what a node stores: values with their clocks, log entries, and its entire state.
+
+use anachron_node::{Clock, Command, Datum, Naming as _, Property, Version};
+use anachron_vocabulary::{Key, NodeId, Value, VirtualTime};
+
+use super::{Phrases, list};
+use crate::number::count;
+
+/// The maximum number of changes that are listed for a step, and of log entries and values for a node.
+pub(super) const MAX_LISTED: usize = 4;
+
+impl Phrases<'_> {
+    pub(super) fn property(&self, property: Property) -> String {
+        self.text(&property.label(&self.trace.names()))
+    }
+
+    /// Describes a stored value: `x=5`, `x=5 (timestamp 2@n1)`, `the siblings x=1 (vector [1,0]) and x=2 (vector [0,1])`.
+    pub(super) fn stored(&self, key: Option<Key>, datum: &Datum) -> String {
+        let prefix = key.map(|key| self.key_prefix(key)).unwrap_or_default();
+        let show =
+            |value: &Value| if self.is_exact { self.text(&value.to_string()) } else { self.value(value) };
+        let version = |Version { value, clock }: &Version| {
+            let noun =
+                if matches!(clock, Clock::Vector(_) | Clock::Dotted { .. }) { "vector" } else { "timestamp" };
+            let value = value.as_ref().map_or_else(|| "deleted".to_owned(), show);
+            format!("{prefix}{value} ({noun} {})", self.text(&clock.format(&self.trace.names())))
+        };
+        match datum {
+            Datum::Value(value) => format!("{prefix}{}", show(value)),
+            Datum::Versions(versions) if versions.len() == 1 => version(&versions[0]),
+            Datum::Versions(versions) if (2..=MAX_LISTED).contains(&versions.len()) => {
+                format!("the siblings {}", list(&versions.iter().map(version).collect::<Vec<_>>()))
+            }
+            other => format!("{prefix}{}", self.datum(other)),
+        }
+    }
+
+    /// Describes the command in a log entry: `write x=5`.
+    pub(super) fn entry(&self, datum: &Datum) -> String {
+        let (Datum::Entry(entry), false) = (datum, self.is_exact) else { return self.datum(datum) };
+        let names = self.trace.names();
+        let record = entry.command.request().and_then(|request| self.trace.requests.get(&request));
+        self.text(&match (&entry.command, record.map(|&id| self.history.record(id))) {
+            (_, Some(record)) => names.operation(record.key, &record.operation),
+            // The arguments of an internal request mean nothing to the user.
+            (Command::Request(request), None) => request.operation.name().to_owned(),
+            (Command::Named(request), None) => names.request(*request),
+            (Command::Own(description), None) => description.clone(),
+        })
+    }
+
+    /// Describes log entries that are sorted by index: `entry 3 (write x=5)`, `entries 3 to 5`. Returns `None` if there are none.
+    pub(super) fn entries(&self, entries: &[(u64, &Datum)]) -> Option<String> {
+        Some(match *entries {
+            [] => return None,
+            [(index, datum)] => format!("entry {index} ({})", self.entry(datum)),
+            [(first, _), .., (last, _)] if last.checked_sub(first) == Some(entries.len() as u64 - 1) => {
+                format!("entries {first} to {last}")
+            }
+            _ => format!("{} entries", entries.len()),
+        })
+    }
+
+    /// Describes a node's last state. `contents` replaces the values in the trace, and `keys` are listed first.
+    pub(crate) fn final_state(
+        &self,
+        node: NodeId,
+        contents: Option<&Vec<(Key, Value)>>,
+        keys: &[Key],
+    ) -> String {
+        let status = self.trace.status(node, VirtualTime::MAX);
+        let mut parts = vec![match status.role {
+            _ if status.down => "crashed".to_owned(),
+            "" => "running".to_owned(),
+            role => role.to_owned(),
+        }];
+        parts.extend(status.paused.then(|| "paused".to_owned()));
+        parts.extend((status.term > 0).then(|| format!("term {}", status.term)));
+        parts.extend((status.commit_index > 0).then(|| format!("commit index {}", status.commit_index)));
+        let mut parts = vec![parts.join(", ")];
+        let fact = |(property, datum)| format!("{} = {}", self.property(property), self.datum(datum));
+        let facts = || self.trace.facts(node);
+        let mut values: Vec<(Key, Option<Datum>)> = match contents {
+            Some(contents) => {
+                contents.iter().map(|(key, value)| (*key, Some(Datum::Value(value.clone())))).collect()
+            }
+            None => facts()
+                .filter_map(|(property, datum)| match property {
+                    Property::Value(key) => Some((key, Some(datum.clone()))),
+                    _ => None,
+                })
+                .collect(),
+        };
+        let missing = keys.iter().filter(|&&key| values.iter().all(|(other, _)| *other != key));
+        values.extend(missing.map(|&key| (key, None)).collect::<Vec<_>>());
+        values.sort_by_key(|(key, _)| (!keys.contains(key), *key));
+        parts.extend(values.iter().take(MAX_LISTED).map(|(key, datum)| match datum {
+            Some(datum) => format!("{} = {}", self.property(Property::Value(*key)), self.datum(datum)),
+            None => format!("no {}", self.property(Property::Value(*key))),
+        }));
+        if values.len() > MAX_LISTED {
+            parts.push(count((values.len() - MAX_LISTED) as u64, "more key"));
+        }
+        let is_indexed = |property| matches!(property, Property::Entry(_) | Property::Accepted(_));
+        let others =
+            facts().filter(|&(property, _)| !is_indexed(property) && !matches!(property, Property::Value(_)));
+        parts.extend(others.take(3 * MAX_LISTED).map(fact));
+        let last: Vec<_> =
+            facts().rev().filter(|&(property, _)| is_indexed(property)).take(MAX_LISTED - 1).collect();
+        parts.extend(last.into_iter().rev().map(fact));
+        parts.join("; ")
+    }
+}
+
+/// Returns whether a property is replicated or durable state, as opposed to a node's bookkeeping.
+pub(crate) fn is_essential(property: Property) -> bool {
+    !matches!(property, Property::Matched(_) | Property::Follows | Property::Clock | Property::Own(_))
+}
