@@ -1,7 +1,7 @@
 """The event loop of a node: messages, timers and persistent storage. You do not need to change this file.
 
 Subclass `Node` and define a method `on_TYPE(message)` for each type of message. Handlers and timers run
-one at a time, so they need no locks, but they must not block or sleep.
+one at a time, so they need no locks, but they must not block, sleep or start threads.
 """
 
 import heapq
@@ -124,8 +124,12 @@ class Node:
 
     def save(self, state: Body) -> None:
         """Replaces the node's persistent state. Nothing else survives a crash."""
-        # Renaming is atomic, so a kill in the middle of the write (possible with `--live`) keeps the old state.
         file = self._state_file()
+        if isinstance(_input, _Lockstep):
+            # A node is killed only between steps. On Windows, a virus scanner can make the renaming below fail.
+            file.write_text(json.dumps(state))
+            return
+        # Renaming is atomic, so a kill in the middle of the write (possible with `--live`) keeps the old state.
         temporary = file.with_suffix(".tmp")
         temporary.write_text(json.dumps(state))
         temporary.replace(file)
@@ -142,19 +146,15 @@ class Node:
 
     def run(self) -> None:
         """Handles messages and timers until standard input is closed."""
-        partial_line = b""
         while True:
             while self._timers and self._timers[0][2].is_cancelled:
                 heapq.heappop(self._timers)
-            timeout = max(0, self._timers[0][0] - time.monotonic()) if self._timers else None
-            if select.select([0], [], [], timeout)[0]:
-                chunk = os.read(0, 1 << 16)
-                if not chunk:
-                    return
-                *lines, partial_line = (partial_line + chunk).split(b"\n")
-                for line in lines:
-                    envelope = json.loads(line)
-                    self._handle(Message(envelope["src"], envelope["body"]))
+            lines = _input.receive(max(0, self._timers[0][0] - time.monotonic()) if self._timers else None)
+            if lines is None:
+                return
+            for line in lines:
+                envelope = json.loads(line)
+                self._handle(Message(envelope["src"], envelope["body"]))
             while self._timers and self._timers[0][0] <= time.monotonic():
                 _, _, timer = heapq.heappop(self._timers)
                 if not timer.is_cancelled:
@@ -163,7 +163,8 @@ class Node:
             sys.stdout.flush()
 
     def __report(self) -> None:
-        report = json.dumps(self.reported_state() if hasattr(self, "majority") else {})
+        state = self.reported_state() if hasattr(self, "majority") else {}
+        report = json.dumps(state, default=lambda value: {"python": repr(value)})
         if report != self.__last_report:
             self.__last_report = report
             log("@state", report)
@@ -183,3 +184,162 @@ class Node:
 
     def _state_file(self) -> Path:
         return Path(os.environ["ANACHRON_DISK"]) / "state.json"
+
+
+# The rest of this file connects a node to Anachron. You do not need to read it.
+
+
+class _Pipe:
+    """Standard input, for a node that uses the operating system's clocks. Anachron's supervisor simulates those."""
+
+    def __init__(self) -> None:
+        self.partial_line = b""
+        self.chunks: Any = None
+
+    def receive(self, timeout: float | None) -> list[bytes] | None:
+        """Waits for at most `timeout` seconds. Returns the lines that have arrived, or `None` at the end of the input."""
+        chunk = self.read(timeout)
+        if chunk == b"":
+            return None
+        *lines, self.partial_line = (self.partial_line + (chunk or b"")).split(b"\n")
+        return lines
+
+    def read(self, timeout: float | None) -> bytes | None:
+        """Returns the bytes that are available, or `None` after the timeout."""
+        if sys.platform != "win32":
+            return os.read(0, 1 << 16) if select.select([0], [], [], timeout)[0] else None
+        # On Windows, `select` accepts only sockets.
+        import queue
+        import threading
+
+        if self.chunks is None:
+            self.chunks = queue.SimpleQueue()
+            threading.Thread(target=self.copy_input, daemon=True).start()
+        try:
+            return bytes(self.chunks.get(timeout=timeout))
+        except queue.Empty:
+            return None
+
+    def copy_input(self) -> None:
+        """Moves standard input to the queue."""
+        while chunk := os.read(0, 1 << 16):
+            self.chunks.put(chunk)
+        self.chunks.put(b"")
+
+
+class _Lockstep:
+    """Standard input, clocks and randomness, for a node that runs in virtual time without the supervisor.
+
+    See "Lockstep" in Anachron's docs/reference/node-runtime.md. Times are in nanoseconds.
+    """
+
+    MONOTONIC, WALL = 0, 1
+    # Each reading advances a clock, so that no two are equal. A node that gets too far ahead waits for virtual time.
+    TICK, MAX_LEAD = 1_001, 1_000_000
+
+    def __init__(self, setting: str) -> None:
+        seed, *self.now = map(int, setting.split())
+        self.readings = list(self.now)
+        self.inbox: list[bytes] = []
+        self.replace_library(seed)
+        print("@lockstep", flush=True)
+        self.start_step()
+
+    def receive(self, timeout: float | None) -> list[bytes] | None:
+        """Waits for at most `timeout` seconds, and returns the lines that have arrived."""
+        if not self.inbox and timeout != 0:
+            self.wait(None if timeout is None else self.deadline(timeout))
+        lines, self.inbox = self.inbox, []
+        return lines
+
+    def deadline(self, seconds: float) -> int:
+        """Returns the monotonic time after a delay."""
+        return min(self.readings[self.MONOTONIC] + int(min(seconds, 1e9) * 1e9) + 1, 2**64 - 1)
+
+    def wait(self, deadline: int | None) -> None:
+        """Ends the step, and waits for the next."""
+        threading = sys.modules.get("threading")
+        if threading and threading.active_count() > 1:
+            raise RuntimeError("threads cannot run in lockstep; use `self.after` and `self.every` instead")
+        sys.stderr.flush()
+        print("@idle" if deadline is None else f"@idle {deadline}", flush=True)
+        self.start_step()
+
+    def start_step(self) -> None:
+        """Reads the clocks and the messages of a step."""
+        for line in sys.stdin.buffer:
+            if line.startswith(b"@step"):
+                return
+            if line.startswith(b"@time"):
+                for clock, now in enumerate(map(int, line.split()[1:3])):
+                    is_set_back = now < self.now[clock]
+                    self.readings[clock] = now if is_set_back else max(now, self.readings[clock])
+                    self.now[clock] = now
+            else:
+                self.inbox.append(line)
+        sys.exit()
+
+    def read_clock(self, clock: int) -> int:
+        """Returns the time on one of the two clocks."""
+        if self.readings[clock] - self.now[clock] > self.MAX_LEAD:
+            self.wait(self.now[self.MONOTONIC] + self.MAX_LEAD)
+        self.readings[clock] += self.TICK
+        return self.readings[clock] - self.TICK
+
+    def sleep(self, seconds: float) -> None:
+        """Lets virtual time pass without handling messages."""
+        deadline = self.deadline(seconds)
+        while self.now[self.MONOTONIC] < deadline:
+            self.wait(deadline)
+
+    def replace_library(self, seed: int) -> None:
+        """Makes the standard library use the virtual clocks and the seed."""
+        import datetime
+        import random
+
+        class DateTime(datetime.datetime):
+            @classmethod
+            def now(cls, tz: datetime.tzinfo | None = None) -> Any:
+                return cls.fromtimestamp(time.time(), tz)
+
+            @classmethod
+            def utcnow(cls) -> Any:
+                return cls.now(datetime.timezone.utc).replace(tzinfo=None)
+
+        def reseed(generator: random.Random, a: Any = None, version: int = 2) -> None:
+            original_seed(generator, entropy.getrandbits(128) if a is None else a, version)
+
+        def in_ns(clock: int) -> Callable[[], int]:
+            return lambda: self.read_clock(clock)
+
+        def in_seconds(clock: int) -> Callable[[], float]:
+            return lambda: self.read_clock(clock) / 1e9
+
+        entropy, original_seed = random.Random(seed), random.Random.seed
+        replacements: list[tuple[object, str, object]] = [
+            (time, "sleep", self.sleep),
+            (datetime, "datetime", DateTime),
+            (os, "urandom", entropy.randbytes),
+            (random, "_urandom", entropy.randbytes),
+            (random.Random, "seed", reseed),
+            (random, "seed", reseed.__get__(vars(random)["_inst"])),
+        ]
+        for name in ("time", "monotonic", "perf_counter", "process_time"):
+            clock = self.WALL if name == "time" else self.MONOTONIC
+            replacements += [(time, name, in_seconds(clock)), (time, name + "_ns", in_ns(clock))]
+        originals = [getattr(owner, name) for owner, name, _ in replacements]
+        by_identity = {id(old): new for old, (_, _, new) in zip(originals, replacements, strict=True)}
+        for owner, name, new in replacements:
+            setattr(owner, name, new)
+        # The program may already have run `from time import monotonic`.
+        for name, module in list(sys.modules.items()):
+            if name.partition(".")[0] not in sys.stdlib_module_names:
+                variables = getattr(module, "__dict__", {})
+                for variable, value in list(variables.items()):
+                    if id(value) in by_identity:
+                        variables[variable] = by_identity[id(value)]
+        random.seed()
+
+
+_setting = os.environ.pop("ANACHRON_LOCKSTEP", None)
+_input = _Lockstep(_setting) if _setting else _Pipe()

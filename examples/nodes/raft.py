@@ -262,26 +262,71 @@ class Node:
             self.advance_commit_index()
 
 
-def main():
-    node, buffer = None, b""
+def read_bytes(timeout):
+    """Returns the next bytes of standard input, or `None` after the timeout."""
+    return os.read(0, 1 << 16) if select.select([0], [], [], timeout)[0] else None
+
+
+def start_reader_thread():
+    """Returns a replacement for `read_bytes` on Windows, where `select` accepts only sockets."""
+    import queue
+    import threading
+
+    def copy_input():
+        while chunk := os.read(0, 1 << 16):
+            chunks.put(chunk)
+        chunks.put(b"")
+
+    def read(timeout):
+        try:
+            return chunks.get(timeout=timeout)
+        except queue.Empty:
+            return None
+
+    chunks = queue.SimpleQueue()
+    threading.Thread(target=copy_input, daemon=True).start()
+    return read
+
+
+def read_input():
+    """Yields the lines of standard input, and `None` whenever the node should run its timer and flush its output."""
+    buffer, read = b"", start_reader_thread() if sys.platform == "win32" else read_bytes
     while True:
-        timeout = max(0, node.deadline - time.monotonic()) if node else None
-        if select.select([0], [], [], timeout)[0]:
-            chunk = os.read(0, 1 << 16)
-            if not chunk:
-                return
-            *lines, buffer = (buffer + chunk).split(b"\n")
-            for line in lines:
-                message = json.loads(line)
-                src, body = message["src"], message["body"]
-                if body["type"] == "init":
-                    node = Node(body["node_id"], body["node_ids"])
-                    send(node.name, src, {"type": "init_ok", "in_reply_to": body["msg_id"]})
-                else:
-                    node.on_message(src, body)
+        chunk = read(max(0, node.deadline - time.monotonic()) if node else None)
+        if chunk == b"":
+            return
+        *lines, buffer = (buffer + (chunk or b"")).split(b"\n")
+        yield from [*lines, None]
+
+
+def read_input_in_lockstep(setting):
+    """Like `read_input`, but takes the seed and the time from Anachron's lockstep protocol."""
+    seed, now, _ = map(int, setting.split())
+    random.seed(seed)
+    time.monotonic = lambda: now / 1e9
+    print("@lockstep", flush=True)
+    for line in sys.stdin:
+        if line.startswith("@time"):
+            now = int(line.split()[1])
+        elif line.startswith("@step"):
+            yield None
+            print("@idle", int(node.deadline * 1e9) + 1_000, flush=True)
+        else:
+            yield line
+
+
+node = None
+lockstep = os.environ.get("ANACHRON_LOCKSTEP")
+for line in read_input_in_lockstep(lockstep) if lockstep else read_input():
+    if line is None:
         if node and time.monotonic() >= node.deadline:
             node.tick()
         sys.stdout.flush()
-
-
-main()
+        continue
+    message = json.loads(line)
+    src, body = message["src"], message["body"]
+    if body["type"] == "init":
+        node = Node(body["node_id"], body["node_ids"])
+        send(node.name, src, {"type": "init_ok", "in_reply_to": body["msg_id"]})
+    else:
+        node.on_message(src, body)

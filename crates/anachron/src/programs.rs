@@ -15,7 +15,7 @@
 //! ```
 //!
 //! Each node is an unmodified process that runs in virtual time, so a seed determines the run. This requires x86-64 Linux;
-//! elsewhere, use [`Test::live`]. A scenario file never names a program, so loading one cannot execute anything.
+//! elsewhere, the program must support [lockstep](Program::lockstep), or run with [`Test::live`]. A scenario file never names a program, so loading one cannot execute anything.
 //!
 //! To award points for several tests, see [`suite`].
 
@@ -76,7 +76,7 @@ pub enum Error {
         /// The cause, which may be followed by a hint.
         reason: String,
     },
-    /// This machine cannot run programs in virtual time.
+    /// The program needs the supervisor, which is unavailable or was not selected.
     #[error("cannot run `{}`: {reason}", display_path(path))]
     Unsupported {
         /// The path as it was given.

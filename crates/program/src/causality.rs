@@ -10,19 +10,19 @@ use std::collections::BTreeSet;
 use anachron_vocabulary::{OperationId, Value};
 use serde_json::Value as Json;
 
-use crate::JournalEntry;
 use crate::propagation::{Hop, PROTOCOL_FIELDS, carriers};
 use crate::service::Services;
+use crate::{JournalEntry, awaited_messages};
 
 /// The number of messages at which the search for an operation's causes stops, working back from its responses.
 /// The direct effects of its request have a separate limit of the same size.
 const MAX_MESSAGES_PER_OPERATION: usize = 40;
 /// The maximum number of characters of a message's fields in its description.
-const MAX_FIELD_CHARS: usize = 44;
+const MAX_FIELD_CHARS: usize = 72;
 
 /// Returns the indices of the messages that lead to the results of `operations`, in the order sent.
 ///
-/// These are each operation's requests and responses, and the chains of messages that caused its responses. If the
+/// These are each operation's requests and responses, and the messages that caused its responses or that those waited for. If the
 /// counterexample is about a `value`, the messages that spread it are added. If there is no value, or no message
 /// carried it, the messages that each request caused directly are added instead. A request to a service always
 /// comes with its response.
@@ -50,7 +50,7 @@ pub fn causal_messages(
             }
             next += 1;
         }
-        selected.extend(chain);
+        selected.extend(chain.into_iter().chain(awaited_messages(journal, id)));
         if !has_carriers {
             let is_effect = |&index: &usize| is_relevant(index) && journal[index].causes.contains(&first);
             selected.extend((first..journal.len()).filter(is_effect).take(MAX_MESSAGES_PER_OPERATION));

@@ -43,7 +43,7 @@ pub struct JournalEntry {
     /// The ID in the trace, for a message between nodes.
     pub trace_id: Option<MessageId>,
     /// The simulation steps in which it was sent and received.
-    steps: (u64, u64),
+    pub(crate) steps: (u64, u64),
 }
 
 /// Prints `n1 → n2  {"type":"gossip"}`.

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | Running a cluster | `simulation.rs` |
 //! | The adapter from a process to a replica | `node.rs`; `node/setup.rs` for `init` and `topology` |
-//! | Running in real time, without a supervisor | `live.rs` |
+//! | Running without a supervisor | `lockstep.rs` in virtual time, `live.rs` in real time, and `child.rs` for both |
 //! | Client requests and responses | `client.rs`, `workload.rs` and `schema.rs`; `consumer.rs` for `kafka` |
 //! | Services available to nodes | `service.rs` |
 //! | Counting and recording messages | `journal.rs` |
@@ -17,11 +17,13 @@
 //! | Tracking the faults that are active | `disruption.rs` |
 //! | Converting between tests and scenario files | `scenario.rs` |
 //! | Workload-specific checkers | `check.rs`; the `checker` crate for `lin-kv` and transactions |
-//! | Finding the messages that lead to a counterexample | `causality.rs` and `propagation.rs` |
+//! | Finding the messages that lead to a counterexample | `awaited.rs`, `causality.rs` and `propagation.rs` |
 //! | Exporting a history for `anachron check` | `export.rs` |
 
+mod awaited;
 mod causality;
 mod check;
+mod child;
 mod client;
 mod consumer;
 mod disruption;
@@ -31,6 +33,7 @@ mod journal;
 mod json;
 mod last_lines;
 mod live;
+mod lockstep;
 mod message;
 mod node;
 mod process;
@@ -47,6 +50,8 @@ mod test;
 mod topology;
 mod workload;
 
+pub use anachron_cell::check_support;
+pub use awaited::awaited_messages;
 pub use causality::{causal_messages, summarize_message};
 pub use check::{
     Finding, LIVENESS, Liveness, OperationStats, SetStats, check_history, check_liveness, check_write_order,

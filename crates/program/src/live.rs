@@ -9,25 +9,20 @@
 //! A run can be replayed for as long as its recording exists, but the programs cannot be made to repeat it.
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead as _, BufReader, Read, Write as _};
-use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
+use std::io::{self, Read};
+use std::process::Command;
+use std::sync::mpsc::{Receiver, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use anachron_cell::RunStatus;
 
+use crate::child::{MAX_BUFFERED_LINES, PipedChild, lines};
 use crate::process::RunOutput;
 
 /// The interval at which a program's output is polled.
 const POLL_INTERVAL_NS: u64 = 1_000_000;
-
-/// The maximum number of unread lines buffered per stream.
-const MAX_BUFFERED_LINES: usize = 10_000;
-
-/// The maximum length of a line. Longer lines are split.
-const MAX_LINE_BYTES: u64 = 64 << 20;
 
 /// How long to wait for more output after a program exits. A leftover child process can keep the pipe open.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
@@ -92,8 +87,7 @@ pub(crate) enum Live {
 }
 
 pub(crate) struct Running {
-    child: Child,
-    stdin: Sender<Vec<u8>>,
+    child: PipedChild,
     /// Input that has not been sent yet.
     pending_input: Vec<u8>,
     /// A real instant and the corresponding time on the node's monotonic clock, which a restart resets.
@@ -109,7 +103,7 @@ pub(crate) struct Running {
 
 impl Live {
     pub(crate) fn start(
-        mut command: Command,
+        command: Command,
         recording: &Recording,
         incarnation: (String, usize),
     ) -> io::Result<Self> {
@@ -117,19 +111,11 @@ impl Live {
             let chunks = recording.lock().chunks.get(&incarnation).cloned().unwrap_or_default();
             return Ok(Self::Replay(chunks.into_iter()));
         }
-        #[cfg(unix)]
-        std::os::unix::process::CommandExt::process_group(&mut command, 0);
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn()?;
-        let (sender, receiver) = channel::<Vec<u8>>();
-        let mut stdin = child.stdin.take().expect("piped");
-        // Write from a separate thread, so that a program that does not read its input cannot block the run.
-        thread::spawn(move || receiver.into_iter().try_for_each(|bytes| stdin.write_all(&bytes)));
-        let stdout = spawn_line_reader(child.stdout.take().expect("piped"));
-        let stderr = spawn_line_reader(child.stderr.take().expect("piped"));
+        let ((stdout, stdout_writer), (stderr, stderr_writer)) = (io::pipe()?, io::pipe()?);
+        let child = PipedChild::spawn(command, stdout_writer, stderr_writer)?;
+        let (stdout, stderr) = (spawn_line_reader(stdout), spawn_line_reader(stderr));
         Ok(Self::Running(Box::new(Running {
             child,
-            stdin: sender,
             pending_input: Vec::new(),
             origin: None,
             last_poll: None,
@@ -177,8 +163,7 @@ impl Running {
         let chunk =
             if self.last_poll.replace(now) == Some(now) { Chunk::empty(now) } else { self.poll_output(now) };
         if !self.pending_input.is_empty() {
-            // Sending can fail if the program has exited.
-            let _ = self.stdin.send(std::mem::take(&mut self.pending_input));
+            self.child.send(std::mem::take(&mut self.pending_input));
         }
         chunk
     }
@@ -193,7 +178,7 @@ impl Running {
     fn poll_output(&mut self, now: u64) -> Chunk {
         let mut chunk = Chunk::empty(now);
         // Check for exit first, so that all output written before the exit is collected below.
-        let exit_status = self.child.try_wait().ok().flatten();
+        let exit_status = self.child.exit_status();
         if let Some(status) = exit_status {
             chunk.status = RunStatus::Ended(status);
             chunk.stdout.extend(drain(&self.stdout));
@@ -209,18 +194,6 @@ impl Running {
     }
 }
 
-impl Drop for Running {
-    fn drop(&mut self) {
-        #[cfg(unix)]
-        if let Ok(id) = i32::try_from(self.child.id()) {
-            use nix::sys::signal::{Signal, killpg};
-            let _ = killpg(nix::unistd::Pid::from_raw(id), Signal::SIGKILL);
-        }
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
-}
-
 /// Returns the remaining lines of a program that has exited.
 fn drain(lines: &Receiver<String>) -> Vec<String> {
     let deadline = Instant::now() + MAX_DRAIN_TIME;
@@ -233,23 +206,15 @@ fn drain(lines: &Receiver<String>) -> Vec<String> {
 
 /// Spawns a thread that reads `stream` and sends each line to the returned channel.
 fn spawn_line_reader(stream: impl Read + Send + 'static) -> Receiver<String> {
-    let (sender, lines): (SyncSender<String>, _) = sync_channel(MAX_BUFFERED_LINES);
-    thread::spawn(move || {
-        let (mut stream, mut line) = (BufReader::new(stream), Vec::new());
-        while stream.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line).is_ok_and(|length| length > 0)
-        {
-            let text = String::from_utf8_lossy(&line).trim_end_matches(['\r', '\n']).to_owned();
-            if sender.send(text).is_err() {
-                return;
-            }
-            line.clear();
-        }
-    });
-    lines
+    let (sender, receiver) = sync_channel(MAX_BUFFERED_LINES);
+    thread::spawn(move || lines(stream).all(|line| sender.send(line).is_ok()));
+    receiver
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::mpsc::channel;
+
     use super::*;
 
     #[test]

@@ -209,12 +209,16 @@ impl Program {
         let (now, reduce_cpu_limit) = (Self::clocks(cx), self.shared.lock().is_cpu_limit_reduced);
         let RunOutput { status, stdout, stderr, wakes_at } = process.run(now, reduce_cpu_limit);
         let (is_stalled, input_depth) = (process.is_stalled(), self.depth.min(MAX_BATCHED_DEPTH));
+        let breach = process.take_breach();
         self.steps += 1;
         for violation in process.violations() {
             self.report_policy_violation(violation, cx);
         }
         for line in stderr {
             self.log(line, cx);
+        }
+        if let Some(breach) = breach {
+            return self.report_breach(breach, cx);
         }
         for line in &stdout {
             self.handle_output(line, cx);
@@ -241,7 +245,8 @@ impl Program {
             }
             RunStatus::Restless(reason) => {
                 self.shared.lock().is_cpu_limit_reduced = true;
-                self.terminate(describe_kill(reason), IDLE_INVARIANT, cx);
+                let is_lockstep = self.shared.lock().is_lockstep;
+                self.terminate(describe_kill(reason, is_lockstep), IDLE_INVARIANT, cx);
             }
         }
     }
@@ -291,6 +296,13 @@ impl Program {
 
     /// Stops the process and reports a violation of `invariant`, with the program's last lines of output.
     fn terminate(&mut self, description: &str, invariant: &'static str, cx: &mut Context<'_, Self>) {
+        let [stdout, stderr] = self.process.as_mut().map(Process::take_unfinished_lines).unwrap_or_default();
+        if let Some(line) = stderr {
+            self.log(line, cx);
+        }
+        if let Some(line) = stdout {
+            self.last_lines.push(&format!("(on standard output, without a newline) {line}"));
+        }
         self.fail(invariant, format!("{description}.{}", self.last_lines), cx);
     }
 
@@ -492,8 +504,12 @@ impl Drop for Program {
     }
 }
 
-fn describe_kill(reason: KillReason) -> &'static str {
+fn describe_kill(reason: KillReason, is_lockstep: bool) -> &'static str {
     match reason {
+        KillReason::Stuck if is_lockstep => {
+            "was killed after taking too much real time for one step. It may be in an endless loop or a blocking call, or may \
+             not have flushed `@idle`"
+        }
         KillReason::Computes => "was killed after using too much CPU time without blocking",
         KillReason::Calls => "was killed after making more than 200,000 system calls without blocking",
         KillReason::Writes => "was killed after writing more than 64 MiB without blocking",

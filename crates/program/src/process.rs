@@ -5,10 +5,12 @@ use std::process::Command;
 use anachron_cell::{Clocks, PolicyViolation, RunStatus, StartError, Supervisor};
 
 use crate::live::{Live, Recording};
+use crate::lockstep::{Breach, Lockstep};
 
 /// The process of a node program.
 pub(crate) enum Process {
     Supervised(Box<Supervisor>),
+    Lockstep(Box<Lockstep>),
     Live(Live),
 }
 
@@ -29,11 +31,15 @@ impl Process {
     pub(crate) fn start(
         command: Command,
         recording: Option<&Recording>,
+        is_lockstep: bool,
         incarnation: (String, usize),
         seed: u64,
         now: Clocks,
     ) -> Result<Self, StartError> {
         match recording {
+            None if is_lockstep => Lockstep::start(command, seed, now)
+                .map(|lockstep| Self::Lockstep(Box::new(lockstep)))
+                .map_err(StartError::Program),
             None => {
                 Supervisor::start(command, seed, now).map(|supervisor| Self::Supervised(Box::new(supervisor)))
             }
@@ -46,6 +52,7 @@ impl Process {
     pub(crate) fn write(&mut self, bytes: &[u8]) {
         match self {
             Self::Supervised(supervisor) => supervisor.write(bytes),
+            Self::Lockstep(lockstep) => lockstep.write(bytes),
             Self::Live(live) => live.write(bytes),
         }
     }
@@ -62,8 +69,23 @@ impl Process {
                 let (stdout, stderr) = (supervisor.take_stdout(), supervisor.take_stderr());
                 RunOutput { status, stdout, stderr, wakes_at: supervisor.wakes_at(now) }
             }
+            Self::Lockstep(lockstep) => lockstep.run(now, reduce_cpu_limit),
             Self::Live(live) => live.run(now.monotonic),
         }
+    }
+
+    /// Returns the text after the last newline of standard output and of standard error, if there is any.
+    pub(crate) fn take_unfinished_lines(&mut self) -> [Option<String>; 2] {
+        match self {
+            Self::Supervised(supervisor) => supervisor.take_unfinished_lines(),
+            Self::Lockstep(lockstep) => [None, lockstep.take_partial_line()],
+            Self::Live(_) => [None, None],
+        }
+    }
+
+    /// Returns the departure from the lockstep protocol that ended the last step, if any.
+    pub(crate) fn take_breach(&mut self) -> Option<Breach> {
+        if let Self::Lockstep(lockstep) = self { lockstep.breach.take() } else { None }
     }
 
     /// Keeps the supervisor from suspending a thread before the monotonic time `until`.
@@ -82,7 +104,7 @@ impl Process {
     pub(crate) fn violations(&self) -> Vec<PolicyViolation> {
         match self {
             Self::Supervised(supervisor) => supervisor.violations().collect(),
-            Self::Live(_) => Vec::new(),
+            Self::Lockstep(_) | Self::Live(_) => Vec::new(),
         }
     }
 }

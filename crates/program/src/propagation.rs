@@ -59,6 +59,7 @@ impl Hop<'_> {
         let delivery = match (self.received, self.loss) {
             (Some(at), _) if at == self.sent => String::new(),
             (Some(at), _) => format!(", delivered at {}", format_time(at)),
+            (None, Some(Loss::Dropped)) => ", dropped at random".to_owned(),
             (None, Some(reason)) => format!(", dropped: {reason}"),
             (None, None) => ", still in flight when the run ended".to_owned(),
         };

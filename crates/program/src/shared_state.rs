@@ -126,6 +126,8 @@ pub(crate) struct Inner {
     pub(crate) keeps_order: bool,
     /// Whether a message to a service is a protocol error.
     pub(crate) forbids_services: bool,
+    /// Whether the programs use the [lockstep protocol](crate::lockstep) instead of a supervisor.
+    pub(crate) is_lockstep: bool,
     pub(crate) is_aborted: bool,
     /// The policy violations that have been reported.
     pub(crate) violations: BTreeSet<(NodeId, PolicyViolation)>,

@@ -36,6 +36,9 @@ pub struct RunOptions<'a> {
     pub stop_if_late: bool,
     /// Reports each message to a service as a violation. The service still responds.
     pub forbid_services: bool,
+    /// Runs the programs without a supervisor. They must take their time from the lockstep protocol. This has no
+    /// effect on programs that run in real time.
+    pub lockstep: bool,
 }
 
 /// Simulates a cluster of node programs, and returns the run and the state that its nodes shared.
@@ -75,7 +78,7 @@ pub fn simulate_with(
     }
     let (run, shared) = run(observer, options);
     if shared.lock().startup.is_late {
-        let setup_time = measure_setup(environment, config, interrupted);
+        let setup_time = measure_setup(environment, config, options.lockstep, interrupted);
         shared.lock().setup_time = Some(setup_time);
     }
     report_malformed_responses(environment, config, (&run, &shared), observer);
@@ -94,10 +97,11 @@ fn run_once(
     shared: &SharedState,
     observer: &mut dyn Observer,
     interrupted: &AtomicBool,
-    RunOptions { journal_bytes, progress, forbid_services, .. }: RunOptions<'_>,
+    RunOptions { journal_bytes, progress, forbid_services, lockstep, .. }: RunOptions<'_>,
 ) -> Run {
     shared.lock().keeps_order = environment.network.fifo;
     shared.lock().forbids_services = forbid_services;
+    shared.lock().is_lockstep = lockstep;
     shared.lock().journal.free_bytes = journal_bytes;
     shared.lock().disruptions = Disruptions::new(environment);
     let replica_config = (Arc::clone(config), shared.clone());
@@ -120,6 +124,7 @@ fn run_once(
 fn measure_setup(
     environment: &Environment,
     config: &ProgramConfig,
+    lockstep: bool,
     interrupted: &AtomicBool,
 ) -> VirtualDuration {
     let shared = SharedState::default();
@@ -130,7 +135,14 @@ fn measure_setup(
     }
     let is_live = config.tape.is_some();
     let config = Arc::new(ProgramConfig { tape: is_live.then(Recording::default), ..config.clone() });
-    run_once(&idle, &config, &shared, &mut NoopObserver, interrupted, RunOptions::default());
+    run_once(
+        &idle,
+        &config,
+        &shared,
+        &mut NoopObserver,
+        interrupted,
+        RunOptions { lockstep, ..RunOptions::default() },
+    );
     let finished_at = shared.lock().startup.finished_at;
     match finished_at.map(|time| time.since(VirtualTime::ZERO)) {
         // The next start in real time may be slower.

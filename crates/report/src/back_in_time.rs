@@ -91,16 +91,18 @@ impl<'a> Regression<'a> {
 }
 
 impl<'a> ReportInput<'a> {
-    /// Describes how a register went back in time for one client, unless the counterexample already shows it.
+    /// Describes how the counterexample's register went back in time for one client, unless that is already shown.
     ///
     /// Only simulated runs are searched. A recorded history may be an excerpt, which can lack the writes that
     /// would explain a read.
     pub(crate) fn back_in_time(&self, style: Style) -> Option<String> {
         let explanation = self.explanation.filter(|_| !self.nodes.is_empty())?;
         let anomalous = self.history.record(self.anomalous_operation()?);
-        let regression = self.regressions().into_iter().min_by_key(|regression| {
+        let on_same_key =
+            self.regressions().into_iter().filter(|regression| regression.last().key == anomalous.key);
+        let regression = on_same_key.min_by_key(|regression| {
             let last = regression.last();
-            (last.key != anomalous.key, last.client != anomalous.client, last.call)
+            (last.client != anomalous.client, last.call)
         })?;
         if regression.reads().iter().all(|read| explanation.number(read.id).is_some()) {
             return None;

@@ -3,20 +3,27 @@
 //! A node may report rarely, so its last report may be out of date. Only invariants that hold between any two moments
 //! of a run are checked: Election Safety, Log Matching, Leader Completeness and State Machine Safety. The monitor is
 //! given no voters and no match indices, which disables the invariants that need the current state of every node.
+//!
+//! [`abd`] and [`primary_backup`] check the nodes that declare those protocols, and that report after every change.
 
+mod abd;
+mod primary_backup;
+mod replicas;
 mod reports;
 
 use std::collections::BTreeMap;
 
 use anachron_experiment::watch::{INVARIANTS, InvariantMonitor, InvariantViolation, invariant_title};
 use anachron_node::{AuditedLog, Voters};
+use anachron_program::LogLine;
 use anachron_report::Style;
 use anachron_report::text::truncate;
 use anachron_trace::{Audit, Event, EventKind};
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::Value as Json;
 
-use super::TestRun;
+use super::{TestRun, Workload};
+use replicas::{Breach, Observations};
 use reports::{Entry, Log, Report};
 
 const STATE_MACHINE_SAFETY: &str = "State Machine Safety";
@@ -46,7 +53,7 @@ impl TestRun<'_> {
                  `protocol` can state whether the nodes run \"raft\" or another protocol."
             )
         });
-        let Some(violation) = violation else { return };
+        let Some(violation) = violation else { return self.check_replicas() };
         // The simulation checks Election Safety itself, but cannot explain a violation.
         let count = self.violations.len();
         self.violations.retain(|other| other.invariant != violation.invariant);
@@ -56,9 +63,41 @@ impl TestRun<'_> {
         self.state_violation = Some(violation);
     }
 
+    /// Checks the invariants of ABD or of primary-backup replication, if the nodes declare one of those protocols.
+    fn check_replicas(&mut self) {
+        if self.test.workload != Workload::LinKv {
+            return;
+        }
+        let check = |log: &[LogLine]| {
+            let abd = Observations::new(self, log, "abd").map(|observations| abd::check(&observations));
+            abd.or_else(|| Some(primary_backup::check(&Observations::new(self, log, "primary-backup")?)))
+        };
+        match self.shared_state.with_log(check) {
+            Some(Ok(Some(Breach { rule: (invariant, _), at, summary, details }))) => {
+                let text = format!("{summary}, which violates {invariant}.\n{}", details.join("\n"));
+                let violation =
+                    InvariantViolation { invariant, at, text: text.trim_end().to_owned(), times: 1 };
+                self.violations.extend(self.test.checks_reported_logs.then(|| violation.clone()));
+                self.state_violation = Some(violation);
+            }
+            Some(Err(reason)) => {
+                self.unchecked_logs = Some(format!(
+                    "The nodes' `@state` lines were not checked against their protocol's invariants: {reason}."
+                ));
+            }
+            Some(Ok(None)) | None => {}
+        }
+    }
+
     /// States the invariant that a reported state breaks.
     pub(super) fn invariant_hint(&self) -> Option<String> {
         let name = self.state_violation.as_ref()?.invariant;
+        if let Some((_, rule)) = abd::RULES.iter().chain(&primary_backup::RULES).find(|rule| rule.0 == name) {
+            return Some(format!(
+                "{name}: {rule} The step above is the first to break this rule, so the mistake is in that step or an earlier \
+                 one. If your design does not need this rule, remove `protocol` from the reported state."
+            ));
+        }
         let invariant = INVARIANTS.iter().copied().flatten().find(|invariant| invariant.name == name)?;
         Some(format!(
             "{}: {} The state above is the first to break this rule, so the mistake is in that step or an earlier one.",
@@ -223,16 +262,10 @@ impl<'a> Checker<'a> {
         let title = invariant_title(violation.invariant);
         let mut lines = vec![format!("{}, which violates {title}.", violation.text)];
         let before = earlier.iter().rfind(|before| before.line.node == line.node);
-        let step = format!("Step:     {} handles", name(report));
-        for (sender, body) in line.inputs.iter().take(MAX_INPUTS) {
-            let body = truncate(body, MAX_MESSAGE_WIDTH, Style::default());
-            lines.push(format!("{step} a message from {sender}: {body}"));
-        }
-        match line.inputs.len() {
-            0 => lines.push(format!("{step} a timer")),
-            1..=MAX_INPUTS => {}
-            total => lines.push(format!("{step} {} more", total - MAX_INPUTS)),
-        }
+        lines.extend(describe_inputs(
+            name(report),
+            line.inputs.iter().map(|(sender, body)| (&**sender, &**body)),
+        ));
         let state = |report: &Report<'_>| report.line.state().and_then(summarize_state).unwrap_or_default();
         lines.extend(before.map(|before| {
             // The change may have happened in any step since the last report.
@@ -260,6 +293,21 @@ impl<'a> Checker<'a> {
         }));
         lines.join("\n")
     }
+}
+
+/// Describes the step in which `node` handles `inputs`, each of which is a sender and a body.
+fn describe_inputs<'a>(node: &str, inputs: impl ExactSizeIterator<Item = (&'a str, &'a str)>) -> Vec<String> {
+    let (step, total) = (format!("Step:     {node} handles"), inputs.len());
+    let describe = |(sender, body)| {
+        format!("{step} a message from {sender}: {}", truncate(body, MAX_MESSAGE_WIDTH, Style::default()))
+    };
+    let mut lines: Vec<String> = inputs.take(MAX_INPUTS).map(describe).collect();
+    match total {
+        0 => lines.push(format!("{step} a timer")),
+        1..=MAX_INPUTS => {}
+        _ => lines.push(format!("{step} {} more", total - MAX_INPUTS)),
+    }
+    lines
 }
 
 /// Summarizes the JSON of an `@state` line, as in `role=leader term=3 commit=2 log=[1 3×4]`.

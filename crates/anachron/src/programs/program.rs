@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::strategy::Simulate;
-use anachron_program::{ProgramConfig, Recording, START_INVARIANT, simulate, variant};
+use anachron_program::{
+    ProgramConfig, Recording, RunOptions, START_INVARIANT, check_support, simulate_with, variant,
+};
 use anachron_report::Style;
 use anachron_scenario::Scenario;
 use anachron_sim::{Environment, Run};
@@ -26,6 +28,10 @@ pub struct Program {
     pub(super) name: PathBuf,
     path: PathBuf,
     arguments: Vec<OsString>,
+    /// Whether lockstep was requested.
+    prefers_lockstep: bool,
+    /// Whether the program runs in real time, which rules out lockstep.
+    pub(super) is_live: bool,
 }
 
 impl Program {
@@ -52,12 +58,18 @@ impl Program {
         } else {
             name.clone()
         };
-        Ok(Self { name, path, arguments: Vec::new() })
+        Ok(Self { name, path, ..Self::placeholder() })
     }
 
     /// Returns a program that cannot start, for a test whose program is not known yet.
     pub(super) fn placeholder() -> Self {
-        Self { name: PathBuf::new(), path: PathBuf::new(), arguments: Vec::new() }
+        Self {
+            name: PathBuf::new(),
+            path: PathBuf::new(),
+            arguments: Vec::new(),
+            prefers_lockstep: false,
+            is_live: false,
+        }
     }
 
     /// Returns the program and those of its arguments that name files, such as a script.
@@ -76,12 +88,34 @@ impl Program {
         self
     }
 
-    /// Returns the two parts of a command line that select this program: its option, such as
-    /// ` --bin python3`, and its arguments, such as ` -- node.py`.
+    /// Sets whether the program runs without the supervisor even where that is available. It must then take its clocks and
+    /// its seed from the lockstep protocol. Elsewhere, as on macOS and Windows, it always must.
+    pub fn lockstep(self, prefers_lockstep: bool) -> Self {
+        Self { prefers_lockstep, ..self }
+    }
+
+    pub(super) fn is_lockstep(&self) -> bool {
+        !self.is_live && (self.prefers_lockstep || check_support().is_err())
+    }
+
+    /// Explains why the program runs in lockstep, if this platform normally has a supervisor and lockstep was not requested.
+    #[doc(hidden)]
+    pub fn lockstep_notice(&self) -> Option<String> {
+        if self.is_live || self.prefers_lockstep || !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+            return None;
+        }
+        let error = check_support().err()?.to_string();
+        let cause = error.split_once("here: ").map_or(&*error, |(_, cause)| cause);
+        Some(format!("warning: using `--lockstep`, because the supervisor is unavailable: {cause}"))
+    }
+
+    /// Returns the two parts of a command line that select this program: its options, such as
+    /// ` --lockstep --bin python3`, and its arguments, such as ` -- node.py`.
     pub fn command_line(&self, style: Style) -> [String; 2] {
         let words: Vec<String> = self.arguments.iter().map(|argument| quote(argument, style)).collect();
         let arguments = if words.is_empty() { String::new() } else { format!(" -- {}", words.join(" ")) };
-        [format!(" --bin {}", quote(self.name.as_os_str(), style)), arguments]
+        let mode = if self.is_lockstep() { " --lockstep" } else { "" };
+        [format!("{mode} --bin {}", quote(self.name.as_os_str(), style)), arguments]
     }
 
     /// Configures a scenario to run this program on its nodes, for use with [`Runner`](crate::runs::Runner).
@@ -129,12 +163,8 @@ impl Program {
     ) {
         let program = self.clone();
         source.program = Some(Arc::new(move |scenario| {
-            Ok(Box::new(ProgramStrategy(program.node_config(
-                scenario,
-                workload,
-                topology,
-                recording.clone(),
-            )?)))
+            let config = program.node_config(scenario, workload, topology, recording.clone())?;
+            Ok(Box::new(ProgramStrategy { config, is_lockstep: program.is_lockstep() }))
         }));
     }
 
@@ -188,7 +218,10 @@ fn is_missing_from_path(command: &Path) -> bool {
 }
 
 /// The strategy whose nodes are processes of a program.
-struct ProgramStrategy(Arc<ProgramConfig>);
+struct ProgramStrategy {
+    config: Arc<ProgramConfig>,
+    is_lockstep: bool,
+}
 
 impl Simulate for ProgramStrategy {
     fn simulate(
@@ -197,7 +230,10 @@ impl Simulate for ProgramStrategy {
         observer: &mut dyn Observer,
         interrupted: &AtomicBool,
     ) -> Run {
-        normalize_results(self.0.workload, simulate(environment, &self.0, observer, interrupted).0)
+        let mut options = RunOptions::default();
+        options.lockstep = self.is_lockstep;
+        let (run, _) = simulate_with(environment, &self.config, observer, interrupted, options);
+        normalize_results(self.config.workload, run)
     }
 }
 

@@ -91,6 +91,7 @@ pub(super) fn simulate(
     options.progress = Some(&progress);
     options.stop_if_late = stop_if_late;
     options.forbid_services = !test.allows_services;
+    options.lockstep = test.is_lockstep();
     let (run, shared_state) = simulate_with(environment, config, &mut observer, interrupt, options);
     test.progress.finish();
     let journal = shared_state.journal();

@@ -6,11 +6,14 @@ use std::time::Duration;
 
 use anachron_experiment::watch::InvariantViolation;
 use anachron_history::Record;
-use anachron_program::{Finding, IDLE_INVARIANT, JournalEntry, causal_messages, summarize_message};
+use anachron_program::{
+    Finding, IDLE_INVARIANT, JournalEntry, awaited_messages, causal_messages, summarize_message,
+};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{ReportInput, Style, Window, timeline, verdict};
 use anachron_scenario::NodeChoice;
+use anachron_trace::Loss;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Value, VirtualTime};
 
 use super::recording::Divergence;
@@ -25,6 +28,9 @@ const NOT_LINEARIZABLE: &str = "NOT LINEARIZABLE";
 const MAX_FINDINGS: usize = 3;
 /// The number of messages that are kept when a long list of causes is shortened.
 const MAX_MESSAGES: usize = 12;
+/// The number of a counterexample's last operations whose messages are listed, and the number of messages for each.
+const MAX_OPERATIONS: usize = 4;
+const MAX_AWAITED_MESSAGES: usize = 24;
 /// The maximum number of faults that the text lists. The rest are only counted.
 const MAX_FAULTS: usize = 6;
 /// The number of characters shown on each side of a difference between two messages.
@@ -129,7 +135,11 @@ impl TestRun<'_> {
         // The sort is stable, and a message is sent after those that caused it, so causes stay first.
         events.sort_by_key(|&(time, ..)| time);
         let lines = events.iter().map(|(time, action, message)| {
-            let loss = message.loss.map(|loss| format!("  (dropped: {loss})")).unwrap_or_default();
+            let loss = message.loss.map(|loss| match loss {
+                Loss::Dropped => "  (dropped at random)".to_owned(),
+                _ => format!("  (dropped: {loss})"),
+            });
+            let loss = loss.unwrap_or_default();
             format!("{}  {action}  {message}{loss}", format_time(*time))
         });
         let omitted = Some(recording.omitted_messages).filter(|omitted| *omitted > 0);
@@ -158,10 +168,7 @@ impl TestRun<'_> {
             let warning =
                 report.budget_warning(wording.syntax).map(|warning| paragraph("Note: ", &warning, style));
             let timeline = timeline(&input.timeline_input(Window::Auto, style));
-            let mut messages = self.render_causal_messages(input.marks().numbered, None, style);
-            if !messages.is_empty() {
-                messages.insert_str(0, "\nMessages that lead to the counterexample:\n");
-            }
+            let messages = self.render_awaited_messages(input.marks().numbered, style);
             format!(
                 "{verdict}{}{causes}\n{timeline}\n{evidence}{messages}{}\n",
                 model.unwrap_or_default(),
@@ -281,20 +288,42 @@ impl TestRun<'_> {
         format!("  Faults:\n{lines}")
     }
 
-    /// Lists the messages that led to the results of `operations`. A long list keeps its start and its end.
+    /// Lists the messages that led to the results of `operations`.
     fn render_causal_messages(
         &self,
         operations: &[OperationId],
         value: Option<&Value>,
         style: Style,
     ) -> String {
+        let messages = causal_messages(&self.recording().journal, operations, value);
+        self.render_message_list(&messages, MAX_MESSAGES, style)
+    }
+
+    /// Lists the messages that each of a counterexample's operations waited for.
+    fn render_awaited_messages(&self, numbered: &[OperationId], style: Style) -> String {
+        let section = |(index, &id): (usize, &OperationId)| {
+            let messages = awaited_messages(&self.recording().journal, id);
+            let list = self.render_message_list(&messages, MAX_AWAITED_MESSAGES, style);
+            let note = if self.history().record(id).returned().is_some() { "" } else { " (outcome unknown)" };
+            if list.is_empty() { list } else { format!("  op{}{note}:\n{list}", index + 1) }
+        };
+        let skipped = numbered.len().saturating_sub(MAX_OPERATIONS);
+        let sections: String = numbered.iter().enumerate().skip(skipped).map(section).collect();
+        if sections.is_empty() {
+            return sections;
+        }
+        let title = "Messages that each response waited for, and those that were lost:";
+        format!("\n{}{sections}", paragraph("", title, style))
+    }
+
+    /// Lists messages of the journal. A list that is longer than `limit` keeps its start and its end.
+    fn render_message_list(&self, messages: &[usize], limit: usize, style: Style) -> String {
         let journal = &self.recording().journal;
-        let messages = causal_messages(journal, operations, value);
         let mut lines: Vec<String> =
-            messages.into_iter().map(|index| summarize_message(&journal[index])).collect();
-        if let omitted @ 2.. = lines.len().saturating_sub(MAX_MESSAGES) {
+            messages.iter().map(|&index| summarize_message(&journal[index])).collect();
+        if let omitted @ 2.. = lines.len().saturating_sub(limit) {
             let note = format!("({omitted} more messages; see the HTML report)");
-            lines.splice(MAX_MESSAGES / 2..MAX_MESSAGES / 2 + omitted, [note]);
+            lines.splice(limit / 2..limit / 2 + omitted, [note]);
         }
         lines.iter().map(|line| indented(line, style)).collect()
     }

@@ -21,6 +21,7 @@ mod fields;
 mod grader;
 mod grades;
 mod parse;
+mod traceback;
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -57,7 +58,7 @@ pub enum SuiteError {
         /// The names of the suite's cases.
         available: Vec<String>,
     },
-    /// This machine cannot run programs in virtual time.
+    /// The program needs the supervisor, which is unavailable or was not selected.
     #[error("{0}")]
     Unsupported(String),
 }

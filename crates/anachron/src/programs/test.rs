@@ -52,7 +52,7 @@ pub struct Test {
     pub(super) allows_services: bool,
     /// Whether invariants such as Election Safety apply to the state that nodes report about themselves.
     pub(super) checks_reported_state: bool,
-    /// Whether Raft's invariants apply to nodes that also report their logs.
+    /// Whether a protocol's invariants apply to nodes that also report their logs or their data.
     pub(super) checks_reported_logs: bool,
     pub(super) has_log_times: bool,
     pub(super) progress: Progress,
@@ -238,8 +238,14 @@ impl Test {
     }
 
     /// Sets whether the nodes run in real time. Such runs work on every platform, but cannot be replayed or shrunk.
-    pub fn live(self, is_live: bool) -> Self {
+    pub fn live(mut self, is_live: bool) -> Self {
+        self.program.is_live = is_live;
         Self { is_live, ..self }
+    }
+
+    /// Returns whether the nodes run in [lockstep](Program::lockstep), by request or because the supervisor is unavailable.
+    pub fn is_lockstep(&self) -> bool {
+        self.program.is_lockstep()
     }
 
     /// Sets whether each line of a [saved log](TestRun::write_logs) starts with its virtual time. By default, the

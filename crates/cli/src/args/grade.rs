@@ -35,6 +35,12 @@ pub(crate) struct GradeArgs {
     /// First of the consecutive seeds that each case runs
     #[arg(long, value_name = "N", default_value = "0", value_parser = parse_integer)]
     pub first_seed: u64,
+    /// Run in virtual time without the supervisor, as on macOS, Windows and Arm
+    ///
+    /// The program must take its time from Anachron's lockstep protocol, as the assignments' runtime does. This is the default
+    /// where the supervisor is unavailable.
+    #[arg(long)]
+    pub lockstep: bool,
     /// Show the timeline and counterexample of each failure
     #[arg(short, long)]
     pub verbose: bool,

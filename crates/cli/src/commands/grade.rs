@@ -43,8 +43,10 @@ pub(crate) fn grade(args: &GradeArgs, output: &mut Output) -> Result<Exit, CliEr
     // Return any error from printing only at the end, so that the result files are written even if standard output is
     // closed.
     let mut printed = output.text(&suite.header(style)).and_then(|()| output.flush());
-    let mut grading =
-        grader.start(Program::new(&args.bin).map(|program| program.args(&args.arguments)), &INTERRUPTED);
+    let program =
+        Program::new(&args.bin).map(|program| program.args(&args.arguments).lockstep(args.lockstep));
+    program.iter().filter_map(Program::lockstep_notice).for_each(|notice| note(&notice));
+    let mut grading = grader.start(program, &INTERRUPTED);
     while let Some(name) = grading.next_name() {
         let progress = Progress::start(&format!("running {name}"), style);
         let grade = grading.run_next()?;

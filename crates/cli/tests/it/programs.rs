@@ -5,6 +5,8 @@ mod diagnostics;
 mod faults;
 mod grade;
 mod invariants;
+mod lockstep;
+mod replicas;
 mod verdicts;
 mod workloads;
 

@@ -20,6 +20,7 @@ use serde_json::json;
 use super::{Message, Program, START_INVARIANT, Timer};
 use crate::disruption::stopped_node;
 use crate::json::Raw;
+use crate::lockstep::Breach;
 use crate::message::{Body, truncate};
 use crate::process::Process;
 use crate::schema::{Response, parse_response};
@@ -168,7 +169,8 @@ impl Program {
         let incarnation = (self.me.to_string(), self.shared.count_start(self.id));
         (self.incarnation, self.log_start) = (incarnation.1 + 1, self.shared.lock().logs.len());
         let seed = cx.random().bits();
-        match Process::start(command, self.config.tape.as_ref(), incarnation, seed, Self::clocks(cx)) {
+        let (recording, is_lockstep) = (self.config.tape.as_ref(), self.shared.lock().is_lockstep);
+        match Process::start(command, recording, is_lockstep, incarnation, seed, Self::clocks(cx)) {
             Ok(process) => self.process = Some(process),
             Err(error) => {
                 self.shared.lock().start_error = Some(describe_start_error(&error));
@@ -182,6 +184,23 @@ impl Program {
         self.write_setup_request(init.into(), cx);
         if !self.awaits_topology() {
             self.release_messages(cx);
+        }
+    }
+
+    /// Stops a program that has departed from the lockstep protocol.
+    pub(super) fn report_breach(&mut self, breach: Breach, cx: &mut Context<'_, Self>) {
+        match breach {
+            Breach::Unsupported(observation) => {
+                let error = describe_missing_lockstep(&observation);
+                self.shared.lock().start_error = Some(error.clone());
+                self.shared.lock().lacks_virtual_time = true;
+                self.fail(START_INVARIANT, format!("failed to start: {error}"), cx);
+            }
+            Breach::InvalidIdle(line) => {
+                let text =
+                    format!("wrote `{line}`, but only a whole number of nanoseconds may follow `@idle`");
+                self.terminate(&text, "standard output is for messages", cx);
+            }
         }
     }
 
@@ -330,6 +349,20 @@ impl Program {
     pub(super) fn reject_echoed_init(&mut self, cx: &mut Context<'_, Self>) {
         self.terminate("echoed the `init` request instead of responding with `init_ok`", INIT_INVARIANT, cx);
     }
+}
+
+/// Returns the message for a program that does not implement the lockstep protocol, with the alternatives.
+fn describe_missing_lockstep(observation: &str) -> String {
+    let alternative = match anachron_cell::check_support() {
+        Err(error) => format!("without that protocol, {error}\nhint: {NO_VIRTUAL_TIME_HINT}"),
+        Ok(()) => "omit `--lockstep` to run any program under the supervisor".to_owned(),
+    };
+    format!(
+        "the program does not implement the lockstep protocol: {observation}\n\
+         hint: for an assignment, replace `runtime.py` with the current one from Anachron's `assignments` directory\n\
+         hint: to implement the protocol, see \"Lockstep\" in docs/reference/node-runtime.md\n\
+         hint: {alternative}"
+    )
 }
 
 /// Returns the message for a start error, with a hint where possible.

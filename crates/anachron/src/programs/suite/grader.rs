@@ -6,7 +6,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anachron_program::IDLE_INVARIANT;
+use anachron_program::{IDLE_INVARIANT, NO_VIRTUAL_TIME_HINT};
 use anachron_report::number::format_elapsed;
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
@@ -139,6 +139,8 @@ impl<'s> Grader<'s> {
             summary,
             evidence,
             hint: hint.cloned().or_else(|| run.invariant_hint()),
+            is_hint_a_guess: hint.is_some() && case.test.scenario.is_none(),
+            has_protocol_error,
             seed: Some(run.seed()),
             ..Failure::default()
         };
@@ -243,6 +245,8 @@ impl<'s> Grading<'_, 's> {
                 return Ok(Some(Failure { replay: Some(replay), ..self.failure(&reason) }));
             }
             Err(Error::Unsupported { reason, .. }) => {
+                // A suite cannot run in real time.
+                let reason = reason.replace(&format!("\nhint: {NO_VIRTUAL_TIME_HINT}"), "");
                 return Err(SuiteError::Unsupported(reason));
             }
             Err(error @ Error::Start { .. }) => start_failure(&error),

@@ -4,6 +4,7 @@ use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, jsonl, junit};
 use serde_json::{Value as Json, json};
 
+use super::traceback::Traceback;
 use super::{Case, Suite};
 
 /// The reason that a case failed.
@@ -16,6 +17,10 @@ pub(super) struct Failure {
     /// The timeline and the counterexample, as wrapped lines.
     pub(super) evidence: String,
     pub(super) hint: Option<String>,
+    /// Whether the hint is that of a random test, which aims at no particular mistake.
+    pub(super) is_hint_a_guess: bool,
+    /// Whether a node exited or broke the protocol, which is the likely cause of any other failure.
+    pub(super) has_protocol_error: bool,
     pub(super) seed: Option<u64>,
     pub(super) replay: Option<String>,
     /// The path or URL of the HTML report.
@@ -30,6 +35,10 @@ impl Failure {
     fn text(&self, verbose: bool, style: Style) -> String {
         let mut text = self.summary.clone();
         text.extend(self.hint.iter().map(|hint| paragraph("hint: ", hint, style)));
+        if self.is_hint_a_guess {
+            text +=
+                &paragraph("      ", "(Only a possibility: many mistakes can fail a random case.)", style);
+        }
         if verbose {
             text += &self.evidence;
         }
@@ -139,14 +148,34 @@ impl<'s> Grades<'s> {
         self.grades.iter().filter(|grade| grade.passed()).count()
     }
 
-    /// Renders each failure, with its evidence if `verbose`, and then the score.
+    /// Renders each failure, with its evidence if `verbose`, and then the score. A traceback is shown only once.
     pub fn summary(&self, verbose: bool, style: Style) -> String {
         let mut out = String::new();
+        // Each distinct traceback, with the case that shows it and the later cases that it ended.
+        let mut shown: Vec<(Traceback, &str, Vec<&str>)> = Vec::new();
         for grade in &self.grades {
             let Some(failure) = &grade.failure else { continue };
+            let mut text = failure.text(verbose, style);
+            if let Some(traceback) = Traceback::find(&failure.summary) {
+                match shown.iter_mut().find(|(earlier, ..)| earlier.is_like(&traceback)) {
+                    Some((.., ended)) if failure.has_protocol_error => {
+                        ended.push(grade.name());
+                        continue;
+                    }
+                    Some((_, first, _)) => {
+                        text.replace_range(traceback.range, &format!("    (as in `{first}`)\n"));
+                    }
+                    None => shown.push((traceback, grade.name(), Vec::new())),
+                }
+            }
             out.push('\n');
             out += &paragraph("", &grade.heading(), style);
-            out += &failure.text(verbose, style);
+            out += &text;
+        }
+        for (_, first, ended) in shown.iter().filter(|(.., ended)| !ended.is_empty()) {
+            let text = format!("The error in `{first}` also occurs in: {}.", ended.join(", "));
+            out.push('\n');
+            out += &paragraph(&format!("{} ", style.verdict(false)), &text, style);
         }
         let (score, points) = (self.score(), self.suite.points());
         format!("{out}\nScore: {score}/{points} ({} of {} passed)\n", self.passed_count(), self.grades.len())

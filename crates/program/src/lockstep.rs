@@ -1,0 +1,300 @@
+//! Runs a program in virtual time without a [supervisor](anachron_cell). The program takes its clocks and its seed from
+//! an extension of the protocol, which `docs/reference/node-runtime.md` specifies.
+//!
+//! ```text
+//! to the node:    @time 1000120000000 1767225600120000000     the monotonic and wall clocks
+//!                 {"src":"c1","dest":"n1","body":…}
+//!                 @step
+//! from the node:  {"src":"n1","dest":"c1","body":…}
+//!                 @idle 1000220000000                          the next timer
+//! ```
+//!
+//! Standard error is a separate pipe, so its lines could arrive after `@idle`. To assign them to the right step, this
+//! module then writes a marker to that pipe itself, and reads up to the marker.
+
+use std::io;
+use std::process::Command;
+use std::sync::mpsc::{Receiver, Sender, sync_channel};
+use std::time::{Duration, Instant};
+use std::{env, mem, thread};
+
+use anachron_cell::{CPU_LIMIT_SECS, Clocks, KillReason, MAX_OUTPUT_BYTES, RunStatus};
+
+use crate::child::{MAX_BUFFERED_LINES, PipedChild, lines, spawn_writer};
+use crate::message::{Envelope, truncate};
+use crate::process::RunOutput;
+
+/// The environment variable that holds the seed and the initial clocks.
+const VARIABLE: &str = "ANACHRON_LOCKSTEP";
+/// The line with which a program accepts the protocol.
+const GREETING: &str = "@lockstep";
+const IDLE: &str = "@idle";
+/// The end of a step's standard error.
+const MARKER: &str = "\0end of step\0";
+
+/// The real time that a step may take, after another node has exceeded it, and while the program is starting.
+const STEP_LIMIT: Duration = Duration::from_secs(CPU_LIMIT_SECS);
+const REDUCED_LIMIT: Duration = Duration::from_secs(2);
+const START_LIMIT: Duration = Duration::from_secs(20);
+/// The time to wait for the rest of a terminated program's output. A descendant may keep the pipe open.
+const DRAIN_LIMIT: Duration = Duration::from_secs(2);
+/// The interval at which a silent program is checked for having exited.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// After [`MAX_SHORT_SLEEPS`] shorter sleeps without input, a sleep lasts at least this long, as under the supervisor.
+/// Otherwise a timer of zero would stop virtual time.
+const MIN_SLEEP_NS: u64 = 1_000_000;
+const MAX_SHORT_SLEEPS: u32 = 5;
+
+/// A departure from the protocol. The process has been killed.
+pub(crate) enum Breach {
+    /// The program does not implement the protocol, as the given observation shows.
+    Unsupported(String),
+    /// The program wrote this malformed `@idle` line.
+    InvalidIdle(String),
+}
+
+enum Event {
+    Stdout(String),
+    StdoutClosed,
+    Stderr(String),
+}
+
+/// The reason that a step ended.
+enum End {
+    Idle(Option<u64>),
+    Status(RunStatus),
+    Breach(Breach),
+}
+
+pub(crate) struct Lockstep {
+    child: PipedChild,
+    events: Receiver<Event>,
+    /// Writes to the program's standard error.
+    marker: Sender<Vec<u8>>,
+    /// The messages of the next step.
+    input: Vec<u8>,
+    stdout: Vec<String>,
+    stderr: Vec<String>,
+    /// The start of a line of standard error that an earlier step did not finish.
+    partial_line: String,
+    /// The memory that the current step's output occupies.
+    output_bytes: usize,
+    has_greeted: bool,
+    has_been_idle: bool,
+    is_stdout_closed: bool,
+    short_sleeps: u32,
+    pub(crate) breach: Option<Breach>,
+}
+
+/// A limit on real time. It excludes the time for which Anachron itself is suspended, as when a laptop sleeps.
+struct Watchdog {
+    remaining: Duration,
+    last_check: Instant,
+}
+
+impl Watchdog {
+    fn new(limit: Duration) -> Self {
+        Self { remaining: limit, last_check: Instant::now() }
+    }
+
+    fn has_expired(&mut self) -> bool {
+        let elapsed = mem::replace(&mut self.last_check, Instant::now()).elapsed();
+        self.remaining = self.remaining.saturating_sub(elapsed.min(2 * POLL_INTERVAL));
+        self.remaining.is_zero()
+    }
+}
+
+impl Lockstep {
+    pub(crate) fn start(mut command: Command, seed: u64, now: Clocks) -> io::Result<Self> {
+        command.env(VARIABLE, format!("{seed} {} {}", now.monotonic, now.wall));
+        // Python decides these before a program's first line runs. The hash seed determines the order of a set.
+        command.env("PYTHONDONTWRITEBYTECODE", "1").env("PYTHONIOENCODING", "utf-8");
+        if env::var("PYTHONHASHSEED").ok().is_none_or(|seed| seed.parse::<u32>().is_err()) {
+            command.env("PYTHONHASHSEED", (seed >> 32).to_string());
+        }
+        let ((stdout, stdout_writer), (stderr, stderr_writer)) = (io::pipe()?, io::pipe()?);
+        let marker = spawn_writer(stderr_writer.try_clone()?);
+        let child = PipedChild::spawn(command, stdout_writer, stderr_writer)?;
+        let (sender, events) = sync_channel(MAX_BUFFERED_LINES);
+        let stderr_sender = sender.clone();
+        thread::spawn(move || {
+            lines(stdout)
+                .map(Event::Stdout)
+                .chain([Event::StdoutClosed])
+                .all(|event| sender.send(event).is_ok())
+        });
+        thread::spawn(move || lines(stderr).all(|line| stderr_sender.send(Event::Stderr(line)).is_ok()));
+        Ok(Self {
+            child,
+            events,
+            marker,
+            input: Vec::new(),
+            stdout: Vec::new(),
+            stderr: Vec::new(),
+            partial_line: String::new(),
+            output_bytes: 0,
+            has_greeted: false,
+            has_been_idle: false,
+            is_stdout_closed: false,
+            short_sleeps: 0,
+            breach: None,
+        })
+    }
+
+    pub(crate) fn write(&mut self, bytes: &[u8]) {
+        self.input.extend(bytes);
+    }
+
+    /// Returns the unterminated last line of standard error, if there is one.
+    pub(crate) fn take_partial_line(&mut self) -> Option<String> {
+        Some(mem::take(&mut self.partial_line)).filter(|line| !line.is_empty())
+    }
+
+    /// Runs one step.
+    pub(crate) fn run(&mut self, now: Clocks, is_limit_reduced: bool) -> RunOutput {
+        if !self.input.is_empty() {
+            self.short_sleeps = 0;
+        }
+        let input = mem::take(&mut self.input);
+        // Until the greeting, only `init` is sent. A program that lacks the extension then responds, and does not crash.
+        self.child.send(if self.has_greeted {
+            [format!("@time {} {}\n", now.monotonic, now.wall).as_bytes(), &input, b"@step\n"].concat()
+        } else {
+            input
+        });
+        self.output_bytes = 0;
+        let end = self.read_step(match (self.has_been_idle, is_limit_reduced) {
+            (false, _) => START_LIMIT,
+            (true, false) => STEP_LIMIT,
+            (true, true) => REDUCED_LIMIT,
+        });
+        let is_alive = matches!(end, End::Idle(_));
+        if !is_alive {
+            self.child.kill();
+        }
+        self.read_stderr();
+        if !is_alive {
+            let rest = self.take_partial_line();
+            self.stderr.extend(rest);
+        }
+        let (status, wakes_at) = match end {
+            End::Idle(wake) => (RunStatus::Quiet, wake.map(|wake| self.lengthen_sleep(now.monotonic, wake))),
+            End::Status(status) => (status, None),
+            End::Breach(breach) => {
+                self.breach = Some(breach);
+                (RunStatus::Quiet, None)
+            }
+        };
+        RunOutput {
+            status,
+            stdout: mem::take(&mut self.stdout),
+            stderr: mem::take(&mut self.stderr),
+            wakes_at,
+        }
+    }
+
+    fn lengthen_sleep(&mut self, now: u64, wake: u64) -> u64 {
+        let earliest = now.saturating_add(MIN_SLEEP_NS);
+        self.short_sleeps = if wake < earliest { self.short_sleeps.saturating_add(1) } else { 0 };
+        if self.short_sleeps > MAX_SHORT_SLEEPS { earliest } else { wake }
+    }
+
+    /// Collects output until the program is idle, exits or exceeds a limit.
+    fn read_step(&mut self, limit: Duration) -> End {
+        let (mut watchdog, mut exit_status) = (Watchdog::new(limit), None);
+        loop {
+            // The exit follows the closing of the pipe almost immediately.
+            let timeout = if self.is_stdout_closed { Duration::from_millis(1) } else { POLL_INTERVAL };
+            match self.events.recv_timeout(timeout) {
+                Ok(Event::Stdout(line)) => {
+                    if let Some(end) = self.handle_stdout(line) {
+                        return end;
+                    }
+                }
+                Ok(Event::Stderr(line)) => self.push_stderr(&line),
+                Ok(Event::StdoutClosed) => self.is_stdout_closed = true,
+                Err(_) if exit_status.is_none() => {
+                    exit_status = self.child.exit_status();
+                    if exit_status.is_some() {
+                        self.child.kill();
+                        watchdog = Watchdog::new(DRAIN_LIMIT);
+                    }
+                }
+                Err(_) => {}
+            }
+            let has_expired = watchdog.has_expired();
+            match exit_status {
+                Some(status) if self.is_stdout_closed || has_expired => {
+                    return End::Status(RunStatus::Ended(status));
+                }
+                _ if self.output_bytes > MAX_OUTPUT_BYTES => {
+                    return End::Status(RunStatus::Restless(KillReason::Writes));
+                }
+                _ if !has_expired => {}
+                _ if self.has_greeted => return End::Status(RunStatus::Restless(KillReason::Stuck)),
+                _ => {
+                    let observation = format!("it did not write `{GREETING}` within {} s", limit.as_secs());
+                    return End::Breach(Breach::Unsupported(observation));
+                }
+            }
+        }
+    }
+
+    fn handle_stdout(&mut self, line: String) -> Option<End> {
+        if !self.has_greeted {
+            if let Some(before) = line.strip_suffix(GREETING) {
+                self.push_unterminated(before);
+                self.has_greeted = true;
+                self.child.send(b"@step\n".to_vec());
+                return None;
+            } else if Envelope::parse(&line).is_ok() {
+                let observation = format!("it sent a message without first writing `{GREETING}`");
+                return Some(End::Breach(Breach::Unsupported(observation)));
+            }
+        } else if let Some((before, wake)) = split_idle(&line) {
+            self.push_unterminated(before);
+            self.has_been_idle = true;
+            return Some(End::Idle(wake));
+        } else if line.starts_with(IDLE) {
+            return Some(End::Breach(Breach::InvalidIdle(truncate(&line))));
+        }
+        self.output_bytes += size_of::<String>() + line.len();
+        self.stdout.push(line);
+        None
+    }
+
+    /// Keeps the text, if any, that the program printed without a newline before a line of the protocol.
+    fn push_unterminated(&mut self, text: &str) {
+        self.stdout.extend((!text.is_empty()).then(|| text.to_owned()));
+    }
+
+    fn push_stderr(&mut self, line: &str) {
+        self.output_bytes += size_of::<String>() + line.len();
+        self.stderr.push(mem::take(&mut self.partial_line) + line);
+    }
+
+    /// Collects everything that the program has written to standard error so far.
+    fn read_stderr(&mut self) {
+        let _ = self.marker.send(format!("{MARKER}\n").into_bytes());
+        let mut watchdog = Watchdog::new(STEP_LIMIT);
+        while !watchdog.has_expired() {
+            match self.events.recv_timeout(POLL_INTERVAL) {
+                Ok(Event::Stderr(line)) => match line.strip_suffix(MARKER) {
+                    Some(partial) => return self.partial_line += partial,
+                    None => self.push_stderr(&line),
+                },
+                Ok(Event::Stdout(line)) => self.stdout.push(line),
+                Ok(Event::StdoutClosed) => self.is_stdout_closed = true,
+                Err(_) => {}
+            }
+        }
+    }
+}
+
+/// If a line ends with `@idle` and an optional time, returns the text before that, and the time.
+fn split_idle(line: &str) -> Option<(&str, Option<u64>)> {
+    let (before, time) = line.rsplit_once(IDLE)?;
+    let time = time.trim();
+    Some((before, if time.is_empty() { None } else { Some(time.parse().ok()?) }))
+}
