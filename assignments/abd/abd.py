@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from runtime import NOT_SUPPORTED, Message, Node, error
+from runtime import NOT_SUPPORTED, Body, Message, Node, error
 
 RETRANSMIT_INTERVAL = 0.1
 
@@ -14,6 +14,11 @@ class Abd(Node):
         """Initializes the node."""
         # The timestamp and the value of each key that has been written.
         self.registers: dict[Any, tuple[Any, Any]] = {}
+
+    def reported_state(self) -> Body:
+        """Returns the state that the grader checks against ABD's invariants. See "Report your state" in README.md."""
+        registers = {key: {"timestamp": ts, "value": value} for key, (ts, value) in self.registers.items()}
+        return {"protocol": "abd", "registers": registers}
 
     def on_read(self, request: Message) -> None:
         """Handles a client's read of `request.body["key"]`."""

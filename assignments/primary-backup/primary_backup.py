@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from runtime import NOT_SUPPORTED, Message, Node, error
+from runtime import NOT_SUPPORTED, Body, Message, Node, error
 
 HEARTBEAT_INTERVAL = 0.1
 FAILURE_TIMEOUT = 0.5
@@ -15,6 +15,15 @@ class PrimaryBackup(Node):
         """Initializes the node."""
         # `runtime.execute(self.store, request.body)` executes a request and returns its response.
         self.store: dict[str, Any] = {}
+        # The node that this one regards as the primary.
+        self.primary = self.nodes[0]
+
+    def reported_state(self) -> Body:
+        """Returns the state that the grader checks against the invariants. See "Report your state" in README.md.
+
+        `store` must include every update that this node has acknowledged. If your backups apply updates later, remove `protocol`.
+        """
+        return {"protocol": "primary-backup", "primary": self.primary, "store": self.store}
 
     def on_request(self, request: Message) -> None:
         """Handles a client's `read`, `write` or `cas`."""

@@ -1,4 +1,4 @@
-"""A solution of `assignments/abd`. Each argument is the name of another correct design."""
+"""A solution of `assignments/abd`. Each argument is the name of another correct design, or `quiet` to report no state."""
 
 import itertools
 import sys
@@ -25,6 +25,9 @@ class Abd(Node):
         self.phases: dict[int, Phase] = {}
         self.ids = itertools.count()
         self.every(RETRANSMIT_INTERVAL, self.retransmit)
+
+    def reported_state(self) -> Body:
+        return {} if "quiet" in SWITCHES else {"protocol": "abd", "registers": self.registers}
 
     # The coordinator.
 

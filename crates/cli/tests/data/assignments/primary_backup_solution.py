@@ -1,5 +1,7 @@
 """A solution of `assignments/primary-backup`. The argument `one-at-a-time` selects another correct design.
 
+With the argument `quiet`, it does not report its state.
+
 The primary numbers its updates. Update 0 of each primary is a snapshot, which replaces the backup's state.
 """
 
@@ -27,6 +29,10 @@ class PrimaryBackup(Node):
         self.held: list[tuple[int, Message, Body]] = []
         self.queue: list[Message] = []
         self.every(HEARTBEAT_INTERVAL, self.tick)
+
+    def reported_state(self) -> Body:
+        state = {"protocol": "primary-backup", "primary": self.source, "store": self.store}
+        return {} if "quiet" in SWITCHES else state
 
     # Failure detection.
 

@@ -12,6 +12,9 @@ use serde_json::Value as Json;
 use super::{PYTHON, run_or_skip};
 use crate::harness::{TestCommand, TestDir, TestOutput};
 
+/// The flags that select the supervisor, where it is available, and lockstep.
+const MODES: [&str; 2] = ["", "--lockstep"];
+
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
@@ -45,16 +48,17 @@ fn solution(assignment: &str) -> PathBuf {
     data(&format!("{assignment}_solution.py"))
 }
 
-fn assert_full_marks(assignment: &str, first_seed: u64, program: &Path, arguments: &str) {
-    let Some(cases) = grade(assignment, &format!("--first-seed {first_seed}"), program, arguments) else {
-        return;
-    };
+fn assert_full_marks(assignment: &str, flags: &str, program: &Path, arguments: &str) {
+    let Some(cases) = grade(assignment, flags, program, arguments) else { return };
     assert!(cases.iter().all(|case| case["passed"] == true), "{}: {cases:#?}", program.display());
     assert_eq!(cases.iter().filter_map(|case| case["score"].as_u64()).sum::<u64>(), 100);
 }
 
 fn assert_full_marks_on_ten_seed_ranges(assignment: &str) {
-    (0..10).for_each(|range| assert_full_marks(assignment, range * 100, &solution(assignment), ""));
+    for range in 0..10 {
+        let flags = format!("--first-seed {} {}", range * 100, MODES[range % 2]);
+        assert_full_marks(assignment, &flags, &solution(assignment), "");
+    }
 }
 
 /// A mutant, and its line of the `.mutants` file without the name.
@@ -84,7 +88,7 @@ fn mutants(assignment: &str, dir: &TestDir) -> Vec<Mutant> {
     (0..names.len()).map(mutant).collect()
 }
 
-/// Asserts that each selected mutant fails its case. Students need not report their state, so neither does a mutant,
+/// Asserts that each selected mutant fails its case in both modes. Students need not report their state, so neither does a mutant,
 /// unless the list says so.
 fn assert_mutants_lose_points(assignment: &str, is_selected: impl Fn(&str) -> bool) {
     let (dir, mut survivors) = (TestDir::new(), Vec::new());
@@ -94,12 +98,13 @@ fn assert_mutants_lose_points(assignment: &str, is_selected: impl Fn(&str) -> bo
     for Mutant { name, file, expectation } in selected {
         let (case, arguments) =
             expectation.strip_suffix(", with state").map_or((&*expectation, "quiet"), |case| (case, ""));
-        let Some(cases) = grade(assignment, &format!("--threads 1 --case {case}"), &file, arguments) else {
-            return;
-        };
-        // A failure without a seed is not the result of a run.
-        if cases[0]["seed"].is_null() {
-            survivors.push(name);
+        for mode in MODES {
+            let flags = format!("--threads 1 --case {case} {mode}");
+            let Some(cases) = grade(assignment, &flags, &file, arguments) else { return };
+            // A failure without a seed is not the result of a run.
+            if cases[0]["seed"].is_null() {
+                survivors.push(format!("{name} {mode}"));
+            }
         }
     }
     assert!(survivors.is_empty(), "these mutants pass their cases: {survivors:#?}");
@@ -124,6 +129,23 @@ fn each_assignment_has_a_copy_of_the_runtime() {
 }
 
 #[test]
+fn generated_scenarios_are_up_to_date() {
+    let dir = TestDir::new();
+    let status =
+        Command::new(&*PYTHON).arg(root().join("assignments/generate_scenarios.py")).arg(dir.path()).status();
+    assert!(status.expect("Python runs").success());
+    for scenarios in ["abd/scenarios", "primary-backup/scenarios"] {
+        for file in fs::read_dir(dir.path().join(scenarios)).expect("a directory") {
+            let file = file.expect("a file");
+            let committed = root().join("assignments").join(scenarios).join(file.file_name());
+            let [expected, actual] =
+                [file.path(), committed].map(|path| fs::read_to_string(path).expect("a scenario"));
+            assert!(expected.lines().eq(actual.lines()), "run assignments/generate_scenarios.py");
+        }
+    }
+}
+
+#[test]
 fn starters_run_but_score_nothing() {
     for assignment in ["primary-backup", "abd", "raft"] {
         let starter = format!("assignments/{assignment}/{}.py", assignment.replace('-', "_"));
@@ -136,19 +158,21 @@ fn starters_run_but_score_nothing() {
 #[test]
 fn primary_backup_solutions_get_full_marks() {
     assert_full_marks_on_ten_seed_ranges("primary-backup");
-    assert_full_marks("primary-backup", 0, &solution("primary-backup"), "one-at-a-time");
+    assert_full_marks("primary-backup", "", &solution("primary-backup"), "one-at-a-time");
 }
 
 #[test]
 fn abd_solutions_get_full_marks() {
     assert_full_marks_on_ten_seed_ranges("abd");
-    assert_full_marks("abd", 0, &solution("abd"), "messages-to-self fast-reads");
+    assert_full_marks("abd", "", &solution("abd"), "messages-to-self fast-reads");
 }
 
 #[test]
 fn raft_solutions_get_full_marks() {
     assert_full_marks_on_ten_seed_ranges("raft");
-    assert_full_marks("raft", 0, Path::new("examples/nodes/raft.py"), "");
+    for mode in MODES {
+        assert_full_marks("raft", mode, Path::new("examples/nodes/raft.py"), "");
+    }
 }
 
 #[test]
@@ -213,4 +237,81 @@ fn broken_invariant_replaces_the_hint_and_names_the_step() {
         "hint: State Machine Safety",
     ];
     assert!(parts.iter().all(|part| text.contains(part)) && !text.contains("This case"), "{text}");
+}
+
+const NEXT_COUNTER: &str = r#"latest["timestamp"][0] + 1"#;
+const FAST_READ: &str = r#""fast-reads" in SWITCHES and is_unanimous"#;
+const IS_NEWER: &str = r#"if register["timestamp"] >"#;
+
+/// Mistakes of design: an assignment, a passage of its solution, the replacement, and a case that it fails.
+const WRONG_DESIGNS: [(&str, &str, &str, &str); 12] = [
+    ("abd", NEXT_COUNTER, "__import__('time').time()", "clocks"),
+    ("abd", NEXT_COUNTER, "__import__('time').monotonic()", "clocks"),
+    ("abd", NEXT_COUNTER, "(latest['timestamp'][0] + 1) % 100", "many-writes"),
+    ("abd", FAST_READ, "registers.count(latest) >= 2", "minority-of-five"),
+    ("abd", FAST_READ, "len({register['value'] for register in registers}) == 1", "minority-of-three"),
+    ("abd", FAST_READ, "self.registers.get(request.body['key']) == latest", "minority-of-three"),
+    ("abd", r#"register["value"]})"#, "self.registers[request.body['key']]['value']})", "minority-of-three"),
+    ("abd", IS_NEWER, "if update.src != self.id and register['timestamp'] >", "own-copy"),
+    (
+        "abd",
+        IS_NEWER,
+        "if register['value'] != self.registers.get(key, UNWRITTEN)['value'] and register['timestamp'] >",
+        "repeated-values",
+    ),
+    ("primary-backup", "FAILURE_TIMEOUT = 0.5", "FAILURE_TIMEOUT = 0.12", "slow-network"),
+    (
+        "primary-backup",
+        "        response = execute(self.store, request.body)\n",
+        "        if self.store.get(str(request.body['key']), ()) == request.body.get('value'):\n            \
+         return self.reply(request, {'type': 'write_ok'})\n        response = execute(self.store, request.body)\n",
+        "burst-of-three",
+    ),
+    ("primary-backup", r#"update.get("snapshot", self.store) |"#, "self.store |", "backup-behind"),
+];
+
+#[test]
+fn wrong_designs_lose_points_without_reporting_their_state() {
+    for (assignment, old, new, case) in WRONG_DESIGNS {
+        let dir = TestDir::new();
+        let program = edited(assignment, &dir, old, new);
+        let Some(cases) = grade(assignment, &format!("--case {case}"), &program, "quiet") else { return };
+        assert!(
+            cases[0]["message"].as_str().is_some_and(|text| text.contains("NOT LINEARIZABLE")),
+            "{new}: {cases:#?}"
+        );
+    }
+}
+
+#[test]
+fn counterexample_shows_the_messages_that_formed_each_quorum() {
+    let dir = TestDir::new();
+    let program = edited("abd", &dir, IS_NEWER, "if update.src != self.id and register['timestamp'] >");
+    let Some(output) =
+        run("grade assignments/abd/suite.json --case own-copy -v", &program, "messages-to-self")
+    else {
+        return;
+    };
+    let text = output.assert_code(1).stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    let (verdict, messages) = text.split_once("Messages that each response waited for").expect("messages");
+    assert!(
+        verdict.contains("violates Majority Before Response") && verdict.contains("n1 has no value"),
+        "{text}"
+    );
+    let (write, read) = messages.split_once("op2:").expect("two operations");
+    let count = |text: &str, sender| text.matches(&format!("{sender} response, delivered")).count();
+    assert_eq!(["n1 → n1", "n2 → n1", "n3 → n1"].map(|link| count(write, link)), [2, 2, 0], "{text}");
+    assert_eq!(["n1 → n3", "n2 → n3", "n3 → n3"].map(|link| count(read, link)), [2, 0, 2], "{text}");
+    assert!(write.contains("n1 → n3 update, dropped: link cut"), "{text}");
+}
+
+#[test]
+fn traceback_is_printed_once() {
+    let dir = TestDir::new();
+    let program = edited("abd", &dir, r#""timestamp": [0]"#, r#""timestamp": (0,)"#);
+    let Some(output) = run("grade assignments/abd/suite.json --case own-copy,clocks", &program, "") else {
+        return;
+    };
+    let stdout = output.assert_code(1).assert_stdout_has("`own-copy` also occurs in: clocks").stdout;
+    assert_eq!(stdout.matches("TypeError").count(), 1, "{stdout}");
 }
