@@ -12,11 +12,11 @@ const OTHER_FILES: [&str; 2] = ["schema", "figures"];
 
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");
+    let root = embedded_root();
+    println!("cargo:rustc-env=ANACHRON_EMBEDDED={}", root.display());
     if env::var_os("CARGO_FEATURE_SIMULATION").is_none() {
         return;
     }
-    let root = embedded_root();
-    println!("cargo:rustc-env=ANACHRON_EMBEDDED={}", root.display());
     for (dir, file) in
         [("", "catalogue.rs"), ("weakenings", "injected_bugs.rs"), ("published", "published.rs")]
     {

@@ -80,7 +80,6 @@
 struct Readme;
 
 /// Includes a text file, given its path from the top of the repository (see `build.rs`).
-#[cfg(feature = "simulation")]
 macro_rules! embedded {
     ($path:expr) => {
         include_str!(concat!(env!("ANACHRON_EMBEDDED"), "/", $path))
@@ -114,6 +113,9 @@ pub mod stream;
 pub mod studies;
 #[cfg(feature = "simulation")]
 pub mod sweeps;
+#[cfg(feature = "simulation")]
+#[doc(hidden)]
+pub mod text_file;
 pub mod types;
 
 #[cfg(feature = "simulation")]

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 use crate::check::Error;
 use crate::check::analysis::Deadline;
 
-const SERVER: &str = include_str!("../../../embedded/python/anachron/_model.py");
+const SERVER: &str = embedded!("python/anachron/_model.py");
 
 /// How often the deadline is tested while the model is busy.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
