@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import re
@@ -119,11 +120,11 @@ def _progress_callback(file: Path, first_seed: int, bar: Progress) -> Callable[[
     checkpoint_pattern = re.compile(rb'.*"kind":"checkpoint",[^\n]*?"next_seed":(\d+)', re.DOTALL)
 
     def poll() -> bool:
-        if file.exists():
-            with file.open("rb") as reader:
-                reader.seek(max(0, file.stat().st_size - (1 << 16)))
-                if match := checkpoint_pattern.match(reader.read()):
-                    bar.set_position(int(match[1]) - first_seed)
+        # The file may not exist yet, and Windows denies access while it is being replaced.
+        with contextlib.suppress(OSError), file.open("rb") as reader:
+            reader.seek(max(0, file.stat().st_size - (1 << 16)))
+            if match := checkpoint_pattern.match(reader.read()):
+                bar.set_position(int(match[1]) - first_seed)
         return True
 
     return poll

@@ -26,16 +26,18 @@
 //! - The results of a sweep can only be replaced by another sweep.
 //! - Pipes and devices are written directly. `/dev/stdout` is appended to.
 
+mod lock;
 mod resolve;
 mod temp_file;
 
-use std::fs::{self, File, Metadata, OpenOptions};
+use std::fs::{self, File, Metadata};
 use std::io::{self, BufWriter, Read as _, Seek as _, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anachron_report::{Style, text};
 
+pub(crate) use lock::keep_while_replacing;
 use resolve::FileId;
 use temp_file::TempFile;
 
@@ -106,6 +108,7 @@ impl Error {
     fn from_open_error(path: &Path, error: io::Error) -> Self {
         use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
         let path = path.to_owned();
+        let error = if lock::is_sharing_violation(&error) { lock::conflict() } else { error };
         match error.kind() {
             StorageFull | QuotaExceeded | FileTooLarge => Self::Io { path, error },
             _ => Self::Rejected { path, reason: Rejection::Inaccessible(error) },
@@ -253,11 +256,10 @@ impl OutputFile {
         };
         let create = || {
             let exists = path.exists();
-            // Hold the old file's lock until it is replaced. Windows cannot replace a file that is open.
-            let _old_lock = exists.then(|| open_locked(path)).transpose()?.filter(|_| cfg!(unix));
+            let _old_lock = keep_while_replacing(exists.then(|| lock::open(path)).transpose()?);
             let temp = TempFile::next_to(path, old.as_ref())?;
             // Lock the file before another process can see it.
-            lock(temp.file())?;
+            lock::acquire(temp.file())?;
             temp.file().write_all(header)?;
             temp.file().sync_all()?;
             // If two processes create the file at the same time, one of them fails.
@@ -271,7 +273,7 @@ impl OutputFile {
         let open = || match &self.destination {
             Destination::Stream(file) => file.try_clone(),
             Destination::File(path, _) => {
-                let mut file = open_locked(path)?;
+                let mut file = lock::open(path)?;
                 file.set_len(length)?;
                 file.seek(SeekFrom::Start(length))?;
                 Ok(file)
@@ -282,29 +284,6 @@ impl OutputFile {
 
     pub(crate) fn io_error(&self, error: io::Error) -> Error {
         Error::Io { path: self.path.clone(), error }
-    }
-}
-
-fn open_locked(path: &Path) -> io::Result<File> {
-    let file = OpenOptions::new().write(true).open(path)?;
-    lock_current(&file, path).map(|()| file)
-}
-
-/// Locks `file`, and fails if another process has replaced it since it was opened at `path`.
-fn lock_current(file: &File, path: &Path) -> io::Result<()> {
-    lock(file)?;
-    if FileId::from_metadata(path, &file.metadata()?) == FileId::from_metadata(path, &fs::metadata(path)?) {
-        Ok(())
-    } else {
-        Err(io::Error::other("another process is writing to it"))
-    }
-}
-
-fn lock(file: &File) -> io::Result<()> {
-    match file.try_lock() {
-        Err(fs::TryLockError::WouldBlock) => Err(io::Error::other("another process is writing to it")),
-        // Some file systems do not support locks.
-        _ => Ok(()),
     }
 }
 
@@ -402,20 +381,4 @@ fn contains_sweep(path: &Path) -> bool {
 /// Formats a path for a message, escaping line breaks and terminal control characters.
 pub fn display_path(path: &Path) -> String {
     text::sanitize(&path.display().to_string(), Style::default())
-}
-
-#[cfg(all(test, unix))]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn replaced_file_cannot_be_locked() {
-        let directory = tempfile::tempdir().expect("a directory");
-        let path = directory.path().join("sweep.jsonl");
-        let old = File::create(&path).expect("the old file");
-        let output = OutputFile::open(&path).expect("the path is writable");
-        let _log = output.start_log(b"header").expect("the file is replaced");
-        assert!(lock_current(&old, &path).is_err());
-        assert!(output.start_log(b"other").is_err());
-    }
 }

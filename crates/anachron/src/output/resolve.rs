@@ -2,7 +2,7 @@
 
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::{self, Component, Path, PathBuf, Prefix};
 
 use super::Destination;
 use super::temp_file::{TempFile, parent};
@@ -27,12 +27,17 @@ impl FileId {
 
     #[cfg(not(unix))]
     pub(super) fn from_metadata(path: &Path, _: &Metadata) -> Option<Self> {
-        path.canonicalize().ok().map(Self::Path)
+        path.canonicalize().ok().map(|path| Self::Path(lowercase(&path)))
     }
 }
 
 /// Checks that a path is writable. Returns its destination and, unless outputs may share it, its ID.
 pub(super) fn destination(path: &Path) -> io::Result<(Destination, Option<FileId>)> {
+    // Windows gives special meanings to names such as `NUL`, and ignores trailing dots. An absolute path has neither.
+    let path = &if cfg!(windows) { path::absolute(path)? } else { path.to_owned() };
+    if is_windows_device(path) {
+        return Ok((Destination::Stream(OpenOptions::new().write(true).open(path)?), None));
+    }
     let old = match fs::metadata(path) {
         Ok(old) if old.is_dir() => return Err(io::ErrorKind::IsADirectory.into()),
         Ok(old) => Some(old),
@@ -54,15 +59,26 @@ pub(super) fn destination(path: &Path) -> io::Result<(Destination, Option<FileId
             return Ok((Destination::Stream(file), id));
         }
     }
-    let name = target.file_name().filter(|_| !target.as_os_str().as_encoded_bytes().ends_with(b"/"));
+    let name = target.file_name().filter(|_| !target.to_string_lossy().ends_with(path::is_separator));
     let target = parent(&target).canonicalize()?.join(name.ok_or(io::ErrorKind::IsADirectory)?);
     // Check that the directory accepts a new file.
-    drop(TempFile::next_to(&target, old.as_ref())?);
+    let probe = TempFile::next_to(&target, old.as_ref())?;
     let id = match &old {
         Some(old) => FileId::from_metadata(&target, old),
+        None if probe.ignores_case() => Some(FileId::Path(lowercase(&target))),
         None => Some(FileId::Path(target.clone())),
     };
     Ok((Destination::File(target, old), id))
+}
+
+fn lowercase(path: &Path) -> PathBuf {
+    path.to_string_lossy().to_lowercase().into()
+}
+
+/// Returns whether an absolute path names a device or a pipe, such as `\\.\NUL`. Drives are in the same namespace.
+fn is_windows_device(path: &Path) -> bool {
+    let Some(Component::Prefix(prefix)) = path.components().next() else { return false };
+    matches!(prefix.kind(), Prefix::DeviceNS(name) if !name.as_encoded_bytes().ends_with(b":"))
 }
 
 /// Follows symbolic links, including dangling ones. Also returns whether the path names a file descriptor, as `/dev/stdout` does.

@@ -7,8 +7,12 @@
 use std::fs::{File, Metadata};
 use std::io;
 use std::path::Path;
+use std::thread;
+use std::time::Duration;
 
 use tempfile::{NamedTempFile, TempPath};
+
+use super::lock;
 
 #[derive(Debug)]
 pub(super) struct TempFile {
@@ -38,12 +42,19 @@ impl TempFile {
     }
 
     fn named(path: &Path) -> io::Result<Self> {
-        let (file, name) = with_unique_name(path, |name| File::create_new(name))?.into_parts();
+        let (file, name) =
+            with_unique_name(path, |name| lock::options().create_new(true).open(name))?.into_parts();
         Ok(Self { file, name: Some(name) })
     }
 
     pub(super) fn file(&self) -> &File {
         &self.file
+    }
+
+    /// Returns whether the file's directory ignores the case of names, as those of Windows and macOS usually do.
+    pub(super) fn ignores_case(&self) -> bool {
+        let in_capitals = |path: &TempPath| Some(path.with_file_name(path.file_name()?.to_ascii_uppercase()));
+        self.name.as_ref().and_then(in_capitals).is_some_and(|path| path.exists())
     }
 
     /// Atomically moves the file to `path`, replacing any old file.
@@ -54,8 +65,7 @@ impl TempFile {
             None if unnamed::link(&self.file, path).is_ok() => return Ok(self.file),
             None => with_unique_name(path, |name| unnamed::link(&self.file, name))?.into_temp_path(),
         };
-        name.persist(path)?;
-        Ok(self.file)
+        replace(name, path).map(|()| self.file)
     }
 
     /// Atomically moves the file to `path`, or fails with `AlreadyExists`.
@@ -69,6 +79,32 @@ impl TempFile {
             result => result?,
         }
         Ok(self.file)
+    }
+}
+
+/// Moves a file over another. Windows refuses while the old file is open, so wait for a reader, such as a virus scanner, to
+/// close it.
+fn replace(mut name: TempPath, path: &Path) -> io::Result<()> {
+    const RETRIES: u32 = if cfg!(windows) { 40 } else { 0 };
+    const PAUSE: Duration = Duration::from_millis(50);
+    let mut retries_left = RETRIES;
+    loop {
+        let Err(failed) = name.persist(path) else { return Ok(()) };
+        if failed.error.kind() != io::ErrorKind::PermissionDenied
+            && !lock::is_sharing_violation(&failed.error)
+        {
+            return Err(failed.error);
+        }
+        if retries_left == 0 {
+            let is_in_use = cfg!(windows) && path.is_file();
+            return Err(if is_in_use {
+                io::Error::other("another program has it open")
+            } else {
+                failed.error
+            });
+        }
+        (name, retries_left) = (failed.path, retries_left - 1);
+        thread::sleep(PAUSE);
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::read::copy_runs;
 use super::{Format, LineWriter, Prefix, StoredSweep};
-use crate::output::{OutputFile, Outputs, Staged, Writer, sweep_state_path};
+use crate::output::{OutputFile, Outputs, Staged, Writer, keep_while_replacing, sweep_state_path};
 use crate::sweeps::header::Header;
 use crate::sweeps::results::Progress;
 use crate::sweeps::{Error, Results, RunRecord};
@@ -43,6 +43,16 @@ impl SweepFile {
         interrupted: Option<&AtomicBool>,
         runs: impl FnOnce(&mut LineWriter<&mut Writer<'_>>) -> io::Result<()>,
     ) -> Result<(), Error> {
+        commit(self.stage_complete(results, interrupted, runs)?)
+    }
+
+    /// Stages the file and the state file of a complete sweep.
+    fn stage_complete(
+        &self,
+        results: &Results,
+        interrupted: Option<&AtomicBool>,
+        runs: impl FnOnce(&mut LineWriter<&mut Writer<'_>>) -> io::Result<()>,
+    ) -> Result<(Staged, Option<Staged>), Error> {
         let Results { header, progress, .. } = results;
         let (main, written) = stage(&self.main, self.format, header, interrupted, |out| {
             runs(out)?;
@@ -58,9 +68,7 @@ impl SweepFile {
                 out.write_checkpoint("end", progress, Some(&written))
             })
         });
-        let state = state.transpose()?;
-        main.commit()?;
-        Ok(state.map_or(Ok(()), |(state, _)| state.commit())?)
+        Ok((main, state.transpose()?.map(|(state, _)| state)))
     }
 
     /// Starts a new file, or continues after the intact part of `stored`.
@@ -106,6 +114,11 @@ impl SweepFile {
     }
 }
 
+fn commit((main, state): (Staged, Option<Staged>)) -> Result<(), Error> {
+    main.commit()?;
+    Ok(state.map_or(Ok(()), Staged::commit)?)
+}
+
 /// Stages a file that consists of its first line and `rest`.
 fn stage(
     file: &OutputFile,
@@ -141,11 +154,11 @@ fn resume(file: &OutputFile, intact: &Prefix) -> Result<Log, Error> {
     Ok(LineWriter { out, written: intact.clone() })
 }
 
-fn sync(log: &mut Log) -> io::Result<()> {
+fn sync(log: &mut Log, is_regular: bool) -> io::Result<()> {
     log.out.flush()?;
     match log.out.get_ref().sync_data() {
-        // Pipes cannot be synced.
-        Err(error) if error.kind() == io::ErrorKind::InvalidInput => Ok(()),
+        // Pipes and devices cannot be synced.
+        Err(error) if error.kind() == io::ErrorKind::InvalidInput || !is_regular => Ok(()),
         result => result,
     }
 }
@@ -195,7 +208,11 @@ impl Appender {
         // Rewriting may take a while or run out of space, so save the last seeds first.
         self.checkpoint("checkpoint", &results.progress).map_err(|error| self.error(error))?;
         let (path, written) = (self.file.main.path(), &self.main.written);
-        self.file.write(results, None, |out| copy_runs(path, written, format, &results.header, out))
+        let staged = self
+            .file
+            .stage_complete(results, None, |out| copy_runs(path, written, format, &results.header, out))?;
+        let _locks = keep_while_replacing((self.main, self.state));
+        commit(staged)
     }
 
     /// Writes a checkpoint durably. CSV records reach the disk before the checkpoint that covers them.
@@ -203,10 +220,10 @@ impl Appender {
         if self.file.format == Format::JsonLines {
             self.main.write_checkpoint(kind, progress, None)?;
         }
-        sync(&mut self.main)?;
+        sync(&mut self.main, self.file.main.is_regular())?;
         let Some(state) = &mut self.state else { return Ok(()) };
         state.write_checkpoint(kind, progress, Some(&self.main.written))?;
-        sync(state)
+        sync(state, true)
     }
 
     fn error(&self, error: io::Error) -> Error {
