@@ -19,6 +19,7 @@
 mod delays;
 mod error;
 mod names;
+mod shell;
 mod source;
 
 use anachron_scenario::{Scenario, ScenarioErrors};
@@ -26,7 +27,8 @@ use anachron_scenario::{Scenario, ScenarioErrors};
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub use delays::delay_files;
 pub use error::{Error, Suggestion};
-pub use names::{closest, did_you_mean, name_after_file, quote, quote_path};
+pub use names::{closest, did_you_mean, name_after_file};
+pub use shell::{quote, quote_path};
 #[cfg(feature = "programs")]
 pub(crate) use source::PROGRAM_STRATEGY;
 pub use source::{Source, ensure_memory, strategy_warning};

@@ -40,6 +40,7 @@ fn an_injected_bug_survives_later_changes() {
     assert!(matches!(source.experiment(raft), Err(Error::UnknownBug { .. })));
 }
 
+#[cfg(unix)]
 #[test]
 fn words_are_quoted_for_a_posix_shell() {
     for (word, quoted) in [

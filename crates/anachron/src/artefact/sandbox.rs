@@ -58,7 +58,8 @@ pub(super) fn delay_files(root: &Path, scenario: &str) -> Result<Vec<String>, Er
     if !root.join(scenario).is_file() {
         return Ok(Vec::new());
     }
-    let text = anachron_scenario::strip_comments(&String::from_utf8_lossy(&read_inside(root, scenario)?));
+    let bytes = crate::text_file::decode(read_inside(root, scenario)?);
+    let text = anachron_scenario::strip_comments(&String::from_utf8_lossy(&bytes));
     let resolve = |name: &str| {
         check_path(name)
             .map_err(|error| Error::Invalid { path: scenario.into(), reason: error.to_string() })?;

@@ -23,8 +23,8 @@ mod grades;
 mod parse;
 mod traceback;
 
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 
 use anachron_report::number::count;
 use anachron_report::{Style, verdict};
@@ -98,9 +98,9 @@ impl Suite {
     /// Fails if the file cannot be read or is invalid. The error lists every problem found.
     pub fn load(path: impl AsRef<Path>) -> Result<Self, SuiteError> {
         let path = path.as_ref();
-        let text =
-            fs::read_to_string(path).map_err(|source| SuiteError::Read { path: path.to_owned(), source })?;
-        parse::parse(text.strip_prefix('\u{feff}').unwrap_or(&text), path).map_err(SuiteError::Invalid)
+        let text = crate::text_file::read(path)
+            .map_err(|source| SuiteError::Read { path: path.to_owned(), source })?;
+        parse::parse(&text, path).map_err(SuiteError::Invalid)
     }
 
     /// Keeps only the cases with these names, in the suite's order. Without names, it keeps every case.

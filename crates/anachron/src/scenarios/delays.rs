@@ -8,7 +8,6 @@
 //! comments are ignored. The inlined list spans as many lines as the reference that it replaces, so that line numbers
 //! in errors stay correct.
 
-use std::fs;
 use std::path::Path;
 
 use anachron_scenario::{parse_duration, strip_comments};
@@ -56,7 +55,8 @@ fn file_reference(text: &str) -> Option<(&str, &str)> {
 
 /// Returns the delays in a file as comma-separated JSON strings.
 fn read_delays(path: &Path) -> Result<String, Error> {
-    let text = fs::read_to_string(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
+    let text =
+        crate::text_file::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
     let mut delays = Vec::new();
     for (line, content) in (1..).zip(text.lines()) {
         let delay = content.split('#').next().unwrap_or_default().trim();
@@ -74,6 +74,8 @@ fn read_delays(path: &Path) -> Result<String, Error> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

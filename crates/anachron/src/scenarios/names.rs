@@ -1,9 +1,8 @@
-//! Spelling suggestions, scenario IDs derived from file names, and shell quoting for replay commands.
+//! Spelling suggestions, and scenario IDs derived from file names.
 
 use std::ffi::OsStr;
 use std::path::Path;
 
-use anachron_report::Style;
 use anachron_scenario::{Scenario, nearest};
 
 /// Returns the candidate of which `name` is a likely misspelling. Failing that, returns the first candidate that contains
@@ -32,35 +31,4 @@ pub fn name_after_file(scenario: &mut Scenario, path: &Path) {
     {
         stem.clone_into(&mut scenario.id);
     }
-}
-
-/// Quotes a word for a POSIX shell. The result has no control characters, so it is safe to display.
-pub fn quote(word: &OsStr, style: Style) -> String {
-    let is_bare = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
-    // Outside ASCII, `escape_debug` escapes only unprintable characters and combining marks.
-    let is_printable = |c: char| {
-        c == ' ' || c.is_ascii_graphic() || !style.ascii && !c.is_ascii() && c.escape_debug().count() == 1
-    };
-    match word.to_str() {
-        Some(word) if !word.is_empty() && word.chars().all(is_bare) => word.to_owned(),
-        Some(word) if word.chars().all(is_printable) => format!("'{}'", word.replace('\'', r"'\''")),
-        // Dollar-single-quotes can represent any byte (POSIX.1-2024, section 2.2.4).
-        _ => {
-            let escaped = word.as_encoded_bytes().iter().map(|&byte| match byte {
-                b'\'' | b'\\' => format!("\\{}", char::from(byte)),
-                b' '..=b'~' => char::from(byte).to_string(),
-                // Always three digits, so that a following digit is not read as part of the escape.
-                _ => format!("\\{byte:03o}"),
-            });
-            format!("$'{}'", escaped.collect::<String>())
-        }
-    }
-}
-
-/// Quotes a path for a POSIX shell, adding `./` if it would look like an option.
-pub fn quote_path(path: &Path, style: Style) -> String {
-    if path.as_os_str() != "-" && path.as_os_str().as_encoded_bytes().starts_with(b"-") {
-        return quote(Path::new(".").join(path).as_os_str(), style);
-    }
-    quote(path.as_os_str(), style)
 }

@@ -127,13 +127,14 @@ impl Source {
     fn read(path: &Path) -> Result<Self, Error> {
         let name = quote_path(path, Style::default());
         let bytes = fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
+        let bytes = crate::text_file::decode(bytes);
         let text = str::from_utf8(&bytes).map_err(|error| {
             let before = String::from_utf8_lossy(&bytes[..error.valid_up_to()]);
             let line = before.matches('\n').count() + 1;
             let column = before.chars().rev().take_while(|&c| c != '\n').count() + 1;
             Error::Encoding { name: name.clone(), line, column }
         })?;
-        let text = delays::inline(text.strip_prefix('\u{feff}').unwrap_or(text), path)?;
+        let text = delays::inline(text, path)?;
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
         let scenario = Scenario::parse_named(&text, &stem).map_err(|errors| invalid(&name, &errors))?;
         Ok(Self {

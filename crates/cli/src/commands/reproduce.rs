@@ -89,7 +89,7 @@ fn rerun_published(args: &ReproduceArgs, output: &mut Output) -> Result<Exit, Cl
     let figures = match &args.figures {
         None => published::built_in(),
         Some(path) => {
-            let text = std::fs::read_to_string(path).map_err(|error| CliError::unreadable(path, &error))?;
+            let text = anachron::text_file::read(path).map_err(|error| CliError::unreadable(path, &error))?;
             let invalid =
                 |error| CliError::usage(format!("{}: invalid list of figures: {error}", display_path(path)));
             published::parse(&text).map_err(invalid)?

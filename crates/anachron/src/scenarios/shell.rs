@@ -1,0 +1,76 @@
+//! Quotes the words of the commands that Anachron suggests.
+
+use std::ffi::OsStr;
+use std::path::Path;
+
+use anachron_report::{Style, text};
+
+/// Quotes a word for the platform's shells: cmd and PowerShell on Windows, and a POSIX shell elsewhere. The result has no
+/// control characters, so it is safe to display.
+pub fn quote(word: &OsStr, style: Style) -> String {
+    if cfg!(windows) { quote_windows(word, style) } else { quote_posix(word, style) }
+}
+
+/// Like [`quote`], but adds `./` if the path would look like an option.
+pub fn quote_path(path: &Path, style: Style) -> String {
+    if path.as_os_str() != "-" && path.as_os_str().as_encoded_bytes().starts_with(b"-") {
+        return quote(Path::new(".").join(path).as_os_str(), style);
+    }
+    quote(path.as_os_str(), style)
+}
+
+fn quote_posix(word: &OsStr, style: Style) -> String {
+    let is_bare = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
+    // Outside ASCII, `escape_debug` escapes only unprintable characters and combining marks.
+    let is_printable = |c: char| {
+        c == ' ' || c.is_ascii_graphic() || !style.ascii && !c.is_ascii() && c.escape_debug().count() == 1
+    };
+    match word.to_str() {
+        Some(word) if !word.is_empty() && word.chars().all(is_bare) => word.to_owned(),
+        Some(word) if word.chars().all(is_printable) => format!("'{}'", word.replace('\'', r"'\''")),
+        // Dollar-single-quotes can represent any byte (POSIX.1-2024, section 2.2.4).
+        _ => {
+            let escaped = word.as_encoded_bytes().iter().map(|&byte| match byte {
+                b'\'' | b'\\' => format!("\\{}", char::from(byte)),
+                b' '..=b'~' => char::from(byte).to_string(),
+                // Always three digits, so that a following digit is not read as part of the escape.
+                _ => format!("\\{byte:03o}"),
+            });
+            format!("$'{}'", escaped.collect::<String>())
+        }
+    }
+}
+
+/// Uses double quotes, because cmd has no others. Neither shell can spell a control character, so those are only displayed.
+fn quote_windows(word: &OsStr, style: Style) -> String {
+    let is_bare = |c: char| c.is_ascii_alphanumeric() || r"-_./\:=+".contains(c);
+    let word = text::sanitize(&word.to_string_lossy(), style);
+    if !word.is_empty() && word.chars().all(is_bare) {
+        return word;
+    }
+    // Backslashes are special only before a quote, where they must be doubled.
+    let parts = word.split('"').map(|part| format!("{part}{}", &part[part.trim_end_matches('\\').len()..]));
+    format!("\"{}\"", parts.collect::<Vec<_>>().join("\"\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The rules are those of Microsoft's "Parsing C command-line arguments".
+    #[test]
+    fn words_are_quoted_for_windows() {
+        for (word, quoted) in [
+            (r".\small.json", r".\small.json"),
+            (r"C:\my runs\it's.json", r#""C:\my runs\it's.json""#),
+            (r"my runs\", r#""my runs\\""#),
+            (r#"name="a\""#, r#""name=""a\\""""#),
+            ("drop=0,1/5", r#""drop=0,1/5""#),
+            ("a&b", r#""a&b""#),
+            ("", r#""""#),
+        ] {
+            assert_eq!(quote_windows(word.as_ref(), Style::default()), quoted);
+        }
+        assert!(!quote_windows("a\nb\u{1b}".as_ref(), Style::default()).contains(char::is_control));
+    }
+}
