@@ -17,7 +17,7 @@
 //! SHA256SUMS         a checksum of every other file, for `sha256sum -c`
 //! README.md          the figures, and how to reproduce them
 //! LICENSE-DATA       the licence of the data
-//! bin/anachron       the executable, and a Containerfile that runs it (optional)
+//! bin/anachron       the executable and, on Linux, a Containerfile that runs it (optional)
 //! …                  scenarios and results, at the paths that the commands use
 //! ```
 //!
@@ -60,7 +60,7 @@ use sandbox::{Sandbox, check_path, read_inside};
 /// The file whose presence makes a directory an artefact.
 const MANIFEST: &str = "artefact.json";
 /// The revision of human-readable output. Increase it when wording or layout changes without a new version number.
-const TEXT_FORMAT: u32 = 5;
+const TEXT_FORMAT: u32 = 6;
 /// The first [`TEXT_FORMAT`] with the current defaults: campaigns use the `swarm` fault generator, and comparisons
 /// include pipelined Raft. Older artefacts are rerun with the defaults that created them.
 const SWARM_TEXT_FORMAT: u32 = 5;

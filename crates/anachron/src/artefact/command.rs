@@ -9,8 +9,12 @@ use super::policy::{Approved, ParsedCommand, approve};
 use super::sandbox::{Sandbox, delay_files};
 use super::{Error, checksum};
 
-/// The exit codes for invalid input and for an internal error. Any other code is a result.
-const ERROR_CODES: [i32; 2] = [2, 70];
+/// The exit codes that are results. Any other code is an error.
+const RESULT_CODES: [i32; 6] = [0, 1, 3, 4, 5, 6];
+/// The exit code of an internal error.
+const INTERNAL_ERROR: i32 = 70;
+/// The exit code of a child process that could not execute its program.
+const NOT_EXECUTED: i32 = 127;
 
 /// The `anachron` executable that runs an artefact's commands.
 #[derive(Clone, Debug)]
@@ -40,7 +44,7 @@ pub(super) struct Command {
 pub(super) struct Run<'a> {
     pub subcommand: &'a str,
     pub code: i32,
-    /// Standard error, if the exit code is one of [`ERROR_CODES`].
+    /// Standard error, if the exit code is not one of [`RESULT_CODES`].
     pub stderr: Option<String>,
     /// The name of the file that holds standard output.
     pub stdout_file: String,
@@ -111,14 +115,20 @@ impl Command {
         if interrupted.load(Ordering::Relaxed) {
             return Err(Error::Interrupted);
         }
+        if output.status.code() == Some(NOT_EXECUTED) {
+            let reason = format!(
+                "the system could not execute it\n{}hint: under an emulator, register the emulator with binfmt_misc, or use a native build",
+                String::from_utf8_lossy(&output.stderr)
+            );
+            return Err(Error::Spawn(std::io::Error::other(reason)));
+        }
         let stdout_file = format!("output-{number}.txt");
         sandbox.write(&stdout_file, &output.stdout)?;
         let mut files = checksum::hash_directory(sandbox.path())?;
         files.retain(|name, sum| before.get(name) != Some(sum));
         // Termination by a signal counts as an internal error.
-        let code = output.status.code().unwrap_or(ERROR_CODES[1]);
-        let stderr = ERROR_CODES
-            .contains(&code)
+        let code = output.status.code().unwrap_or(INTERNAL_ERROR);
+        let stderr = (!RESULT_CODES.contains(&code))
             .then(|| String::from_utf8_lossy(&output.stderr).trim_end().to_owned());
         Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, files })
     }

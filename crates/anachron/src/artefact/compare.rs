@@ -34,6 +34,10 @@ impl Differences {
         let mut differences = Self { error: run.stderr.clone(), ..Self::default() };
         if run.code != figure.code {
             differences.results.push(format!("expected exit code {}, found {}", figure.code, run.code));
+        } else if run.stderr.is_some() {
+            differences
+                .results
+                .push(format!("the command failed with exit code {}, also when it was recorded", run.code));
         }
         for name in run.files.keys() {
             let Some(sum) = figure.files.get(name) else {

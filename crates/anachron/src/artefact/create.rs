@@ -1,6 +1,7 @@
 //! Creates an artefact from a list of figures.
 
 use std::collections::BTreeMap;
+use std::env::consts::{ARCH, OS};
 use std::fs;
 use std::io::Write as _;
 use std::path::Path;
@@ -13,7 +14,9 @@ use super::sandbox::{Sandbox, read_inside};
 use super::{Artefact, Error, Executable, Figure, MANIFEST, Manifest, TEXT_FORMAT, checksum};
 use crate::output::{self, OutputFile};
 
-const BINARY: &str = "bin/anachron";
+const BINARY: &str = if cfg!(windows) { "bin/anachron.exe" } else { "bin/anachron" };
+/// Whether a container can run this platform's executable.
+const RUNS_IN_CONTAINER: bool = cfg!(target_os = "linux");
 const CHECKSUMS: &str = "SHA256SUMS";
 
 /// The options for creating an artefact.
@@ -22,7 +25,7 @@ const CHECKSUMS: &str = "SHA256SUMS";
 pub struct Options {
     /// The SPDX identifier of the data's licence. The default is `CC-BY-4.0`.
     pub license: String,
-    /// Whether to include the executable and a container definition. The default is true.
+    /// Whether to include the executable and, on Linux, a container definition. The default is true.
     pub include_binary: bool,
     /// The Git commit from which the executable was built.
     pub commit: Option<String>,
@@ -68,7 +71,7 @@ impl Artefact {
         interrupted: &AtomicBool,
         mut observer: impl FnMut(Progress<'_>),
     ) -> Result<Self, Error> {
-        let text = fs::read_to_string(figure_list).map_err(Error::reading(figure_list))?;
+        let text = crate::text_file::read(figure_list).map_err(Error::reading(figure_list))?;
         let list = parse_list(&text, executable)
             .map_err(|reason| Error::Invalid { path: figure_list.to_owned(), reason })?;
         if directory.is_file() || fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some()) {
@@ -142,7 +145,9 @@ fn add_metadata(
 ) -> Result<(), Error> {
     if options.include_binary {
         sandbox.write(BINARY, &fs::read(&executable.path).map_err(Error::reading(&executable.path))?)?;
-        sandbox.write("Containerfile", CONTAINERFILE.as_bytes())?;
+        if RUNS_IN_CONTAINER {
+            sandbox.write("Containerfile", CONTAINERFILE.as_bytes())?;
+        }
     }
     sandbox.write("README.md", readme(manifest, options.include_binary).as_bytes())?;
     let id = &options.license;
@@ -180,13 +185,15 @@ fn install(source: &Path, destination: &Path) -> Result<(), Error> {
 fn readme(manifest: &Manifest, has_binary: bool) -> String {
     let Manifest { anachron: version, engine, .. } = manifest;
     let commit = manifest.commit.as_ref().map_or(String::new(), |commit| format!(", commit {commit}"));
-    let (binary, container) = if has_binary {
-        (
-            "`bin/anachron` is the executable that ran them.",
-            "To use a container: `docker build -t artefact -f Containerfile . && docker run --rm artefact`.\n\n",
-        )
+    let binary = if has_binary {
+        format!("`{BINARY}` is the executable that ran them, on {OS} ({ARCH}).")
     } else {
-        ("Install Anachron to rerun them.", "")
+        "Install Anachron to rerun them.".to_owned()
+    };
+    let container = if has_binary && RUNS_IN_CONTAINER {
+        "To use a container: `docker build -t artefact -f Containerfile . && docker run --rm artefact`.\n\n"
+    } else {
+        ""
     };
     let rows = manifest.figures.iter().map(|figure| {
         let files: Vec<String> = figure.files.keys().map(|file| format!("[{file}]({file})")).collect();

@@ -36,6 +36,12 @@ pub(crate) fn artefact(args: &ArtefactArgs, output: &mut Output) -> Result<Exit,
     }
     let (figures, directory) = (created?.figures().len() as u64, display_path(&args.dir));
     printed?;
+    if options.include_binary && !cfg!(target_os = "linux") {
+        note(
+            "warning: the artefact has no Containerfile, because a container cannot run this platform's executable\n\
+             hint: to include one, create the artefact on Linux",
+        );
+    }
     output.line(&format!(
         "Wrote {} to {directory}. Rerun with `anachron reproduce {directory}`.",
         count(figures, "figure")
