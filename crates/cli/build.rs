@@ -1,10 +1,20 @@
-//! Sets `ANACHRON_COMMIT` for `--version`. Debug builds skip this, so that a new commit does not force a rebuild.
+//! Sets the stack size on Windows, `ANACHRON_UNOPTIMIZED` for a slow build, and `ANACHRON_COMMIT` for `--version`. Debug builds
+//! skip the last, so that a new commit does not force a rebuild.
 
 use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
+/// The size of the main thread's stack on Linux and macOS. The default on Windows is 1 MiB.
+const STACK_BYTES: usize = 8 << 20;
+
 fn main() {
+    if env::var("OPT_LEVEL").as_deref() == Ok("0") {
+        println!("cargo:rustc-env=ANACHRON_UNOPTIMIZED=1");
+    }
+    if env::var("CARGO_CFG_TARGET_ENV").as_deref() == Ok("msvc") {
+        println!("cargo:rustc-link-arg-bins=/STACK:{STACK_BYTES}");
+    }
     println!("cargo:rerun-if-env-changed=ANACHRON_COMMIT");
     if env::var_os("ANACHRON_COMMIT").is_some() || env::var("PROFILE").as_deref() != Ok("release") {
         return;

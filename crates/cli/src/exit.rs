@@ -90,7 +90,7 @@ impl CliError {
     pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Self {
         // Escape the name so that a line feed in it cannot start a line of the message.
         let name = text::sanitize(&path.display().to_string(), Style::default());
-        Self::usage(format!("cannot read `{name}`: {}", describe_io_error(error)))
+        Self::usage(format!("cannot read `{name}`: {}", describe_io_error(path, error)))
     }
 
     /// Prints the message, if there is one, to stderr and returns the exit code.
@@ -106,9 +106,14 @@ impl CliError {
     }
 }
 
-/// Describes an I/O error, omitting the OS error code for the common kinds.
-pub(crate) fn describe_io_error(error: &io::Error) -> String {
+/// Describes an error from accessing `path`, omitting the OS error code for the common kinds.
+pub(crate) fn describe_io_error(path: &Path, error: &io::Error) -> String {
     match error.kind() {
+        // Windows denies access to a directory, and rejects the name of a pattern that was not expanded.
+        io::ErrorKind::PermissionDenied if cfg!(windows) && path.is_dir() => "it is a directory".to_owned(),
+        io::ErrorKind::InvalidFilename if path.to_string_lossy().contains(['*', '?']) => {
+            "no file matches this pattern".to_owned()
+        }
         io::ErrorKind::NotFound => "file not found".to_owned(),
         io::ErrorKind::IsADirectory => "it is a directory".to_owned(),
         io::ErrorKind::PermissionDenied => "permission denied".to_owned(),

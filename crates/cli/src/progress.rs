@@ -4,7 +4,7 @@ use std::fmt::{Display, Write};
 use std::io::{self, IsTerminal};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
@@ -18,6 +18,8 @@ const INITIAL_DELAY: Duration = Duration::from_secs(1);
 const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 const MAX_TASK_WIDTH: usize = 60;
+
+const SLOW_BUILD_NOTE: &str = "note: this build is not optimized; for heavy work, use `cargo run --release`";
 
 /// A progress indicator, which is cleared when dropped.
 pub(crate) struct Progress {
@@ -97,6 +99,10 @@ impl State {
         let continues_after = |delay| stopped.recv_timeout(delay) == Err(RecvTimeoutError::Timeout);
         if !continues_after(INITIAL_DELAY) {
             return;
+        }
+        if option_env!("ANACHRON_UNOPTIMIZED").is_some() {
+            static NOTED: Once = Once::new();
+            NOTED.call_once(|| note(SLOW_BUILD_NOTE));
         }
         let bar = io::stderr().is_terminal().then(|| self.bar(style));
         loop {

@@ -87,7 +87,7 @@ pub(crate) fn save(target: Option<OutputTarget>, contents: impl FnOnce() -> Stri
 pub(crate) fn save_scenario(path: &Path, scenario: &Scenario) -> Result<(), CliError> {
     let json = scenario.to_json().map_err(CliError::internal)?;
     fs::create_dir_all(path.parent().expect("the path is inside a directory")).map_err(|error| {
-        CliError::usage(format!("cannot write `{}`: {}", display_path(path), describe_io_error(&error)))
+        CliError::usage(format!("cannot write `{}`: {}", display_path(path), describe_io_error(path, &error)))
     })?;
     save(Some(OutputTarget::open(path, &[])?), || json)
 }

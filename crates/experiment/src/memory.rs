@@ -5,7 +5,7 @@
 //! and v2, at every level up to the root) and the process limits (`ulimit -v` and `ulimit -d`).
 //!
 //! [`free_memory`] returns the memory that is left under the tightest of these limits. Reclaimable page cache
-//! counts as free. On systems other than Linux it returns 4 GiB.
+//! counts as free. On Windows and macOS, only the machine's free memory is known. Elsewhere it returns 4 GiB.
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::memory::*;
@@ -33,7 +33,30 @@ pub fn should_share_arena(threads: usize) -> bool {
 
 /// Returns the available memory in bytes.
 pub fn free_memory() -> usize {
-    available(&read)
+    ask_system().unwrap_or_else(|| available(&read))
+}
+
+/// Returns the machine's free memory, on a system that has no `/proc`.
+#[cfg(windows)]
+fn ask_system() -> Option<usize> {
+    usize::try_from(winsafe::GlobalMemoryStatusEx().ok()?.ullAvailPhys).ok()
+}
+
+/// Returns the machine's free memory, on a system that has no `/proc`. It is read once, because that starts a process.
+#[cfg(not(windows))]
+fn ask_system() -> Option<usize> {
+    use std::sync::LazyLock;
+
+    static FREE: LazyLock<Option<usize>> = LazyLock::new(|| {
+        let mut sysctl = std::process::Command::new("/usr/sbin/sysctl");
+        let output = sysctl.args(["-n", "hw.memsize", "kern.memorystatus_level"]).output().ok()?;
+        let text = String::from_utf8(output.stdout).ok()?;
+        let mut numbers = text.lines().map(|line| line.parse::<usize>().ok());
+        // The level is the percentage that `memory_pressure` reports as free.
+        let (total, level) = (numbers.next()??, numbers.next()??);
+        Some(total / 100 * level).filter(|&bytes| bytes > 0)
+    });
+    if cfg!(target_os = "macos") { *FREE } else { None }
 }
 
 /// Returns how many more bytes the cgroup and process limits allow, or `usize::MAX` if there is no limit.

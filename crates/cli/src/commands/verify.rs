@@ -100,7 +100,7 @@ fn load(path: &Path, name: &str, output: &mut Output) -> Result<Certificate, Cli
         match exit_on_signal(|| std::fs::read(path)).map(|bytes| Certificate::read(&bytes)) {
             Ok(Ok(certificate)) => return Ok(certificate),
             Ok(Err(message)) => (message.clone(), CliError::usage(format!("{name}: {message}"))),
-            Err(error) => (describe_io_error(&error), CliError::unreadable(path, &error)),
+            Err(error) => (describe_io_error(path, &error), CliError::unreadable(path, &error)),
         };
     output.json_line(|| jsonl::error(&path.display().to_string(), None, &message))?;
     Err(cli_error)

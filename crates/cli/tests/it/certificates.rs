@@ -105,6 +105,7 @@ fn initial_value_must_match_model() {
 }
 
 /// The verdict is undecided whether the limit comes from `--memory` or from `ulimit`.
+#[cfg(target_os = "linux")]
 #[test]
 fn out_of_memory_is_undecided() {
     let dir = TestDir::new();

@@ -159,6 +159,8 @@ impl TestOutput {
     fn new(command_line: String, output: Output) -> Self {
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("the output is UTF-8");
         let (stdout, stderr) = (text(output.stdout), text(output.stderr));
+        let stderr: String =
+            stderr.split_inclusive('\n').filter(|line| !line.starts_with(SLOW_BUILD_NOTE)).collect();
         let code = output
             .status
             .code()
@@ -239,15 +241,19 @@ impl TestOutput {
     }
 }
 
+/// The start of the note that precedes the first progress message of an unoptimized build.
+pub(crate) const SLOW_BUILD_NOTE: &str = "note: this build is not optimized";
+
 /// Returns whether a line of stderr is a progress message. These appear only on slow machines.
 pub(crate) fn is_progress(line: &str) -> bool {
     // The format is `TASK: [DONE of TOTAL UNITS, ]SECONDS s[, MESSAGE]`, and the task may contain colons.
     let is_elapsed = |part: &str| part.strip_suffix(" s").is_some_and(|number| number.parse::<u64>().is_ok());
-    line.match_indices(": ").any(|(at, _)| {
-        let mut parts = line[at + 2..].split(", ");
-        let first = parts.next().unwrap_or_default();
-        is_elapsed(first) || first.contains(" of ") && parts.next().is_some_and(is_elapsed)
-    })
+    line.starts_with(SLOW_BUILD_NOTE)
+        || line.match_indices(": ").any(|(at, _)| {
+            let mut parts = line[at + 2..].split(", ");
+            let first = parts.next().unwrap_or_default();
+            is_elapsed(first) || first.contains(" of ") && parts.next().is_some_and(is_elapsed)
+        })
 }
 
 /// Compares `outputs` with the golden file `tests/golden/{name}.txt`.

@@ -93,7 +93,8 @@ fn file_names_are_escaped() {
     );
 }
 
-#[cfg(unix)]
+// The file systems of macOS and Windows reject such a name.
+#[cfg(target_os = "linux")]
 #[test]
 fn non_utf8_file_name_is_quoted_in_replay_command() {
     use std::ffi::OsStr;

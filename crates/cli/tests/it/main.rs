@@ -39,6 +39,7 @@ mod models;
 mod output_files;
 #[cfg(target_os = "linux")]
 mod persistence;
+mod platforms;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;
 mod reports;

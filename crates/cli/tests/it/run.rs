@@ -416,7 +416,7 @@ fn truncated_trace_keeps_relevant_events() {
 }
 
 #[test]
-#[cfg(unix)]
+#[cfg(target_os = "linux")]
 fn hour_of_heartbeats_runs_under_ulimit() {
     let dir = TestDir::new();
     let scenario = r#"{"id": "hour", "title": "t", "story": "s", "notice": "n", "source": "-", "model": "register", "duration": "3600s",

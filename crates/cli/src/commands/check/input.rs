@@ -42,7 +42,7 @@ pub(crate) fn read_history(
             Err(CliError::usage(history_error(&name, &error, output.style)))
         }
         Err(Error::Read { source, .. }) => {
-            output.json_line(|| jsonl::error(&file, None, &describe_io_error(&source)))?;
+            output.json_line(|| jsonl::error(&file, None, &describe_io_error(path, &source)))?;
             Err(CliError::unreadable(path, &source))
         }
         Err(Error::TooLarge) => Err(CliError::internal(format_args!("not enough memory to read {name}"))),
