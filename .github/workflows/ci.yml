@@ -27,6 +27,7 @@ jobs:
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: clippy, rustfmt
+          targets: x86_64-pc-windows-msvc
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny, cargo-nextest, cargo-semver-checks@0.51.0
@@ -48,7 +49,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: dtolnay/rust-toolchain@1.95.0
-      # Every platform must reproduce the fingerprints in reports/stories.md, so they all agree with each other.
+      # Every platform must reproduce the fingerprints in crates/experiment/tests/pinned-runs.md, so they all agree with each other.
       - name: Replay the catalogue and compare the fingerprints
         run: cargo xtask test fingerprints
       - name: Test the checker and the simulator

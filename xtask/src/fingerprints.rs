@@ -1,43 +1,56 @@
-//! Replays the runs listed in `reports/stories.md` with the optimized binary, and compares their verdicts and
-//! fingerprints with the recorded ones.
+//! Replays the pinned runs with the optimized binary, and compares their verdicts and fingerprints with the recorded ones.
 //!
-//! The slow tests check the same report in another Cargo profile, and the CI workflow runs this step on every
+//! The slow tests check the same runs in another Cargo profile, and the CI workflow runs this step on every
 //! platform. Together they show that a run depends on neither the profile nor the platform.
 
 use std::fs;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 
 use crate::binary;
 use crate::step::Counts;
 
+const PINNED_RUNS: &str = "crates/experiment/tests/pinned-runs.md";
+
 pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let binary = binary::find_or_build_optimized(root)?;
-    let report = fs::read_to_string(root.join("reports/stories.md"))
-        .map_err(|error| format!("cannot read `reports/stories.md`: {error}"))?;
-    let runs: Vec<PinnedRun> = report.lines().filter_map(PinnedRun::from_row).collect();
+    replay(root, &|| Command::new(&binary), 1, counts)
+}
+
+/// Replays one in every `interval` runs with the binary that `anachron` starts.
+pub(crate) fn replay(
+    root: &Path,
+    anachron: &dyn Fn() -> Command,
+    interval: usize,
+    counts: &mut Counts,
+) -> Result<(), String> {
+    let table = fs::read_to_string(root.join(PINNED_RUNS))
+        .map_err(|error| format!("cannot read `{PINNED_RUNS}`: {error}"))?;
+    let runs: Vec<PinnedRun> = table.lines().filter_map(PinnedRun::from_row).step_by(interval).collect();
     let mut mismatches = Vec::new();
     for run in &runs {
-        let output = Command::new(&binary).args(&run.arguments).output();
-        let stdout = output.map_err(|error| format!("cannot run `{}`: {error}", binary.display()))?.stdout;
+        let output = anachron().args(&run.arguments).output();
+        let Output { stdout, stderr, status } =
+            output.map_err(|error| format!("cannot run `anachron`: {error}"))?;
         if !String::from_utf8_lossy(&stdout).contains(&run.expected) {
-            mismatches.push(run.arguments.join(" "));
+            let stderr = String::from_utf8_lossy(&stderr);
+            mismatches.push(format!("{} ({status}) {}", run.arguments.join(" "), stderr.trim_end()));
         }
     }
     counts.passed += (runs.len() - mismatches.len()) as u64;
     counts.failed += mismatches.len() as u64;
     match runs.len() {
-        0 => Err("no runs found in `reports/stories.md`".to_owned()),
+        0 => Err(format!("no runs found in `{PINNED_RUNS}`")),
         _ if mismatches.is_empty() => Ok(()),
         total => Err(format!(
-            "{} of {total} runs differ from `reports/stories.md`:\n{}",
+            "{} of {total} runs differ from `{PINNED_RUNS}`:\n{}",
             mismatches.len(),
             mismatches.join("\n")
         )),
     }
 }
 
-/// A run whose verdict and fingerprint are recorded in `reports/stories.md`.
+/// A run whose verdict and fingerprint are recorded in [`PINNED_RUNS`].
 #[derive(PartialEq, Eq, Debug)]
 struct PinnedRun {
     /// The command-line arguments that replay the run.

@@ -9,6 +9,7 @@ mod compatibility;
 mod dependencies;
 mod determinism_rules;
 mod dist;
+mod emulation;
 mod engine;
 mod fingerprints;
 mod installation;

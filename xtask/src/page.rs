@@ -13,7 +13,7 @@ use crate::cargo_tests::ALL_CASES_VAR;
 use crate::skips::record_skip;
 use crate::step::{Counts, run_command};
 use crate::tools::Tool;
-use crate::{binary, target_dir, tools};
+use crate::{binary, dist, target_dir, tools};
 
 /// The scenarios for which a full report is generated. They cover several strategies and models, and
 /// nodes that store sibling values.
@@ -66,22 +66,8 @@ fn run_with(root: &Path, counts: &mut Counts, variables: &[(&str, &str)]) -> Res
     test.envs(variables.iter().copied());
     // Browser tests are mostly idle, so run two files at a time. On two cores, Node.js defaults to one.
     test.args(["--test", "--test-reporter=tap", "--test-concurrency=2"]).env("BROWSER_TIMEOUT_MS", "60000");
-    test.args(
-        [
-            "axe",
-            "editor",
-            "engine",
-            "exercises",
-            "frames",
-            "link",
-            "messages",
-            "program",
-            "report",
-            "site",
-            "walkthrough",
-        ]
-        .map(|name| format!("test/{name}.test.mjs")),
-    );
+    let files = dist::files_in(&web.join("test"))?;
+    test.args(files.iter().filter(|file| dist::file_name(file).ends_with(".test.mjs")));
     let output =
         test.stderr(Stdio::inherit()).output().map_err(|error| format!("cannot run `node`: {error}"))?;
     let stdout = String::from_utf8_lossy(&output.stdout);

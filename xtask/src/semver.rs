@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::step::{Counts, run_command};
-use crate::{cargo, target_dir, tools};
+use crate::{cargo, create_empty_dir, target_dir, tools};
 
 /// The commit of the last release.
-pub(crate) const LAST_RELEASE: &str = "a9be2f9b";
+pub(crate) const LAST_RELEASE: &str = "8c6ad1e6";
 
 /// The commits whose API must keep working.
-const RELEASES: [&str; 2] = ["8f4f13f", LAST_RELEASE];
+const RELEASES: [&str; 3] = ["8f4f13f", "a9be2f9b", LAST_RELEASE];
 
 /// The version of `cargo-semver-checks` that CI installs. It must support the toolchain's rustdoc format.
 const SEMVER_CHECKS_VERSION: &str = "0.51.0";
@@ -34,7 +34,7 @@ pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
             counts.skip(&format!("API compatibility: this checkout does not contain commit {commit}"));
             continue;
         };
-        let baseline = rustdoc_json(&release, &release.join("target"), "--cap-lints=allow")?;
+        let baseline = release.join("api");
         for name in libraries(&release)? {
             let file = format!("{name}.json");
             let mut command = Command::new(&tool);
@@ -77,22 +77,26 @@ fn find_semver_checks(root: &Path, work_dir: &Path) -> Result<Option<PathBuf>, S
     Ok(Some(local))
 }
 
-/// Extracts the files of `commit` into `work_dir`. Returns `None` if the git history is not
-/// available.
+/// Extracts the files of `commit` into a directory under `work_dir`, with their rustdoc JSON in `api/`. Returns `None` if the
+/// git history is not available.
 fn export_release(root: &Path, commit: &str, work_dir: &Path) -> Result<Option<PathBuf>, String> {
     let release = work_dir.join(commit);
-    if release.join("Cargo.toml").exists() {
+    if release.join("api").exists() {
         return Ok(Some(release));
     }
-    fs::create_dir_all(&release)
-        .map_err(|error| format!("cannot create `{}`: {error}", release.display()))?;
+    create_empty_dir(&release)?;
     let archive = work_dir.join("release.tar");
     let mut git = Command::new("git");
     git.current_dir(root).args(["archive", commit, "--output"]).arg(&archive).stderr(Stdio::null());
     if run_command(&mut git).is_err() {
         return Ok(None);
     }
-    run_command(Command::new("tar").arg("-xf").arg(&archive).arg("-C").arg(&release))?;
+    // The releases share their dependencies' builds. With `-m` the files are new, so Cargo does not reuse another release's
+    // own crates.
+    run_command(Command::new("tar").arg("-xmf").arg(&archive).arg("-C").arg(&release))?;
+    let json = rustdoc_json(&release, &work_dir.join("releases"), "--cap-lints=allow")?;
+    fs::rename(&json, release.join("api"))
+        .map_err(|error| format!("cannot move `{}`: {error}", json.display()))?;
     Ok(Some(release))
 }
 

@@ -10,8 +10,8 @@ use std::process::ExitCode;
 use crate::step::{Counts, OnFailure, Phase, Step, run_all, run_command};
 use crate::tools::{Tool, succeeds};
 use crate::{
-    cargo, cargo_tests, compatibility, dependencies, determinism_rules, fingerprints, installation, page,
-    portability, python, semver, tools,
+    cargo, cargo_tests, compatibility, dependencies, determinism_rules, emulation, fingerprints,
+    installation, page, portability, python, semver, tools,
 };
 
 /// The first step of every tier.
@@ -63,8 +63,14 @@ const BUILD_STEPS: &[Step] = &[
         hint: SEPARATE_WORKSPACES_HINT,
         run: compatibility::lint_changed_workspaces,
     },
+    Step { name: "portability to Windows", hint: PORTABILITY_HINT, run: portability::check_windows },
     Step { name: "workflows", hint: "fix the files in .github/workflows", run: check_workflows },
 ];
+
+const PORTABILITY_HINT: &str = "this step compiles the last commit; put platform-specific code behind `#[cfg]`, and read no file through a symbolic link";
+
+const EMULATION_HINT: &str =
+    "this step builds the last commit; the files of both binaries are in target/emulation/<TARGET> runs";
 
 const SEPARATE_WORKSPACES_HINT: &str =
     "each separate workspace has its own Cargo.lock, which `cargo check` updates";
@@ -114,11 +120,7 @@ const ARCHIVE_STEPS: &[Step] = &[
 
 /// Steps that run alongside [`ARCHIVE_STEPS`], whose build mostly uses one core.
 const EXTERNAL_BUILD_STEPS: &[Step] = &[
-    Step {
-        name: "portability",
-        hint: "put platform-specific code behind `#[cfg]`, with a fallback for the other platforms",
-        run: portability::check,
-    },
+    Step { name: "portability to macOS", hint: PORTABILITY_HINT, run: portability::check_macos },
     Step {
         name: "separate workspaces",
         hint: SEPARATE_WORKSPACES_HINT,
@@ -143,6 +145,8 @@ const RELEASE_STEPS: &[Step] = &[
         hint: "the tests are in crates/page/web/test, and need `ANACHRON_ALL_CASES=1` to visit every scenario",
         run: page::run_all_cases,
     },
+    Step { name: "emulated Windows (Wine)", hint: EMULATION_HINT, run: emulation::check_windows },
+    Step { name: "emulated Arm Linux (QEMU)", hint: EMULATION_HINT, run: emulation::check_arm },
     Step {
         name: "crate packages",
         hint: "a crate may use only the files that `include` lists in its manifest",

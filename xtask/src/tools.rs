@@ -64,6 +64,23 @@ pub(crate) fn find_or_install(
 /// An environment that is missing or has other packages is created if `ANACHRON_INSTALL=1` and `micromamba` is
 /// available. Otherwise the result is `None`.
 pub(crate) fn conda_environment(root: &Path, packages: &[&str]) -> Result<Option<PathBuf>, String> {
+    create_conda_environment(root, packages, &["--no-deps"])
+}
+
+/// Like [`conda_environment`], but for another platform, such as `win-64`, and with the packages' dependencies.
+pub(crate) fn conda_environment_for(
+    root: &Path,
+    platform: &str,
+    packages: &[&str],
+) -> Result<Option<PathBuf>, String> {
+    create_conda_environment(root, packages, &["--platform", platform])
+}
+
+fn create_conda_environment(
+    root: &Path,
+    packages: &[&str],
+    options: &[&str],
+) -> Result<Option<PathBuf>, String> {
     let prefix = target_dir(root).join("tools").join(packages[0].replace('=', "-"));
     // The directory also exists after a failed download, and its name has only the first package. The marker file
     // lists all packages, and is written last.
@@ -79,7 +96,11 @@ pub(crate) fn conda_environment(root: &Path, packages: &[&str]) -> Result<Option
                 .map_err(|error| format!("cannot remove `{}`: {error}", prefix.display()))?;
         }
         let mut command = Command::new("micromamba");
-        command.args(["create", "--yes", "--quiet", "--no-deps", "--channel", "conda-forge", "--prefix"]);
+        command.args(["create", "--yes", "--quiet"]).args(options).args([
+            "--channel",
+            "conda-forge",
+            "--prefix",
+        ]);
         run_command(command.arg(&prefix).args(packages))?;
         fs::write(&marker, package_list)
             .map_err(|error| format!("cannot write `{}`: {error}", marker.display()))?;

@@ -1,6 +1,6 @@
 //! Tests that the engine version, scenario, variant and seed determine the fingerprint.
 //!
-//! `reports/stories.md` pins the result and fingerprint of every variant of every scenario. The file must be
+//! `tests/pinned-runs.md` pins the result and fingerprint of every variant of every scenario. The file must be
 //! the same on every platform and in every profile; `cargo xtask test fingerprints` checks it with a release
 //! build. A changed fingerprint invalidates existing replay commands; see [`crate::engine`] for what to do
 //! then.
@@ -15,7 +15,7 @@ use anachron_trace::Fingerprint;
 
 use crate::{scenarios, single_threaded};
 
-const REPORT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../reports/stories.md");
+const REPORT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/pinned-runs.md");
 
 /// The introduction and table header of the report.
 const REPORT_HEADER: &str = "\

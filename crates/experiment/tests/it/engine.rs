@@ -12,7 +12,7 @@
 //! The first line says whether the version is open or closed. An open version may change, and
 //! `cargo xtask bless` rewrites its file. Once the version is released, the line is changed to `closed` and
 //! the file is frozen: if a run changes, [`ENGINE`] must be incremented. Scenarios added or edited since then
-//! are pinned by `stories.md` instead.
+//! are pinned by `pinned-runs.md` instead.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

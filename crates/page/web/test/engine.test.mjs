@@ -1,4 +1,4 @@
-// Checks that the committed WebAssembly module reproduces the fingerprints in reports/stories.md, in Node.js
+// Checks that the committed WebAssembly module reproduces the fingerprints of the pinned runs, in Node.js
 // and in each installed browser.
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
@@ -18,7 +18,7 @@ const readText = (path) => readFileSync(new URL(path, root), "utf8");
 const compressed = readFileSync(new URL("crates/page/engine/engine.bin", root));
 
 /** The scenario, variant, seed and fingerprint in each row of the table. */
-const rows = readText("reports/stories.md")
+const rows = readText("crates/experiment/tests/pinned-runs.md")
   .split("\n")
   .filter((line) => line.endsWith("` |"))
   .map((line) => {
