@@ -11,12 +11,15 @@ const TYPES = {
   ".svg": "image/svg+xml",
 };
 
+/** The site is served under a path, as on GitHub Pages, so a link that starts from the host's root fails. */
+const PREFIX = "/some-course/";
+
 /** Serves a directory. The returned `address` ends with `/`. */
 export async function serve(directory) {
   const server = createServer((request, response) => {
-    const name = normalize(
-      decodeURIComponent(new URL(request.url, "http://host").pathname).replace(/\/$/, "/index.html"),
-    );
+    const path = decodeURIComponent(new URL(request.url, "http://host").pathname);
+    if (!path.startsWith(PREFIX)) return response.writeHead(404).end();
+    const name = normalize(path.slice(PREFIX.length - 1).replace(/\/$/, "/index.html"));
     const file = join(directory, name);
     if (statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return response.writeHead(404).end();
     response.writeHead(200, { "content-type": TYPES[extname(name)] ?? "application/octet-stream" });
@@ -27,5 +30,5 @@ export async function serve(directory) {
     server.closeAllConnections();
     server.close();
   };
-  return { address: `http://127.0.0.1:${server.address().port}/`, close };
+  return { address: `http://127.0.0.1:${server.address().port}${PREFIX}`, close };
 }

@@ -32,6 +32,8 @@ test("every internal link points to an existing file and anchor", () => {
       checked++;
       const [path, anchor] = link.split("#");
       const to = path === "" ? page : normalize(join(dirname(page), path));
+      // A link that leaves the site's directory breaks under a path prefix.
+      if (path.startsWith("/") || to.startsWith("..")) broken.push(`${page}: ${link}`);
       if (!existsSync(join(site, to)) || (anchor !== undefined && anchors.get(to)?.has(anchor) !== true))
         broken.push(`${page}: ${link}`);
     }
