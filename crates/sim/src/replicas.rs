@@ -321,6 +321,9 @@ impl<R: Replica> TypedReplicas<'_, R> {
                     simulation.respond_after_sync(node, position, Box::new((to, answer)));
                 }
                 Effect::SetTimer { timer, after } => {
+                    if simulation.trace_level == TraceLevel::Everything {
+                        simulation.trace_timer_set(node, &timer, Some(local + after));
+                    }
                     let Process { clock, timers, .. } = &mut simulation.processes[index];
                     let slot = self.nodes[index].find_or_allocate_slot(timer, timers);
                     if let Some(fire_at) = timers.set(slot, local + after, simulation.now, clock) {
@@ -328,6 +331,9 @@ impl<R: Replica> TypedReplicas<'_, R> {
                     }
                 }
                 Effect::CancelTimer { timer } => {
+                    if simulation.trace_level == TraceLevel::Everything {
+                        simulation.trace_timer_set(node, &timer, None);
+                    }
                     if let Some(slot) = self.nodes[index].find_slot(timer) {
                         simulation.processes[index].timers.cancel(slot);
                     }

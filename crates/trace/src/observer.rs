@@ -1,9 +1,11 @@
 //! Hooks for simulation events.
 
+use std::fmt::Debug;
+
 use anachron_node::{AuditedLog, Claim, LogOutline};
 use anachron_vocabulary::{NodeId, OperationId, VirtualTime};
 
-use crate::Event;
+use crate::{Event, MessageId};
 
 /// Receives the events of a run in order. An observer cannot affect the run.
 pub trait Observer {
@@ -44,6 +46,18 @@ pub trait Observer {
     /// [`TraceLevel::Invariants`] and above.
     fn ask(&mut self, time: VirtualTime, operation: OperationId, node: NodeId) {
         let _ = (time, operation, node);
+    }
+
+    /// Called when a node sets or cancels a timer. `due` is the time at which the timer fires if nothing
+    /// intervenes, or `None` if it is cancelled or the node's clock is frozen. Called at [`TraceLevel::Everything`].
+    fn on_timer_set(&mut self, time: VirtualTime, node: NodeId, timer: &dyn Debug, due: Option<VirtualTime>) {
+        let _ = (time, node, timer, due);
+    }
+
+    /// Called when a message reaches a paused or busy node, where it waits to be delivered. Called at
+    /// [`TraceLevel::Everything`].
+    fn on_message_queued(&mut self, time: VirtualTime, message: MessageId) {
+        let _ = (time, message);
     }
 
     /// Returns whether the observer wants message sizes. Called once, at the start of the run.

@@ -420,6 +420,11 @@ impl<'w> Simulation<'w> {
 
     /// Defers an event until a paused node resumes.
     fn defer(&mut self, node: NodeId, event: SimEvent) {
+        if self.trace_level == TraceLevel::Everything
+            && let SimEvent::Message { id, .. } | SimEvent::Request { id, .. } = &event
+        {
+            self.observer.on_message_queued(self.now, *id);
+        }
         self.processes[node.index()].deferred.push_back((self.now, event));
     }
 }

@@ -245,6 +245,18 @@ impl Simulation<'_> {
         self.observe(|| event);
     }
 
+    /// Reports that a timer was set to `deadline` on the node's monotonic clock, or cancelled.
+    #[cold]
+    pub(crate) fn trace_timer_set(
+        &mut self,
+        node: NodeId,
+        timer: &dyn fmt::Debug,
+        deadline: Option<VirtualTime>,
+    ) {
+        let due = deadline.and_then(|deadline| self.processes[node.index()].clock.true_time_of(deadline));
+        self.observer.on_timer_set(self.now, node, timer, due);
+    }
+
     /// Reports that a timer fired.
     #[inline]
     pub(super) fn trace_timer(&mut self, replicas: &mut dyn Replicas, node: NodeId, timer: Slot) {
