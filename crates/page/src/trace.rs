@@ -353,6 +353,10 @@ impl<'a> Builder<'a> {
             }
             EventKind::Role { node, role, term, commit, leads } => {
                 self.update_bar(time, *node, |bar| (bar.role, bar.is_leader) = ((*role).to_owned(), *leads));
+                // These roles are placeholders. Any state that a node program reports is in the view's coverage.
+                if matches!(*role, "program" | "ended") && (*term, *commit) == (0, 0) {
+                    return;
+                }
                 self.push_change(time, *node, "role", Some((*role).to_owned()));
                 self.push_change(time, *node, "term", Some(term.to_string()));
                 self.push_change(time, *node, "commit index", Some(commit.to_string()));
