@@ -127,6 +127,22 @@ pub(crate) fn view(view: &View<'_>, coverage: &Coverage, origin: Option<i64>) ->
     ViewData::new(view, origin, coverage, None).into_json(true)
 }
 
+/// Returns the data of a view for the playground, and the index of each message in it. The view animates
+/// `walkthrough` instead of the generated one, and has no event log.
+#[cfg(feature = "simulation")]
+pub(crate) fn playground_view(
+    view: &View<'_>,
+    coverage: &Coverage,
+    walkthrough: Walkthrough,
+) -> (Json, crate::trace::MessageIndices) {
+    let mut data = ViewData::new(view, Some(0), coverage, None);
+    data.content.moments = walkthrough;
+    data.trace.events.clear();
+    data.trace.changes.clear();
+    let indices = data.trace.message_indices.clone();
+    (data.into_json(true), indices)
+}
+
 /// Returns the operations that a view labels `op1`, `op2` and so on.
 fn numbered<'a>(view: &'a View<'_>) -> &'a [OperationId] {
     view.ruling.as_ref().map_or_else(|| view.telling.marks().numbered, |property| &property.operations)

@@ -35,6 +35,8 @@ mod manifest;
 mod message_log;
 mod operations;
 #[cfg(feature = "simulation")]
+mod playground;
+#[cfg(feature = "simulation")]
 mod renamed;
 #[cfg(feature = "simulation")]
 mod requests;

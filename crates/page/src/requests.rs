@@ -8,6 +8,8 @@
 //! {"do":"order","story":"{…}",…,"order":[3,1,2]}                ─▶ {"placed":1,"state":"10"}
 //! {"do":"shrink","story":"{…}","variant":"raft","seed":"7"}     ─▶ {"report":{…},"after":"2 operations, …",…}
 //! {"do":"explore","story":"{…}",…,"states":20000}               ─▶ {"over":true,"said":"No violation: …",…}
+//! {"do":"fork","story":"{…}","variant":"raft","seed":"7"}       ─▶ {"scenario":"{…}","operations":["read",…],…}
+//! {"do":"play","story":"{…}","variant":"raft","seed":"7"}       ─▶ {"view":{…},"captions":[…],"violation":{…},…}
 //! ```
 //!
 //! The WebAssembly module has no clock and only one thread, so its limits count steps and bytes instead of
@@ -32,7 +34,7 @@ use crate::explore::explore_scenario;
 use crate::label::Label;
 use crate::shrink::shrink_run;
 use crate::source::MAX_OPERATIONS;
-use crate::{Coverage, ScenarioRun, View, node_names};
+use crate::{Coverage, ScenarioRun, View, node_names, playground};
 
 /// The step limit of a run. This many steps take about half a second in a browser.
 pub(crate) const MAX_STEPS: u64 = 400_000;
@@ -61,6 +63,10 @@ enum Request {
     Shrink(RunParams),
     /// Model-checks a scenario.
     Explore(ExploreParams),
+    /// Converts one run of a scenario into the scenario that the playground edits.
+    Fork(RunParams),
+    /// Runs a scenario and returns everything that the playground shows.
+    Play(RunParams),
 }
 
 #[derive(Deserialize)]
@@ -125,6 +131,8 @@ pub fn handle_request(request: &[u8]) -> Result<Vec<u8>, String> {
             let PreparedRun { scenario, variant, .. } = PreparedRun::new(&params)?;
             explore_scenario(&scenario, &variant, states, limits())?
         }
+        Request::Fork(params) => playground::fork(&PreparedRun::new(&params)?)?,
+        Request::Play(params) => playground::play(&PreparedRun::new(&params)?, limits())?,
         Request::Check(params) => CheckedHistory::new(&params)?.view(params.origin.as_deref()),
         Request::CheckVerdict(params) => CheckedHistory::new(&params)?.verdict(),
         Request::Order(OrderParams { subject: Subject::Run(params), order }) => {
@@ -145,11 +153,11 @@ fn limits() -> Limits {
 }
 
 /// A variant that is ready to run.
-struct PreparedRun {
-    scenario: Scenario,
-    variant: Variant,
-    experiment: Experiment,
-    seed: u64,
+pub(crate) struct PreparedRun {
+    pub(crate) scenario: Scenario,
+    pub(crate) variant: Variant,
+    pub(crate) experiment: Experiment,
+    pub(crate) seed: u64,
 }
 
 impl PreparedRun {
@@ -180,7 +188,7 @@ impl PreparedRun {
     }
 }
 
-fn check_step_limit(limit_reached: bool) -> Result<(), String> {
+pub(crate) fn check_step_limit(limit_reached: bool) -> Result<(), String> {
     if limit_reached {
         let steps = anachron_report::number::thousands(MAX_STEPS);
         return Err(format!(

@@ -33,7 +33,9 @@ impl Source<'_> {
 
     pub(crate) fn json(&self) -> Json {
         match self {
-            Self::Story { text, name } => json!({ "kind": "story", "text": text, "name": name }),
+            Self::Story { text, name } => {
+                json!({ "kind": "story", "text": text, "name": name, "choices": option_choices() })
+            }
             Self::History { history, options } => {
                 let mut text = Vec::new();
                 write_json_lines(history, &mut text).expect("writing to a vector cannot fail");
@@ -77,6 +79,28 @@ fn is_runnable(text: &str) -> bool {
             .iter()
             .all(|variant| Experiment::with_strategies(&STRATEGIES, &scenario, variant).is_ok())
     })
+}
+
+/// Returns the values of each option that has a fixed set of them, by strategy and option.
+#[cfg(feature = "simulation")]
+fn option_choices() -> Json {
+    use anachron_experiment::strategy::{OptionDoc, STRATEGIES};
+
+    // The documentation of such an option is a list of JSON values: `"leader" or "any"`, `true or false`.
+    let choices = |option: &OptionDoc| {
+        let values: Vec<Json> =
+            serde_json::from_str(&format!("[{}]", option.values.replace(" or ", ", "))).ok()?;
+        Some((option.name, values))
+    };
+    STRATEGIES
+        .iter()
+        .map(|entry| (entry.name, entry.options.iter().filter_map(choices).collect::<Json>()))
+        .collect()
+}
+
+#[cfg(not(feature = "simulation"))]
+fn option_choices() -> Json {
+    Json::Null
 }
 
 #[cfg(not(feature = "simulation"))]

@@ -1,0 +1,62 @@
+//! Finds the response that makes a history non-linearizable.
+//!
+//! Linearizability is prefix-closed, so a binary search over the return times finds that response.
+
+use std::sync::atomic::AtomicBool;
+
+use anachron_checker::VerdictKind;
+use anachron_checker::explain::explain_first;
+use anachron_experiment::check::{Limits, check_history};
+use anachron_history::{History, Timestamp};
+use anachron_report::ReportInput;
+use anachron_vocabulary::Outcome;
+use serde_json::Value as Json;
+
+use crate::{Coverage, View, data};
+
+/// The fields of a view that explain its violation.
+const EXPLANATION_FIELDS: [&str; 6] = ["headline", "deck", "proof", "cause", "numbered", "tones"];
+
+/// Returns the time of the first response after which the history is not linearizable, and an explanation that uses
+/// nothing later. Returns `None` if the checker found no violation.
+pub(super) fn first_violation(view: &View<'_>, limits: Limits) -> Option<Json> {
+    let input = &view.telling;
+    if input.judgement.kind() != VerdictKind::NotLinearizable {
+        return None;
+    }
+    let check =
+        |history: &History| check_history(history, input.options, limits, &AtomicBool::new(false)).ok();
+    let mut returns: Vec<Timestamp> = input.history.records.iter().filter_map(|record| record.end).collect();
+    anachron_sorted::by_key(&mut returns, |&time| time);
+    let first = returns.partition_point(|&time| {
+        check(&prefix(input.history, time))
+            .is_none_or(|verdict| verdict.kind() != VerdictKind::NotLinearizable)
+    });
+    let time = *returns.get(first)?;
+    let history = prefix(input.history, time);
+    let verdict = check(&history)?;
+    let explanation = explain_first(&history, input.options, &verdict);
+    let event_count =
+        input.events.partition_point(|event| i64::try_from(event.time.0).is_ok_and(|at| at <= time.0));
+    let input = ReportInput {
+        history: &history,
+        events: &input.events[..event_count],
+        judgement: &verdict,
+        explanation: explanation.as_ref(),
+        beside: &[],
+        ..*input
+    };
+    let mut view = data::view(&View { telling: input, ..view.clone() }, &Coverage::default(), Some(0));
+    let fields = EXPLANATION_FIELDS.map(|name| (name, view[name].take()));
+    Some(fields.into_iter().chain([("at", time.0.into())]).collect())
+}
+
+/// Returns the history as it was at `time`. A simulated history is in call order, so operations keep their IDs.
+fn prefix(history: &History, time: Timestamp) -> History {
+    let mut prefix = history.clone();
+    prefix.records.retain(|record| record.call <= time);
+    for record in prefix.records.iter_mut().filter(|record| record.end.is_some_and(|end| end > time)) {
+        (record.end, record.outcome) = (None, Outcome::Unknown);
+    }
+    prefix
+}
