@@ -4,7 +4,7 @@ import { at, type View } from "../data";
 import { opLabel } from "../describe";
 import type { EditSession } from "./session";
 import { MIN_LABELLED_WIDTH } from "../timeline/constants";
-import { isInAxisBreak } from "../timeline/renderer";
+import { isInAxisBreak } from "../timeline/canvas";
 import type { Timeline } from "../timeline/types";
 import { svgEl, htmlEl } from "../dom";
 import { formatTime, type Axis } from "../time";

@@ -1,0 +1,126 @@
+// Draws the timeline's faults: their durations, markers and labels.
+
+import { at } from "../data";
+import { faultLabel, drawFaultMarker } from "./faults";
+import { svgEl, textWidth, type Box } from "../dom";
+import { formatTime } from "../time";
+import { GUTTER, MAX_AVOIDED_ARROWS } from "./constants";
+import { type TimelineCanvas } from "./canvas";
+
+/** Keeps labels away from barriers, fault markers and the ends of undelivered messages. */
+export function reserveMarkerSpace(canvas: TimelineCanvas): void {
+  if (canvas.vertical) return;
+  const reserve = (x: number, y: number, size: number): void =>
+    canvas.placer.reserve({ x: x - size, y: y - size, width: 2 * size, height: 2 * size });
+  for (const { index, from, across, lane } of canvas.faultMarkers) {
+    reserve(canvas.axis.position(from), across, 5);
+    if (lane === undefined)
+      canvas.placer.reserve(
+        canvas.intervalBox(from, at(canvas.allFaults, index).to ?? canvas.axis.to, {
+          start: across - 3,
+          size: 6,
+        }),
+      );
+  }
+  if (canvas.messageLines.length <= MAX_AVOIDED_ARROWS)
+    for (const { status, line } of canvas.messageLines) if (status !== "delivered") reserve(...line[1], 5);
+}
+
+export function drawFaults(canvas: TimelineCanvas): void {
+  for (const { index, from, across, lane } of canvas.faultMarkers) {
+    const fault = at(canvas.allFaults, index);
+    const [cx, cy] = canvas.point(from, across);
+    const isDisabled = index >= canvas.view.faults.length;
+    const barrier = canvas.intervalBox(from, fault.to ?? canvas.axis.to, { start: across - 3, size: 6 });
+    if (lane === undefined && !isDisabled) drawBarrier(canvas, index, barrier, across);
+    canvas.foreground.append(
+      drawFaultMarker(canvas.view, canvas.axis, canvas.options, canvas.vertical, index, [cx, cy]),
+    );
+    if (canvas.vertical) continue;
+    const name = isDisabled
+      ? `${fault.label}: disabled`
+      : `${fault.from < canvas.axis.from ? `${formatTime(canvas.view, fault.from)}: ` : ""}${faultLabel(canvas.view, index, canvas.options.requiredFaults)}`;
+    const labelWidth = textWidth(name);
+    const offsets = Array.from({ length: 12 }, (_, step) => 24 * step);
+    if (lane !== undefined) {
+      canvas.placeLabel(
+        name,
+        "",
+        [
+          { x: cx + 14, y: cy - 9 },
+          ...[cx + 4, cx - 5 - labelWidth, ...offsets.slice(1, 7).map((step) => cx + 4 + step)].flatMap(
+            (x) => [
+              { x, y: lane.start - 18 },
+              { x, y: lane.start + lane.size + 1 },
+            ],
+          ),
+        ],
+        canvas.width - cx - 14,
+        (box) => canvas.overlapsStateBar(box, from),
+        toggleAttributes(canvas, index),
+      );
+      continue;
+    }
+    // Prefer a position below the barrier, as close to its start as the messages allow.
+    const positions = offsets
+      .map((step) => cx - 5 + step)
+      .filter((start, step) => step === 0 || start + labelWidth < barrier.x + barrier.width);
+    const leftX = cx - 12 - labelWidth;
+    canvas.placeLabel(
+      name,
+      "",
+      [
+        ...positions.map((x) => ({ x, y: cy + 8 })),
+        ...(leftX > GUTTER ? [{ x: leftX, y: cy - 8 }] : []),
+        ...positions.map((x) => ({ x, y: cy - 22 })),
+        { x: barrier.x + barrier.width + 10, y: cy - 8 },
+      ],
+      canvas.width,
+      undefined,
+      toggleAttributes(canvas, index),
+    );
+  }
+}
+
+/** Draws a fault's duration as a hatched line, with a stroke at its end. */
+function drawBarrier(
+  canvas: TimelineCanvas,
+  index: number,
+  { x, y, width, height }: Box,
+  across: number,
+): void {
+  const { to, label } = at(canvas.view.faults, index);
+  if (width > 0 && height > 0)
+    canvas.lineLayer.append(svgEl("rect", { x, y, width, height, fill: "url(#hatch)" }));
+  if (to === null || !canvas.axis.overlaps(to, to) || to <= canvas.axis.from) return;
+  const [cx, cy] = canvas.point(to, across);
+  const stroke = svgEl("path", {
+    d: canvas.vertical ? `M${cx - 7} ${cy}h14` : `M${cx} ${cy - 7}v14`,
+    class: "fault-end",
+  });
+  if (!canvas.options.editable) canvas.foreground.append(stroke);
+  else
+    canvas.foreground.append(
+      svgEl(
+        "g",
+        {
+          class: "edge",
+          "data-end": index,
+          tabindex: 0,
+          role: "slider",
+          "aria-label": `End of fault: ${label}`,
+          "aria-valuetext": formatTime(canvas.view, to),
+          "aria-valuenow": to,
+        },
+        svgEl("circle", { cx, cy, r: 13, class: "grip" }),
+        stroke,
+      ),
+    );
+}
+
+/** Returns the attributes that make a fault's label toggle the fault, as its marker does. */
+function toggleAttributes(canvas: TimelineCanvas, index: number): Record<string, string | number> {
+  const disabled = canvas.options.disabledFaults?.[index - canvas.view.faults.length];
+  if (disabled !== undefined) return { "data-back": disabled.path, class: "switch dim" };
+  return canvas.options.editable ? { "data-fault": index, class: "switch" } : {};
+}

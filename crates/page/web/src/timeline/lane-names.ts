@@ -1,0 +1,87 @@
+// The name and track of each of the timeline's lanes.
+
+import { at } from "../data";
+import { densityHistogram } from "./density";
+import { type Lane, type Lanes } from "./lanes";
+import { svgEl, truncate, textWidth } from "../dom";
+import { GUTTER } from "./constants";
+import { type TimelineCanvas } from "./canvas";
+
+export function drawLanes(canvas: TimelineCanvas): void {
+  const { lanes, view, axis } = canvas;
+  const [first, second] = [...lanes.clients.values()];
+  const spacing = first === undefined || second === undefined ? Infinity : second.start - first.start;
+  // Stagger the client names over two rows if they are too long to fit side by side.
+  const staggerNames =
+    canvas.vertical &&
+    [...lanes.clients.keys()].some((client) => textWidth(at(view.clients, client), 14, 500) > spacing - 6);
+  const drawName = (text: string, lane: Lane, heading: string, node = -1, line = 0): void => {
+    const middle = lane.start + lane.size / 2;
+    const attributes =
+      canvas.options.editable && node >= 0
+        ? {
+            "data-server": node,
+            tabindex: 0,
+            role: "button",
+            "aria-label": `${text}: crash, pause or isolate this node`,
+          }
+        : {};
+    if (canvas.vertical) {
+      const truncated = truncate(text, staggerNames && node < 0 ? 2 * spacing - 8 : lane.size + 20, 14, 500);
+      canvas.background.append(
+        svgEl(
+          "text",
+          { x: middle, y: 34 - 16 * line, "text-anchor": "middle", class: "m", ...attributes },
+          truncated,
+        ),
+      );
+      return;
+    }
+    const available = GUTTER - 18;
+    const fits = textWidth(text, 14, 500) <= available - textWidth(heading) - 8;
+    canvas.background.append(
+      svgEl(
+        "text",
+        { x: available, y: middle + 5, "text-anchor": "end", class: "m", ...attributes },
+        truncate(text, available, 14, 500) || "…",
+      ),
+    );
+    if (heading !== "" && fits)
+      canvas.background.append(svgEl("text", { x: 0, y: middle + 5, class: "dim" }, heading));
+  };
+  let heading = "client";
+  for (const [row, [client, lane]] of [...lanes.clients].entries()) {
+    drawName(at(view.clients, client), lane, heading, -1, staggerNames ? (row + 1) % 2 : 0);
+    heading = "";
+    const middle = lane.start + lane.size / 2;
+    const [x1, y1] = canvas.point(axis.from, middle);
+    const [x2, y2] = canvas.point(axis.to, middle);
+    canvas.lineLayer.append(svgEl("line", { x1, y1, x2, y2, class: "track" }));
+  }
+  heading = "node";
+  for (const [node, lane] of lanes.nodes) {
+    drawName(at(view.nodes, node).name, lane, heading, node);
+    heading = "";
+  }
+  if (lanes.overflow !== null) drawOverflowLane(canvas, lanes.overflow);
+}
+
+/** Draws a histogram of the operations of the clients that do not have their own lane. */
+function drawOverflowLane(canvas: TimelineCanvas, { lane, clients }: NonNullable<Lanes["overflow"]>): void {
+  const { path, count } = densityHistogram(canvas.view, canvas.axis, lane, clients, canvas.vertical);
+  canvas.background.append(svgEl("path", { d: path, class: "density" }));
+  const text = `${count.toLocaleString("en")} more operations by ${clients.size} client${clients.size === 1 ? "" : "s"}`;
+  if (canvas.vertical) {
+    canvas.background.append(
+      svgEl(
+        "text",
+        { x: lane.start + lane.size / 2, y: 34, "text-anchor": "middle", class: "dim s" },
+        `+${clients.size}`,
+        svgEl("title", {}, text),
+      ),
+    );
+    return;
+  }
+  canvas.background.append(svgEl("text", { x: GUTTER, y: lane.start - 6, class: "dim" }, text));
+  canvas.placer.reserve({ x: GUTTER, y: lane.start - 18, width: textWidth(text), height: 16 });
+}

@@ -1,0 +1,227 @@
+// Draws the timeline's operations, with their labels and linearization points.
+
+import { at } from "../data";
+import { busyIntervalPaths } from "./density";
+import { operationName, describeOperation, opLabel } from "../describe";
+import { svgEl, truncate, textWidth, type Box } from "../dom";
+import {
+  MAX_BOXES,
+  MIN_HEIGHT_FOR_INNER_LABEL,
+  OP_LABEL_SIZE,
+  POINT_RADIUS,
+  VERTICAL_GUTTER,
+} from "./constants";
+import { labelledWidth, type TimelineCanvas } from "./canvas";
+import { drawRealTimeEdge } from "./real-time-edges";
+
+export function drawOperations(canvas: TimelineCanvas): void {
+  const { operations, numbered } = canvas.view;
+  const ranks = new Map(numbered.map((operation, rank) => [operation, rank]));
+  const visible: number[] = [];
+  for (let index = 0; index < operations.call.length; index++) {
+    const lane = canvas.lanes.clients.get(at(operations.client, index));
+    if (
+      lane !== undefined &&
+      !canvas.isInBreak(index) &&
+      canvas.axis.overlaps(at(operations.call, index), operations.end[index] ?? Infinity)
+    )
+      visible.push(index);
+  }
+  // Draw numbered operations first so that their labels get the best positions.
+  visible.sort((a, b) => Number(ranks.has(b)) - Number(ranks.has(a)) || a - b);
+  if (visible.length > MAX_BOXES) {
+    const rest = visible.splice(visible.filter((index) => ranks.has(index)).length);
+    for (const d of busyIntervalPaths(canvas.view, canvas.axis, canvas.lanes.clients, rest, canvas.vertical))
+      canvas.foreground.append(svgEl("path", { d, class: "density" }));
+  }
+  const isDense = visible.length > 400;
+  const boxes = visible.map((index) => canvas.operationBox(index, ranks.has(index)));
+  for (const box of boxes) if (!isDense) canvas.placer.reserve(box);
+  for (const [before, after] of canvas.view.later) drawRealTimeEdge(canvas, before, after);
+  visible.forEach((index, order) =>
+    drawOperation(canvas, index, ranks.get(index), at(boxes, order), isDense),
+  );
+}
+
+/** Returns half the length, along the axis, of the marker for an operation's linearization point. */
+function pointRadius(canvas: TimelineCanvas, index: number): number {
+  return canvas.vertical ? POINT_RADIUS : canvas.minLabelledLength(index) / 2;
+}
+
+/** Returns whether a box is long enough to show where in it the operation takes effect. */
+function fitsPoint(canvas: TimelineCanvas, index: number, box: Box): boolean {
+  const [from, to] = canvas.span(box);
+  return to - from > canvas.minLabelledLength(index) + 10;
+}
+
+function drawOperation(
+  canvas: TimelineCanvas,
+  index: number,
+  rank: number | undefined,
+  box: Box,
+  isDense: boolean,
+): void {
+  const { view } = canvas;
+  const outcome = view.operations.outcome[index];
+  const label = at(view.labels, at(view.operations.label, index));
+  const tone = rank === undefined ? "pale" : (view.tones[rank] ?? "");
+  const point = canvas.linearizationPoints.get(index);
+  const hasRoom = point !== undefined && fitsPoint(canvas, index, box);
+  const classes = [
+    "op",
+    label.read ? "read" : "write",
+    tone,
+    outcome === "u" ? "unknown" : outcome === "f" ? "failed" : "",
+    hasRoom ? "long" : "",
+    point === undefined ? "" : "ordered",
+  ];
+  const group = svgEl("g", {
+    class: classes.filter(Boolean).join(" "),
+    "data-op": index,
+    tabindex: rank === undefined ? undefined : 0,
+  });
+  group.append(
+    svgEl("rect", {
+      x: box.x,
+      y: box.y,
+      width: box.width,
+      height: box.height,
+      rx: Math.min(4, box.width / 2, box.height / 2),
+    }),
+  );
+  group.append(svgEl("title", {}, describeOperation(view, index)));
+  const showsPoint = point !== undefined && hasRoom;
+  // If `opN` does not fit in the box, it is prefixed to the operation's description.
+  const showsOpLabel =
+    rank !== undefined &&
+    (showsPoint ||
+      (box.height >= MIN_HEIGHT_FOR_INNER_LABEL &&
+        box.width >= textWidth(opLabel(rank), OP_LABEL_SIZE, 500) + 1));
+  // If the full label does not fit, show only the value.
+  const tryLabel = (valueOnly: boolean): boolean =>
+    drawOperationLabel(
+      canvas,
+      index,
+      box,
+      group,
+      showsPoint ? point : undefined,
+      rank === undefined || showsOpLabel ? "" : opLabel(rank),
+      valueOnly,
+    );
+  if ((!isDense || rank !== undefined) && !tryLabel(false) && canvas.isSmall && label.value !== "")
+    tryLabel(true);
+  if (showsOpLabel) {
+    const [x, y] = [
+      showsPoint && !canvas.vertical
+        ? point
+        : box.x + Math.min(box.width, canvas.vertical ? Infinity : labelledWidth(rank)) / 2,
+      showsPoint && canvas.vertical ? point : box.y + box.height / 2,
+    ];
+    const half = labelledWidth(rank) / 2 - POINT_RADIUS;
+    if (showsPoint) group.append(svgEl("line", { x1: x - half, y1: y, x2: x + half, y2: y, class: "pill" }));
+    group.append(svgEl("text", { x, y: y + 3.5, "text-anchor": "middle", class: "num m xs" }, opLabel(rank)));
+  }
+  if (index === canvas.options.suggestedOperation)
+    group.append(svgEl("path", { d: dragHintPath(canvas, index, box), class: "grips" }));
+  (rank === undefined ? canvas.unlabelledLayer : canvas.foreground).append(group);
+}
+
+/** Returns how far an operation's linearization point extends beyond the start and the end of its box. */
+function pointOverhang(canvas: TimelineCanvas, index: number, box: Box): [number, number] {
+  const [[from, to], point] = [canvas.span(box), canvas.linearizationPoints.get(index)];
+  if (point === undefined || !fitsPoint(canvas, index, box)) return [0, 0];
+  const radius = pointRadius(canvas, index);
+  return [Math.max(from + radius - point, 0), Math.max(point + radius - to, 0)];
+}
+
+/** Returns the path of two arrowheads which indicate that an operation can be dragged. */
+function dragHintPath(canvas: TimelineCanvas, index: number, box: Box): string {
+  const { x, y, width, height } = box;
+  const [middle, across, gap] = [
+    y + height / 2,
+    x + width / 2,
+    4 + Math.max(...pointOverhang(canvas, index, box)),
+  ];
+  if (canvas.vertical) return `M${across - 4} ${y - gap}l4 -4l4 4M${across - 4} ${y + height + gap}l4 4l4 -4`;
+  return `M${x - gap} ${middle - 4}l-4 4l4 4M${x + width + gap} ${middle - 4}l4 4l-4 4`;
+}
+
+/**
+ * Draws a label such as `write 10` inside the box, or else next to it. Returns false if there is no space.
+ */
+function drawOperationLabel(
+  canvas: TimelineCanvas,
+  index: number,
+  box: Box,
+  group: SVGGElement,
+  point: number | undefined,
+  prefix: string,
+  valueOnly: boolean,
+): boolean {
+  const label = at(canvas.view.labels, at(canvas.view.operations.label, index));
+  const size = canvas.vertical ? 13 : 14;
+  const verb = valueOnly ? "" : truncate(operationName(canvas.view, index), 150, size);
+  // Transactions have long labels, which must not extend into the node columns.
+  const isTransaction = label.verb === "txn";
+  const edge = canvas.vertical
+    ? Math.min(canvas.width, ...[...canvas.lanes.nodes.values()].map((lane) => lane.start - 4))
+    : canvas.width;
+  const prefixWidth = prefix === "" ? 0 : textWidth(prefix, size, 500) + 5;
+  const value = truncate(
+    [label.value, canvas.view.hosts?.errors[index]?.text].filter(Boolean).join(": "),
+    isTransaction ? Math.min(340, edge - VERTICAL_GUTTER - prefixWidth) : 120,
+    size,
+    500,
+  );
+  const gap = value === "" || valueOnly ? 0 : 4;
+  const oldValue = canvas.options.oldValues.get(index) ?? "";
+  const width =
+    prefixWidth +
+    textWidth(verb, size) +
+    gap +
+    textWidth(value, size, 500) +
+    (oldValue === "" ? 0 : textWidth(oldValue, size) + 5);
+  const inside = { x: box.x + 7, y: box.y + (box.height - 16) / 2, width, height: 16 };
+  const centeredX = Math.max(VERTICAL_GUTTER, Math.min(box.x + (box.width - width) / 2, edge - width));
+  const clearance =
+    (index === canvas.options.suggestedOperation ? 9 : 0) +
+    (canvas.vertical ? Math.max(...pointOverhang(canvas, index, box)) : 0);
+  const candidates = canvas.vertical
+    ? [
+        { x: centeredX, y: box.y - 17 - clearance },
+        { x: centeredX, y: box.y + box.height + 2 + clearance },
+        ...(valueOnly ? [box.x + box.width + 5, box.x - 5 - width].map((x) => ({ x, y: inside.y })) : []),
+      ]
+    : [
+        { x: Math.min(box.x, canvas.width - width), y: box.y - 21 },
+        { x: box.x + box.width - width, y: box.y - 21 },
+        { x: box.x + box.width + 5, y: inside.y },
+        { x: box.x, y: box.y + box.height + 3 },
+      ];
+  // The box may also contain the operation's `opN` label or linearization point, so the text goes before or
+  // after them.
+  const afterX =
+    point === undefined
+      ? inside.x + (canvas.view.numbered.includes(index) ? canvas.minLabelledLength(index) - 4 : 0)
+      : point + pointRadius(canvas, index) + 5;
+  const fitsBeforePoint = point !== undefined && inside.x + width + pointRadius(canvas, index) + 5 <= point;
+  const fits = !canvas.vertical && (fitsBeforePoint || afterX + width + 7 <= box.x + box.width);
+  const bounds = fits
+    ? { ...inside, x: fitsBeforePoint ? inside.x : afterX }
+    : canvas.placer.place(
+        canvas.sortByOverlap(candidates.map((position) => ({ ...position, width, height: 16 }))),
+      );
+  if (bounds === undefined) return false;
+  const text = svgEl("text", {
+    x: bounds.x,
+    y: bounds.y + 13,
+    class: `lab${size === 13 ? " s" : ""}${fits ? " inside" : ""}`,
+  });
+  if (prefix !== "") text.append(svgEl("tspan", { class: "m" }, prefix));
+  text.append(prefix === "" ? verb : svgEl("tspan", { dx: 5 }, verb));
+  if (!fits) canvas.textBounds.push({ x: bounds.x - 2, y: bounds.y, width: width + 4, height: 16 });
+  if (value !== "") text.append(svgEl("tspan", { class: "m", dx: gap }, value));
+  if (oldValue !== "") text.append(svgEl("tspan", { class: "old", dx: 5 }, oldValue));
+  group.append(text);
+  return true;
+}

@@ -1,0 +1,102 @@
+// Draws the nodes' state on the timeline, and the marks for failures and log lines.
+
+import type { StateBar } from "../data";
+import { svgEl, truncate, textWidth, type Box } from "../dom";
+import { drawColumnLabels } from "./column-labels";
+import { type TimelineCanvas } from "./canvas";
+
+export function drawStateBars(canvas: TimelineCanvas): void {
+  for (const bar of canvas.view.bars) {
+    const lane = canvas.lanes.nodes.get(bar.node);
+    const to = bar.to ?? canvas.axis.to;
+    if (lane === undefined || bar.kind === "down" || !canvas.axis.overlaps(bar.from, to)) continue;
+    const box = canvas.intervalBox(bar.from, to, lane);
+    const classes = [bar.leads ? "lead" : "copy", bar.tone, bar.kind === "paused" ? "paused" : ""]
+      .filter(Boolean)
+      .join(" ");
+    canvas.background.append(
+      svgEl("rect", {
+        x: box.x,
+        y: box.y,
+        width: Math.max(box.width, 1),
+        height: Math.max(box.height, 1),
+        class: `held ${classes}`,
+        "data-node": bar.node,
+      }),
+    );
+    drawStateLabel(canvas, bar, box, classes);
+  }
+}
+
+/** Draws a node's value on its state bar, followed by its role if there is space. */
+function drawStateLabel(canvas: TimelineCanvas, bar: StateBar, box: Box, classes: string): void {
+  const [from, to] = canvas.span(box);
+  // The text must avoid the fault markers on this lane.
+  const markerPositions = canvas.faultMarkers.flatMap((marker) =>
+    marker.lane === canvas.lanes.nodes.get(bar.node) ? [canvas.axis.position(marker.from)] : [],
+  );
+  const textLimit = Math.min(
+    to,
+    ...markerPositions
+      .filter((position) => position > from + 6 && position < to + 6)
+      .map((position) => position - 4),
+  );
+  if (canvas.vertical) {
+    canvas.foreground.append(
+      ...drawColumnLabels(bar, { ...box, height: textLimit - from }, classes, (text) =>
+        canvas.textBounds.push(text),
+      ),
+    );
+    return;
+  }
+  const start = box.x + (markerPositions.some((position) => Math.abs(position - from) <= 6) ? 13 : 8);
+  const available = textLimit - 5 - start;
+  const value = truncate(bar.value, available, 14, 500);
+  const text = svgEl("text", { x: start, y: box.y + 19, class: `on ${classes}` });
+  if (value !== "") text.append(svgEl("tspan", { class: "m" }, value));
+  const remaining = available - textWidth(value, 14, 500) - (value === "" ? 0 : 5);
+  // Separate a timestamp from the preceding value so that the two are not read as a single number.
+  const withSeparator = (text: string): string => (value !== "" && /^[\d[]/.test(text) ? `· ${text}` : text);
+  const role = [[bar.role, bar.note], [bar.note], [bar.role]]
+    .map((parts) => withSeparator(parts.filter(Boolean).join(" · ")))
+    .find((text) => text !== "" && textWidth(text) <= remaining);
+  if (role !== undefined) text.append(svgEl("tspan", { dx: value === "" ? 0 : 5 }, role));
+  if (text.childNodes.length === 0) return;
+  canvas.foreground.append(text);
+  canvas.textBounds.push({
+    x: start - 3,
+    y: box.y + 4,
+    width: textWidth(value, 14, 500) + (role === undefined ? 0 : textWidth(role) + 5) + 6,
+    height: 20,
+  });
+}
+
+/** Marks the time of an invariant violation on the nodes that it concerns, and a cluster's log lines on their hosts. */
+export function drawMarkers(canvas: TimelineCanvas): void {
+  const { failure, hosts, events } = canvas.view;
+  const tick = (time: number, node: number, from: number, to: number): string => {
+    const lane = canvas.lanes.nodes.get(node);
+    if (lane === undefined || !canvas.axis.overlaps(time, time)) return "";
+    const ends = [from, to].map((part) => canvas.point(time, lane.start + part * lane.size).map(Math.round));
+    return `M${ends.join("L")}`;
+  };
+  const add = (ticks: string[], name: string): void => {
+    const d = [...new Set(ticks)].join("");
+    if (d !== "") canvas.background.append(svgEl("path", { d, class: name }));
+  };
+  if (hosts !== undefined) {
+    const lines = events.flatMap(({ at, where, kind }) =>
+      kind === "log" ? tick(at, -1 - (where ?? 0), 0.75, 1) : [],
+    );
+    add(lines, "log-marks");
+    add(
+      hosts.discarded.map(([time, node]) => tick(time, node, 0, 1)),
+      "failure-marks",
+    );
+  }
+  if (failure?.final === null)
+    add(
+      failure.nodes.map((node) => tick(failure.at, node, -0.2, 1.2)),
+      "failure-marks",
+    );
+}
