@@ -10,6 +10,8 @@ use super::markdown::escape;
 use crate::scenarios::built_in;
 
 const EXERCISES: &str = embedded!("docs/course/exercises/exercises.json");
+/// The exercises that are solved in the playground.
+const CHALLENGES: &str = embedded!("docs/course/exercises/challenges.json");
 
 /// The scenarios that only exercises use.
 const SCENARIOS: &[(&str, &str)] = &[
@@ -25,7 +27,7 @@ pub(super) struct Exercises(Vec<Json>);
 impl Exercises {
     /// Loads the exercises that these chapters include, and replaces each scenario ID with the scenario's text.
     pub(super) fn for_chapters(chapters: &[Document]) -> Self {
-        let mut exercises: Vec<Json> = serde_json::from_str(EXERCISES).expect("the exercises are JSON");
+        let mut exercises = all_exercises();
         exercises.retain(|exercise| chapters.iter().any(|(_, text)| text.contains(&marker(exercise))));
         for exercise in &mut exercises {
             let Some(id) = exercise["story"].as_str() else { continue };
@@ -43,6 +45,14 @@ impl Exercises {
     /// Returns the IDs of the exercises that a chapter includes.
     pub(super) fn ids_in(&self, chapter: &str) -> Vec<&str> {
         self.0.iter().filter(|exercise| chapter.contains(&marker(exercise))).map(id).collect()
+    }
+
+    /// Returns the ID and question of each challenge that a chapter includes.
+    pub(super) fn challenges_in(&self, chapter: &str) -> impl Iterator<Item = (&str, &str)> {
+        let challenges = self.0.iter().filter(|exercise| exercise["kind"] == "challenge");
+        challenges
+            .filter(move |challenge| chapter.contains(&marker(challenge)))
+            .map(|challenge| (id(challenge), challenge["ask"].as_str().unwrap_or_default()))
     }
 
     /// Returns the HTML that replaces an exercise's marker, or `None` if `comment` is not such a marker.
@@ -70,6 +80,14 @@ impl Exercises {
     }
 }
 
+/// Returns the exercises and challenges of the entire course, by chapter.
+fn all_exercises() -> Vec<Json> {
+    let parse = |text| serde_json::from_str::<Vec<Json>>(text).expect("the exercises are JSON");
+    let mut exercises = [EXERCISES, CHALLENGES].map(parse).concat();
+    exercises.sort_by(|a, b| id(a).cmp(id(b)));
+    exercises
+}
+
 fn id(exercise: &Json) -> &str {
     exercise["id"].as_str().unwrap_or_default()
 }
@@ -89,7 +107,7 @@ mod tests {
 
     #[test]
     fn exercises_and_markers_correspond() {
-        let exercises: Vec<Json> = serde_json::from_str(EXERCISES).expect("the exercises are JSON");
+        let exercises = all_exercises();
         for exercise in &exercises {
             let (chapter, _) = id(exercise).split_once('.').expect("CHAPTER.NUMBER");
             let (path, text) = CHAPTERS[chapter.parse::<usize>().expect("a number") - 1];

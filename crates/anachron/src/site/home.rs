@@ -26,6 +26,14 @@ const QUESTION: &str = "<div class=\"ask\" data-answer=\"5\" data-reveal=\"C rea
     <button type=\"button\" value=\"10\">10</button><button type=\"button\" value=\"5\">5</button>\
     <a href=\"stories/lost-acked-write-on-failover.html\" hidden>See why, and how to fix it</a></div>";
 
+/// The ID in `presets.ts`, the title and a suggestion for each healthy cluster that the home page offers.
+const CLUSTERS: [(&str, &str, &str); 4] = [
+    ("asynchronous", "Single leader", "Fail over at the worst moment."),
+    ("lamport", "Lamport clocks", "Make time run backwards for a reader."),
+    ("version-vectors", "Version vectors", "Write on both sides of a partition."),
+    ("raft", "Raft", "Crash the leader and watch the election."),
+];
+
 /// The course introduction, whose table gives each chapter's learning goal.
 const INTRODUCTION: &str = embedded!("docs/course/README.md");
 
@@ -55,9 +63,10 @@ pub(super) fn home_page(
     let body = format!(
         "<div class=\"hero\"><div class=\"pitch\">{HERO}<p class=\"actions\">\
          <button type=\"button\" class=\"button primary\" data-play>Play a failover</button>\
-         <a class=\"button\" href=\"{start}\">{start_label}</a></p></div>\n\
-         <section class=\"demo\" aria-label=\"Example: a failover\">{example}{QUESTION}</section></div>\n{course}\
-         <h2 id=\"stories\">Break something</h2>\n<p class=\"intro\">The scenarios range from textbook anomalies to production \
+         <a class=\"button\" href=\"{start}\">{start_label}</a>\
+         <button type=\"button\" class=\"button\" data-preset=\"asynchronous\">Open the playground</button></p></div>\n\
+         <section class=\"demo\" aria-label=\"Example: a failover\">{example}{QUESTION}</section></div>\n{}{course}\
+         <h2 id=\"stories\">Replay a failure</h2>\n<p class=\"intro\">The scenarios range from textbook anomalies to production \
          outages. Move a request or disable a fault, and see whether the verdict changes.</p>\n{}\
          <p class=\"actions\"><a class=\"button\" href=\"stories/index.html\">Search all {} scenarios</a></p>\n\
          <div class=\"columns\"><section><h2 id=\"teachers\">For instructors</h2>\n\
@@ -66,10 +75,35 @@ pub(super) fn home_page(
          and a lab, and explains how to add your own scenarios.</p></section>\n\
          <section><h2 id=\"home\">Run it locally</h2>\n<p>Every scenario also runs from the command line, where you can write your own, \
          or test your own implementation. To get started, see the <a href=\"course/index.html\">course introduction</a>.</p></section></div>\n",
+        playground_section(site, exercises),
         catalogue.featured(),
         site.scenarios().count(),
     );
     Ok(Content { title: "See how distributed databases fail".to_owned(), body })
+}
+
+/// Renders the ways into the playground: a few healthy clusters, and the chapters' challenges.
+fn playground_section(site: &Site, exercises: &Exercises) -> String {
+    let clusters = CLUSTERS.map(|(preset, title, suggestion)| {
+        format!(
+            "<li><button type=\"button\" data-preset=\"{preset}\"><b>{title}</b> {suggestion}</button></li>\n"
+        )
+    });
+    let challenges = site.chapters.iter().flat_map(|(path, text)| {
+        exercises.challenges_in(text).map(|(id, question)| {
+            let goal = escape(question.trim_start_matches("Challenge: "));
+            format!("<li><a href=\"{}#exercise-{id}&amp;play\">{goal}</a></li>", site_path(path))
+        })
+    });
+    let mut challenges = challenges.collect::<Vec<_>>().concat();
+    if !challenges.is_empty() {
+        challenges = format!("<ul class=\"challenges\" aria-label=\"Challenges\">{challenges}</ul>\n");
+    }
+    format!(
+        "<h2 id=\"playground\">Break a cluster by hand</h2>\n<p class=\"intro\">Send requests, crash nodes, cut links and drop \
+         messages. The checker tells you the moment a client gets a wrong answer.</p>\n<ul class=\"clusters\">\n{}</ul>\n{challenges}",
+        clusters.concat()
+    )
 }
 
 fn chapter_item((path, text): Document, exercises: &Exercises) -> String {

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! [chapter 7](7-consensus.md#raft)   ─▶ <a href="7-consensus.html#raft">
+//! [ABD](../catalogue.md#x "--variant abd") ─▶ <a href="../stories/x.html#abd">
 //! ![A log](figures/log.svg)          ─▶ <img src="../course/figures/log.svg" alt="A log">
 //! [the code](../../crates/sim)       ─▶ <a href="#repository-1">, a note at the end that gives the path
 //! ```
@@ -78,7 +79,11 @@ pub(super) fn render(
                 }
                 let target = link_target(&dest_url, path, site)
                     .or_else(|| Some(notes.add(repository_target(&dest_url, path)?, plain_text(&label))));
-                if let Some(target) = target {
+                if let Some(mut target) = target {
+                    if let Some(variant) = title.strip_prefix("--variant ").filter(|_| !target.contains('#'))
+                    {
+                        target = format!("{target}#{variant}");
+                    }
                     events.push(Event::Start(Tag::Link { link_type, dest_url: target.into(), title, id }));
                     link_end = Some(Event::End(TagEnd::Link));
                 }
@@ -278,6 +283,13 @@ mod tests {
         let text = "[one](1-linearizability.md), [five](5-why-clocks-are-not-enough.md)";
         let Content { body, .. } = rendered(text, "course/7-consensus.md");
         assert_eq!(body, "<p><a href=\"../course/1-linearizability.html\">one</a>, five</p>\n");
+    }
+
+    #[test]
+    fn link_title_selects_a_variant() {
+        let text = "[ABD](../catalogue.md#lamport-1-5-1 \"--variant abd\")";
+        let Content { body, .. } = rendered(text, "course/7-consensus.md");
+        assert!(body.contains("href=\"../stories/lamport-1-5-1.html#abd\""), "{body}");
     }
 
     #[test]

@@ -341,9 +341,12 @@ export interface View {
   stage?: Walkthrough | null;
 }
 
+/** The values of each option that has a fixed set of them, by strategy and option. */
+export type OptionChoices = Record<string, Record<string, (string | boolean)[]>>;
+
 /** The editable input of a report: a scenario file (`story`) or a recorded history. */
 export type Source =
-  | { kind: "story"; text: string; name: string }
+  | { kind: "story"; text: string; name: string; choices?: OptionChoices }
   | { kind: "history"; text: string; model: string; initial: unknown; any_initial: boolean };
 
 export interface Report {

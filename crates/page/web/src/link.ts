@@ -13,15 +13,19 @@ export interface ViewState {
   warning: string;
   /** The current walkthrough step, starting at 1. Absent if the walkthrough is closed. */
   step?: number;
+  /** The encoded attempt in the playground. Absent if the playground is closed. */
+  attempt?: string | undefined;
 }
 
-const encodeJson = (value: unknown): string =>
+/** Encodes a value as JSON in URL-safe base64. */
+export const encodeJson = (value: unknown): string =>
   btoa(String.fromCharCode(...new TextEncoder().encode(JSON.stringify(value))))
     .replaceAll("+", "-")
     .replaceAll("/", "_")
     .replace(/=+$/, "");
 
-function decodeJson(encoded: string): unknown {
+/** Reverses `encodeJson`. Returns `undefined` if the text is malformed. */
+export function decodeJson(encoded: string): unknown {
   try {
     const bytes = Uint8Array.from(atob(encoded.replaceAll("-", "+").replaceAll("_", "/")), (char) =>
       char.charCodeAt(0),
@@ -45,7 +49,7 @@ function encodeEdits(source: Source, edits: Edits): string {
  * Formats a fragment such as `raft&moment=4` or `raft&from=0&to=97&at=45&all&engine=2&changes=…`. Times are
  * in the report's unit, and edits use named paths.
  */
-export function formatFragment(report: Report, { view, viewport, edits, step }: ViewState): string {
+export function formatFragment(report: Report, { view, viewport, edits, step, attempt }: ViewState): string {
   const viewData = report.views[view];
   if (viewData === undefined) return "";
   const parts = [encodeURIComponent(viewData.name)];
@@ -57,8 +61,12 @@ export function formatFragment(report: Report, { view, viewport, edits, step }: 
   if (viewport.showAllMessages) parts.push("all");
   if (report.source !== null && Object.keys(edits).length > 0)
     parts.push(`engine=${report.engine}`, `changes=${encodeEdits(report.source, edits)}`);
+  if (attempt !== undefined) parts.push(`play=${attempt}`);
   return parts.join("&");
 }
+
+/** Returns the encoded attempt in a URL fragment, if there is one. */
+export const linkedAttempt = (hash: string): string | undefined => /&play=([^&]*)/.exec(hash)?.[1];
 
 /** Parses a link's edits. Applies all or none of them, because a subset would show a different run. */
 function parseEdits(report: Report, parts: string[]): { edits: Edits; warning: string } {
@@ -128,7 +136,9 @@ export function parseFragment(report: Report, hash: string): ViewState {
   const { edits, warning } = parseEdits(report, parts);
   // A fragment without a variant, such as `#moment=4`, opens the default variant's walkthrough.
   const step = /(?:^#?|&)moment=(\d+)/.exec(hash)?.[1];
+  const attempt = linkedAttempt(hash);
   return {
+    ...(attempt === undefined ? {} : { attempt }),
     ...(step === undefined ? {} : { step: Number(step) }),
     view,
     edits,

@@ -4,6 +4,7 @@ import { loadReport } from "./data";
 import { WasmClient, afterPaint } from "./wasm-client";
 import { sharedWasmClient } from "./site/wasm-loader";
 import { embedWalkthrough } from "./animation/container";
+import { examplePlayground } from "./site/playground";
 import { ReportPage } from "./report-page";
 
 /** Initializes each run on a site page when it approaches the viewport. */
@@ -18,7 +19,7 @@ function initSiteRuns(): void {
         observer.unobserve(target);
         void loadReport(data).then((report) => {
           if (target.dataset.stage === undefined) new ReportPage(report, target, wasm, runs.length === 1);
-          else void embedWalkthrough(report, target);
+          else void embedWalkthrough(report, target, examplePlayground(report, wasm));
         });
       }
     },

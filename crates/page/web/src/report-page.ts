@@ -1,30 +1,26 @@
-// The interactive view of one report: its layout, navigation, zooming and URL state.
+// The interactive view of one report: its layout, input handling and URL state.
 
-import {
-  at,
-  type DerivedRun,
-  type PendingVariant,
-  type WalkthroughStep,
-  type Report,
-  type View,
-} from "./data";
+import { at, type DerivedRun, type PendingVariant, type Report, type View } from "./data";
 import { WasmError, type WasmClient } from "./wasm-client";
 import { renderFaultList } from "./timeline/faults";
 import { parseFragment, formatFragment, type ViewState } from "./link";
 import { HostCharts } from "./hosts";
-import { logEntries } from "./log/entries";
 import { EventLog, focusTime, isForDebugging } from "./log/event-log";
 import { renderFinalState, renderStateList, renderStateTable } from "./node-state";
 import { rangeNear, renderOverview } from "./overview";
 import { traceValue } from "./timeline/value-path";
-import { renderCause, renderHeadline, renderExplanation, renderOperationTable, verdictIcon } from "./panel";
+import { renderCause, renderHeadline, renderExplanation, renderOperationTable } from "./panel";
 import { renderTimeline } from "./timeline/renderer";
 import type { Timeline } from "./timeline/types";
 import { Editor } from "./editor/editor";
 import { renderContext } from "./context";
-import { openWalkthroughDialog } from "./animation/container";
-import { renderCaption } from "./animation/player";
 import { clearWidthCache, htmlEl } from "./dom";
+import { renderControls } from "./report/controls";
+import { enableScrubbing, enableWheel } from "./report/gestures";
+import { renderBanner, renderPendingVariants, renderPlayerButtons, renderTabs } from "./report/header";
+import { Navigation } from "./report/navigation";
+import { Players } from "./report/players";
+import { shareUrl } from "./site/share";
 
 /** A derived run that temporarily replaces the original, and a callback that restores the original. */
 interface DerivedRunContext {
@@ -39,7 +35,6 @@ export class ReportPage {
   private timeline: Timeline | undefined;
   /** The list of faults that accompanies a vertical timeline. */
   private faultList: HTMLElement[] = [];
-  private readonly eventTimesCache = new WeakMap<View, number[]>();
   /** The pending variants that are being run. */
   private readonly running = new Set<PendingVariant>();
   private pendingFrame = 0;
@@ -51,8 +46,12 @@ export class ReportPage {
   private renderedView: View | undefined;
   /** Identifies the width, variant and text for which the header's height was last measured. */
   private headerKey = "";
-  /** The walkthrough dialog, if it is open. */
-  private walkthrough: ReturnType<typeof openWalkthroughDialog> | undefined;
+  private readonly players: Players;
+  private readonly navigation = new Navigation({
+    view: () => this.view,
+    viewport: () => this.state.viewport,
+    redraw: () => this.scheduleRedraw(),
+  });
 
   private readonly header = htmlEl("div", { class: "head" });
   private readonly overview = htmlEl("div", { class: "overview" });
@@ -66,7 +65,6 @@ export class ReportPage {
   private readonly isForDebugging: boolean;
   private readonly sideState = htmlEl("div", { class: "side-state" });
   private readonly toolbar = htmlEl("nav", { class: "tools", "aria-label": "Editor" });
-  private readonly liveRegion = htmlEl("p", { class: "unseen", "aria-live": "polite" });
 
   constructor(
     private readonly report: Report,
@@ -94,6 +92,18 @@ export class ReportPage {
       this.editor = new Editor(host, report, wasm, report.source);
       if (root.id === "page") document.querySelector("header")?.append(this.toolbar);
     }
+    // A figure in a chapter links to its scenario's page.
+    const isShared = derived === undefined && root.parentElement?.dataset.story !== undefined;
+    this.players = new Players({
+      report,
+      wasm,
+      editor: this.editor,
+      state: () => this.state,
+      view: () => this.view,
+      openView: (index) => this.openView(index),
+      updateUrl: () => this.updateUrl(),
+      url: this.ownsUrl ? () => location.href : isShared ? () => shareUrl(root, "stories") : undefined,
+    });
     const parameterPanel = this.editor === undefined ? [] : [this.editor.parameterPanel];
     // While debugging, the events share a column with the timeline, so that the nodes' state stays beside them.
     const charts = this.hostCharts === undefined ? [] : [this.hostCharts.element];
@@ -109,7 +119,7 @@ export class ReportPage {
         this.aside,
       ),
       ...after,
-      this.liveRegion,
+      this.navigation.liveRegion,
     );
     root.classList.add("live");
     this.addListeners();
@@ -154,18 +164,6 @@ export class ReportPage {
     }
   }
 
-  private renderPendingVariants(): HTMLElement[] {
-    const buttons = (this.report.pending ?? []).map((variant) => {
-      const isRunning = this.running.has(variant);
-      const button = htmlEl("button", { type: "button" }, `${isRunning ? "Running" : "Run"} ${variant.name}`);
-      button.disabled = isRunning;
-      button.addEventListener("click", () => void this.runPending(variant));
-      return button;
-    });
-    const label = htmlEl("span", { class: "dim" }, "Other variants");
-    return buttons.length === 0 ? [] : [htmlEl("p", { class: "jumps small" }, label, ...buttons)];
-  }
-
   /** Whether this page stores its state in the URL fragment. */
   private get ownsUrl(): boolean {
     return this.standalone && this.derived === undefined;
@@ -185,59 +183,13 @@ export class ReportPage {
   }
 
   private close(): void {
-    this.closeWalkthrough();
+    this.players.close();
     this.abortController.abort();
     this.toolbar.remove();
   }
 
-  /** Renders the banner that describes a derived run or shows a warning, such as for a mismatched link. */
-  private renderBanner(): HTMLElement[] {
-    const { warning } = this.state;
-    if (this.derived === undefined)
-      return warning === ""
-        ? []
-        : [htmlEl("div", { class: "banner", role: "alert" }, htmlEl("p", {}, warning))];
-    const { description, backLabel } = this.derived.run;
-    const button = (name: string, action: string): HTMLElement =>
-      htmlEl("button", { type: "button", class: "box", "data-do": action }, name);
-    return [
-      htmlEl(
-        "div",
-        { class: "banner", role: "status" },
-        htmlEl("p", {}, description),
-        button("Save scenario", "save"),
-        button(backLabel, "close-derived"),
-      ),
-    ];
-  }
-
   private get view(): View {
     return this.editor?.session.view(this.state.view) ?? at(this.report.views, this.state.view);
-  }
-
-  /**
-   * Returns the sorted times of all calls, returns, fault injections, node state changes and arrivals of
-   * relevant messages.
-   */
-  private eventTimes(): number[] {
-    let sorted = this.eventTimesCache.get(this.view);
-    if (sorted === undefined) {
-      const { operations, bars, faults, messages, changes } = this.view;
-      const times = new Set<number>([
-        ...operations.call,
-        ...operations.end.filter((end) => end !== null),
-        ...bars.map((bar) => bar.from),
-        ...faults.map((fault) => fault.from),
-        ...changes.map((change) => change.at),
-      ]);
-      messages.matters.forEach((relevance, index) => {
-        const arrived = messages.arrived[index] ?? null;
-        if (relevance === 1 && arrived !== null) times.add(arrived);
-      });
-      sorted = [...times].sort((a, b) => a - b);
-      this.eventTimesCache.set(this.view, sorted);
-    }
-    return sorted;
   }
 
   private openView(view: number, state?: ViewState): void {
@@ -245,46 +197,12 @@ export class ReportPage {
     this.state = state ?? {
       ...this.state,
       view,
-      viewport: { ...this.state.viewport, ...this.rangeForVariant(next), operation: null },
+      viewport: { ...this.state.viewport, ...this.navigation.rangeForVariant(next), operation: null },
     };
     this.renderedView = undefined;
     this.editor?.onVariantChange();
-    this.closeWalkthrough();
-    if (this.state.step !== undefined) this.openWalkthrough(this.state.step - 1);
+    this.players.restore();
     this.scheduleRedraw();
-  }
-
-  /** Opens the walkthrough at a zero-based step. */
-  private openWalkthrough(step: number): void {
-    const { view } = this;
-    if (view.stage === undefined || view.stage === null) return;
-    const close = (): void => {
-      this.closeWalkthrough();
-      delete this.state.step;
-      this.scheduleRedraw();
-    };
-    const onStep = (index: number): void => {
-      this.state.step = index + 1;
-      // Updating the URL is slow, so do not delay the animation for it.
-      setTimeout(() => this.updateUrl());
-    };
-    const nextIndex = this.state.view + 1;
-    const next = this.report.views[nextIndex];
-    const open = (): void => {
-      this.state.step = 1;
-      this.openView(nextIndex);
-    };
-    this.walkthrough = openWalkthroughDialog(view, step, {
-      onStep,
-      close,
-      ...(next === undefined ? {} : { nextVariant: { name: next.name, open } }),
-      ...this.editor?.whatIfHooks(),
-    });
-  }
-
-  private closeWalkthrough(): void {
-    this.walkthrough?.close();
-    this.walkthrough = undefined;
   }
 
   /** Writes the current state to the URL fragment, and to `data-place` for the site's share buttons. */
@@ -315,9 +233,13 @@ export class ReportPage {
     const focused =
       this.header.contains(document.activeElement) && document.activeElement?.getAttribute("role") === "tab";
     this.header.replaceChildren(
-      ...this.renderBanner(),
-      ...this.renderTabs(),
-      ...this.renderPendingVariants(),
+      ...renderBanner(this.derived?.run, this.state.warning),
+      ...renderTabs(this.report, this.state.view, (index) => this.editor?.session.view(index)),
+      ...renderPendingVariants(
+        this.report.pending ?? [],
+        this.running,
+        (variant) => void this.runPending(variant),
+      ),
       htmlEl(
         this.root.id === "page" ? "h1" : "h3",
         { class: "headline", "data-verdict": view.verdict },
@@ -325,7 +247,7 @@ export class ReportPage {
       ),
       ...(view.deck === "" ? [] : [htmlEl("p", { class: "deck" }, view.deck)]),
       ...(view.omitted === "" ? [] : [htmlEl("p", { class: "omitted small", role: "note" }, view.omitted)]),
-      ...this.renderWalkthroughButton(view),
+      ...renderPlayerButtons(view, this.players.isPlayable),
     );
     this.stabilizeHeaderHeight(view);
     if (focused) this.header.querySelector<HTMLElement>('[aria-selected="true"]')?.focus();
@@ -349,55 +271,6 @@ export class ReportPage {
       ...(this.isForDebugging ? [this.sideState] : []),
     );
     this.editor?.updateParameterPanel();
-  }
-
-  private renderWalkthroughButton({ stage: walkthrough }: View): HTMLElement[] {
-    if (walkthrough === undefined || walkthrough === null) return [];
-    return [
-      htmlEl(
-        "button",
-        { type: "button", class: "box open-walkthrough", "data-do": "open-walkthrough" },
-        `▸ Walkthrough (${walkthrough.moments.length} steps)`,
-      ),
-    ];
-  }
-
-  /**
-   * Returns the time range for switching to another variant. It keeps the current range for comparison and,
-   * unless the user has zoomed in, extends it to cover that variant's initial range.
-   */
-  private rangeForVariant(next: View): { from: number; to: number } {
-    const { viewport } = this.state;
-    const [first, last] = this.view.window;
-    const [from, to] = next.window;
-    if (viewport.from >= next.end) return { from, to };
-    const zoomedIn = viewport.from > first || viewport.to < last;
-    return zoomedIn ? viewport : { from: Math.min(viewport.from, from), to: Math.max(viewport.to, to) };
-  }
-
-  private renderTabs(): HTMLElement[] {
-    const { views } = this.report;
-    if (views.length < 2) return [];
-    const tabs = views.map((original, index) => {
-      const view = this.editor?.session.view(index) ?? original;
-      const selected = index === this.state.view;
-      const icon = verdictIcon(view);
-      return htmlEl(
-        "button",
-        {
-          type: "button",
-          role: "tab",
-          "aria-selected": String(selected),
-          tabindex: selected ? 0 : -1,
-          "data-view": index,
-          title: view.title,
-        },
-        icon,
-        view.name,
-        ...(view === original ? [] : [htmlEl("span", { class: "dim small" }, "edited")]),
-      );
-    });
-    return [htmlEl("div", { class: "tabs", role: "tablist", "aria-label": "Variants" }, ...tabs)];
   }
 
   /**
@@ -494,54 +367,13 @@ export class ReportPage {
   }
 
   private updateControls(): void {
-    const { view, state } = this;
-    const button = (name: string, label: string, action: string, disabled = false): HTMLButtonElement => {
-      const element = htmlEl(
-        "button",
-        { type: "button", "data-do": action, "aria-label": label, title: label },
-        name,
-      );
-      element.disabled = disabled;
-      return element;
-    };
-    const zoomed = state.viewport.from !== view.window[0] || state.viewport.to !== view.window[1];
+    const { viewport } = this.state;
     const focused = document.activeElement?.getAttribute("data-do");
-    const step = state.viewport.cursor === null ? undefined : this.stepAt(state.viewport.cursor);
-    const items: HTMLElement[] = [
-      htmlEl(
-        "span",
-        { class: "step" },
-        button("◂", "Previous step (←)", "back"),
-        "step",
-        button("▸", "Next step (→)", "next"),
-      ),
-      ...(step === undefined ? [] : [htmlEl("b", { class: "told" }, ...renderCaption(step.say))]),
-      htmlEl(
-        "span",
-        { class: "step" },
-        button("−", "Zoom out (-)", "out"),
-        "zoom",
-        button("+", "Zoom in (+)", "in"),
-      ),
-      button(
-        "entire run",
-        "Show the entire run (0)",
-        "zoom-all",
-        state.viewport.from <= 0 && state.viewport.to >= view.end,
-      ),
-    ];
-    if (zoomed) items.push(button("reset zoom", "Reset zoom to the initial view (p)", "zoom-reset"));
-    const count = view.messages.from.length;
-    if (count > 0) {
-      const label = state.viewport.showAllMessages
-        ? "Show only relevant messages"
-        : `Show all ${count.toLocaleString("en")} messages${view.traced === undefined ? "" : " in the report"}`;
-      items.push(htmlEl("span", { class: "push" }, button(label, `${label} (m)`, "messages")));
-    }
+    const step = viewport.cursor === null ? undefined : this.navigation.stepAt(viewport.cursor);
     this.controls.replaceChildren(
       ...this.faultList,
       ...(this.editor === undefined ? [] : [...this.editor.renderEdits(), this.editor.renderTip()]),
-      ...items,
+      ...renderControls(this.view, viewport, step),
     );
     if (focused !== null && focused !== undefined)
       this.controls.querySelector<HTMLElement>(`[data-do="${focused}"]`)?.focus();
@@ -559,103 +391,14 @@ export class ReportPage {
     for (const index of path.messages) svg.querySelector(`[data-message="${index}"]`)?.classList.add("lit");
   }
 
-  private toggleOperation(operation: number | null): void {
-    this.state.viewport.operation = this.state.viewport.operation === operation ? null : operation;
-    if (operation !== null) {
-      const [call, end] = [
-        at(this.view.operations.call, operation),
-        this.view.operations.end[operation] ?? null,
-      ];
-      this.state.viewport.cursor = end ?? call;
-      if (call < this.state.viewport.from || call > this.state.viewport.to)
-        this.panTo(call - (this.state.viewport.to - this.state.viewport.from) / 2);
-    }
-    this.scheduleRedraw();
-  }
-
-  private panTo(from: number): void {
-    const { viewport } = this.state;
-    const width = viewport.to - viewport.from;
-    const start = Math.min(Math.max(from, 0), Math.max(this.view.end - width, 0));
-    [viewport.from, viewport.to] = [start, start + width];
-  }
-
-  /** Returns the last walkthrough step that ends at or before `time`. */
-  private stepAt(time: number): WalkthroughStep | undefined {
-    return this.view.stage?.moments.findLast(({ to }) => to <= time);
-  }
-
-  /**
-   * Moves the cursor to the adjacent walkthrough step, or to the adjacent event if `byEvent` is set or there
-   * is no walkthrough.
-   */
-  private stepCursor(direction: number, byEvent = false): void {
-    const { viewport } = this.state;
-    const stepTimes = byEvent ? undefined : this.view.stage?.moments.map(({ to }) => to);
-    const times = stepTimes ?? this.eventTimes();
-    const now = viewport.cursor ?? this.view.failure?.at ?? viewport.from;
-    const next =
-      direction > 0 ? times.findIndex((time) => time > now) : times.findLastIndex((time) => time < now);
-    const index =
-      next < 0
-        ? direction > 0
-          ? times.length - 1
-          : 0
-        : next + (direction > 0 ? direction - 1 : direction + 1);
-    const cursor = times[Math.min(Math.max(index, 0), times.length - 1)];
-    if (cursor === undefined) return;
-    viewport.cursor = cursor;
-    if (cursor < viewport.from || cursor > viewport.to)
-      this.panTo(cursor - (viewport.to - viewport.from) / 2);
-    this.announce(cursor);
-    this.scheduleRedraw();
-  }
-
-  private announce(cursor: number): void {
-    const step = this.stepAt(cursor);
-    const events = logEntries(this.view)
-      .filter((event) => event.at === cursor)
-      .slice(0, 3);
-    this.liveRegion.textContent =
-      step?.to === cursor
-        ? step.say.map(({ text }) => text).join("")
-        : events.map((event) => event.text).join(". ");
-  }
-
-  /**
-   * The return time of the anomalous operation, if it is visible. It anchors zooming if there is no cursor.
-   */
-  private get anomalyTime(): number | undefined {
-    const { numbered, tones, operations, failure } = this.view;
-    const anomalous = numbered.findLast((_, index) => tones[index] === "got");
-    const end = anomalous === undefined ? failure?.at : (operations.end[anomalous] ?? undefined);
-    return end !== undefined && end >= this.state.viewport.from && end <= this.state.viewport.to
-      ? end
-      : undefined;
-  }
-
-  /** Zooms around a time. A factor below 1 zooms in. */
-  private zoom(factor: number, around?: number): void {
-    const { viewport } = this.state;
-    const anchorTime = around ?? viewport.cursor ?? this.anomalyTime ?? (viewport.from + viewport.to) / 2;
-    const minWidth = this.view.unit === "ns" ? 1000 : 2;
-    const width = Math.min(
-      Math.max((viewport.to - viewport.from) * factor, minWidth),
-      Math.max(this.view.end, minWidth),
-    );
-    const fraction = (anchorTime - viewport.from) / (viewport.to - viewport.from);
-    const from = Math.min(Math.max(anchorTime - fraction * width, 0), Math.max(this.view.end - width, 0));
-    [viewport.from, viewport.to] = [from, from + width];
-    this.scheduleRedraw();
-  }
-
   private runAction(action: string): void {
     const { viewport } = this.state;
-    if (action === "back") this.stepCursor(-1);
-    else if (action === "next") this.stepCursor(1);
-    else if (action === "in") this.zoom(0.5);
-    else if (action === "out") this.zoom(2);
-    else if (action === "open-walkthrough") this.openWalkthrough(0);
+    if (action === "back") this.navigation.stepCursor(-1);
+    else if (action === "next") this.navigation.stepCursor(1);
+    else if (action === "in") this.navigation.zoom(0.5);
+    else if (action === "out") this.navigation.zoom(2);
+    else if (action === "open-walkthrough") this.players.openWalkthrough(0);
+    else if (action === "open-playground") this.players.openPlayground(viewport.cursor ?? 0);
     else if (action === "close-derived") this.derived?.goBack();
     else {
       if (action === "messages") viewport.showAllMessages = !viewport.showAllMessages;
@@ -666,10 +409,7 @@ export class ReportPage {
   }
 
   private handleKey(event: KeyboardEvent): void {
-    if (this.walkthrough !== undefined) {
-      this.walkthrough.player.handleKey(event);
-      return;
-    }
+    if (this.players.handleKey(event)) return;
     if (event.target instanceof HTMLSelectElement && this.eventLog.element.contains(event.target)) return;
     if (!(event.target instanceof HTMLInputElement) && this.editor?.handleKey(event) === true) {
       event.preventDefault();
@@ -689,7 +429,7 @@ export class ReportPage {
     if (arrow !== 0 && isTab) {
       this.openTab((this.state.view + arrow + this.report.views.length) % this.report.views.length);
     } else if (arrow !== 0) {
-      this.stepCursor(arrow, event.shiftKey);
+      this.navigation.stepCursor(arrow, event.shiftKey);
     } else if (event.key === "[" || event.key === "]") {
       const next = this.state.view + (event.key === "]" ? 1 : -1);
       if (next >= 0 && next < this.report.views.length) this.openTab(next);
@@ -698,7 +438,7 @@ export class ReportPage {
       this.scheduleRedraw();
     } else if (/^[1-9]$/.test(event.key)) {
       const operation = this.view.numbered[Number(event.key) - 1];
-      if (operation !== undefined) this.toggleOperation(operation);
+      if (operation !== undefined) this.navigation.toggleOperation(operation);
     } else if (event.key === "Enter" && event.target instanceof SVGElement) {
       this.activate(event.target);
     } else {
@@ -721,13 +461,12 @@ export class ReportPage {
     if (element === null) return false;
     const getData = (name: string): string | null => element.getAttribute(`data-${name}`);
     const [operation, action, view, time] = [getData("op"), getData("do"), getData("view"), getData("time")];
-    if (operation !== null) this.toggleOperation(Number(operation));
+    if (operation !== null) this.navigation.toggleOperation(Number(operation));
     else if (action !== null) this.runAction(action);
     else if (view !== null) this.openTab(Number(view));
     else if (time !== null) {
       this.state.viewport.cursor = Number(time);
-      if (Number(time) < this.state.viewport.from || Number(time) > this.state.viewport.to)
-        this.panTo(Number(time) - (this.state.viewport.to - this.state.viewport.from) / 2);
+      this.navigation.reveal(Number(time));
       this.scheduleRedraw();
     }
     return true;
@@ -759,22 +498,16 @@ export class ReportPage {
       this.toolbar.addEventListener("click", (event) => {
         if (event.target instanceof Element) this.activate(event.target, event);
       });
-    this.enableScrubbing();
-    this.figure.addEventListener(
-      "wheel",
-      (event) => {
-        if (!event.ctrlKey && Math.abs(event.deltaX) <= Math.abs(event.deltaY)) return;
-        event.preventDefault();
-        const { viewport } = this.state;
-        if (event.ctrlKey) this.zoom(Math.exp(event.deltaY / 200), this.timeAt(event));
-        else
-          this.panTo(
-            viewport.from + (event.deltaX / this.figure.clientWidth) * (viewport.to - viewport.from),
-          );
-        this.scheduleRedraw();
-      },
-      { passive: false },
-    );
+    const gestures = {
+      figure: this.figure,
+      navigation: this.navigation,
+      editor: this.editor,
+      timeline: () => this.timeline,
+      viewport: () => this.state.viewport,
+      redraw: () => this.scheduleRedraw(),
+    };
+    enableScrubbing(gestures);
+    enableWheel(gestures);
     const onHashChange = (): void => {
       if (!this.ownsUrl) return;
       const state = parseFragment(this.report, location.hash);
@@ -795,46 +528,5 @@ export class ReportPage {
       clearWidthCache();
       this.scheduleRedraw();
     });
-  }
-
-  private timeAt(event: MouseEvent): number | undefined {
-    if (this.timeline === undefined) return undefined;
-    const box = this.timeline.svg.getBoundingClientRect();
-    return this.timeline.axis.time(
-      this.timeline.vertical ? event.clientY - box.top : event.clientX - box.left,
-    );
-  }
-
-  /** Lets the user set the cursor by pressing or dragging on the timeline's background. */
-  private enableScrubbing(): void {
-    let scrubbing = false;
-    const move = (event: PointerEvent): void => {
-      const time = this.timeAt(event);
-      if (time === undefined) return;
-      this.state.viewport.cursor = time;
-      this.scheduleRedraw();
-    };
-    this.figure.addEventListener("pointerdown", (event) => {
-      if (
-        event.button !== 0 ||
-        !(event.target instanceof Element) ||
-        event.target.closest("[data-op]") !== null ||
-        this.editor?.claimPointer(event.target) === true
-      )
-        return;
-      // On a vertical timeline, dragging with a finger scrolls the page instead.
-      if (event.pointerType === "touch" && this.timeline?.vertical === true) {
-        move(event);
-        return;
-      }
-      scrubbing = true;
-      this.figure.setPointerCapture(event.pointerId);
-      move(event);
-    });
-    this.figure.addEventListener("pointermove", (event) => {
-      if (scrubbing) move(event);
-    });
-    for (const type of ["pointerup", "pointercancel"] as const)
-      this.figure.addEventListener(type, () => (scrubbing = false));
   }
 }

@@ -1,11 +1,9 @@
 // Grades the course exercises with the committed WebAssembly module. Each must be solvable, and not by its
 // initial answer.
 import assert from "node:assert/strict";
-import { Buffer } from "node:buffer";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { gunzipSync } from "node:zlib";
-import { build } from "esbuild";
+import { importSources, send } from "./wasm.mjs";
 
 const root = new URL("../../../../", import.meta.url).pathname;
 const directory = `${root}docs/course/exercises/`;
@@ -43,21 +41,6 @@ const ANSWERS = {
 };
 
 const exercises = JSON.parse(readFileSync(`${directory}exercises.json`, "utf8"));
-const wasm = new WebAssembly.Instance(
-  new WebAssembly.Module(gunzipSync(readFileSync(`${root}crates/page/engine/engine.bin`))),
-).exports;
-
-async function send(request) {
-  const bytes = new TextEncoder().encode(JSON.stringify(request));
-  const pointer = wasm.input(bytes.length);
-  new Uint8Array(wasm.memory.buffer, pointer, bytes.length).set(bytes);
-  const length = wasm.run();
-  const output = new TextDecoder().decode(
-    new Uint8Array(wasm.memory.buffer, wasm.answer(), Math.abs(length)),
-  );
-  if (length < 0) throw new Error(output);
-  return JSON.parse(output);
-}
 
 /** Replaces a scenario's name with its contents, as `anachron site` does. */
 function withScenario(exercise) {
@@ -72,16 +55,7 @@ function withScenario(exercise) {
   throw new Error(`scenario ${exercise.story} not found`);
 }
 
-const bundled = await build({
-  entryPoints: [new URL("../src/site/exercise.ts", import.meta.url).pathname],
-  bundle: true,
-  write: false,
-  format: "esm",
-  platform: "neutral",
-});
-const { gradeAnswer, initialAnswer } = await import(
-  `data:text/javascript;base64,${Buffer.from(bundled.outputFiles[0].text).toString("base64")}`
-);
+const { gradeAnswer, initialAnswer } = await importSources("site/exercise");
 
 test("there are at least 20 exercises, with unique IDs, covering every chapter", () => {
   assert.ok(exercises.length >= 20);

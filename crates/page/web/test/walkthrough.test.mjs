@@ -103,27 +103,6 @@ test("labels do not overlap other labels or nodes in the catalogue's variants", 
   assert.equal(problems.length, 0, `${problems.length} overlaps:\n${problems.slice(0, 200).join("\n")}`);
 });
 
-test("a what-if action reruns the scenario and can be undone", async () => {
-  const { page, errors, close } = await openReport(
-    browser,
-    join(process.env.PAGES ?? "", "lost-acked-write-on-failover.html"),
-    { hash: "#raft&moment=4" },
-  );
-  const caption = () => page.textContent(".caption");
-  const before = await caption();
-  await page.keyboard.press("w");
-  await page.locator(".what-if", { hasText: "crash" }).first().click();
-  await page.waitForFunction(() => /^n1 crashes.*\.$/.test(document.querySelector(".caption").textContent));
-  await page.waitForFunction(() => /moment=\d+&engine=\d+&changes=/.test(location.hash));
-  await page.keyboard.press("w");
-  await page.waitForFunction(
-    (expected) => document.querySelector(".caption").textContent === expected,
-    before,
-  );
-  assert.deepEqual(errors, []);
-  await close();
-});
-
 test("the last step continues with the next variant", async () => {
   const { page, errors, close } = await openReport(browser, join(process.env.PAGES ?? "", "small.html"), {
     hash: "#asynchronous&moment=1",

@@ -4,6 +4,27 @@ import type { Report, View } from "../data";
 import { htmlEl } from "../dom";
 import { FONTS, Player, type PlayerHost } from "./player";
 
+/** Shows a player in a dialog that fills the window. Returns the function that closes the dialog. */
+export function openDialog(name: string, player: HTMLElement): () => void {
+  const focused = document.activeElement;
+  const background = [...document.body.children].filter(
+    (element): element is HTMLElement => element instanceof HTMLElement && !element.inert,
+  );
+  const dialog = htmlEl(
+    "div",
+    { class: "walkthrough-dialog", role: "dialog", "aria-modal": "true", "aria-label": name },
+    htmlEl("div", { class: "player-frame" }, player),
+  );
+  for (const element of background) element.inert = true;
+  document.body.append(dialog);
+  player.querySelector<HTMLElement>(".next")?.focus();
+  return () => {
+    for (const element of background) element.inert = false;
+    dialog.remove();
+    if (focused instanceof HTMLElement) focused.focus();
+  };
+}
+
 /** Opens the walkthrough in a dialog that fills the window. */
 export function openWalkthroughDialog(
   view: View,
@@ -11,23 +32,10 @@ export function openWalkthroughDialog(
   host: PlayerHost,
 ): { player: Player; close: () => void } {
   const player = new Player(view, host, step);
-  const background = [...document.body.children].filter(
-    (element): element is HTMLElement => element instanceof HTMLElement && !element.inert,
-  );
-  const dialog = htmlEl(
-    "div",
-    { class: "walkthrough-dialog", role: "dialog", "aria-modal": "true", "aria-label": "Walkthrough" },
-    htmlEl("div", { class: "player-frame" }, player.element),
-  );
-  for (const element of background) element.inert = true;
-  document.body.append(dialog);
-  const focused = document.activeElement;
-  player.element.querySelector<HTMLElement>(".next")?.focus();
+  const closeDialog = openDialog("Walkthrough", player.element);
   const close = (): void => {
-    for (const element of background) element.inert = false;
     player.close();
-    dialog.remove();
-    if (focused instanceof HTMLElement) focused.focus();
+    closeDialog();
   };
   return { player, close };
 }
@@ -37,7 +45,11 @@ export function openWalkthroughDialog(
  * initial step, starting at 1. The element emits a `moment` event whenever a step is shown. A `play` event
  * toggles playback, and a `go` event jumps to the step in its `detail`.
  */
-export async function embedWalkthrough(report: Report, target: HTMLElement): Promise<void> {
+export async function embedWalkthrough(
+  report: Report,
+  target: HTMLElement,
+  whatIf?: PlayerHost["whatIf"],
+): Promise<void> {
   const view = report.views.find(({ name }) => name === target.dataset.variant) ?? report.views[report.open];
   if (view?.stage === undefined || view.stage === null) return;
   const onStep = (step: number, stepCount: number): void =>
@@ -48,7 +60,7 @@ export async function embedWalkthrough(report: Report, target: HTMLElement): Pro
   await Promise.all(FONTS.map((font) => document.fonts.load(font)));
   const player = new Player(
     view,
-    { onStep },
+    { onStep, whatIf },
     Number(target.dataset.moment ?? 1) - 1,
     target.clientWidth || undefined,
   );

@@ -24,7 +24,17 @@ export interface Layout {
   clients: Map<number, CenteredBox>;
   /** The font size of message labels. */
   labelSize: number;
+  /** The distance between a link and the messages that travel along it. */
+  laneOffset: number;
 }
+
+/** Below this width, the clients are placed above the nodes. */
+export const NARROW_BREAKPOINT = 700;
+/** In a window that is lower than this, the wide layout would be too small to read. `player.css` has the same limit. */
+const MIN_WIDE_HEIGHT = 440;
+
+export const needsNarrowLayout = (width: number, height = Infinity): boolean =>
+  width < NARROW_BREAKPOINT || height < MIN_WIDE_HEIGHT;
 
 /** The largest cluster whose node cards have room for a log. */
 export const MAX_NODES_WITH_LOGS = 5;
@@ -92,7 +102,8 @@ const receivesRequest = (run: Run, node: number, { from, to }: Fault): boolean =
  */
 function nodeOrder(run: Run): number[] {
   const partition = run.view.faults.find(({ side }) => side.length > 0);
-  if (partition === undefined) return run.nodes;
+  // In the playground, nodes must not move when the user cuts a link.
+  if (partition === undefined || run.isLive) return run.nodes;
   const isolated = partition.side;
   if (run.nodes.length === 3 && isolated.includes(0) === isolated.includes(1))
     return receivesRequest(run, 2, partition) && !receivesRequest(run, 1, partition) ? [0, 2, 1] : run.nodes;
@@ -122,7 +133,50 @@ function nodeCardSize(count: number, narrow: boolean): [number, number] {
         : [180, 80];
 }
 
+/**
+ * Returns a narrow layout that leaves room for the playground's controls, if the cluster is small enough. With three
+ * nodes, the clients are on either side of the first.
+ */
+function compactLayout(run: Run): Layout | undefined {
+  const count = run.nodes.length;
+  if (count < 2 || count > 3 || run.clients.length > 4) return undefined;
+  const positions =
+    count === 2
+      ? [
+          [70, 230],
+          [320, 230],
+        ]
+      : [
+          [195, 62],
+          [70, 272],
+          [320, 272],
+        ];
+  const box = ([x = 0, y = 0]: number[], width: number, height: number): CenteredBox => ({
+    x,
+    y,
+    width,
+    height,
+  });
+  const share = 390 / run.clients.length;
+  const clientBox = (index: number): CenteredBox =>
+    count === 2
+      ? box([share * (index + 0.5), 30], share - 8, 60)
+      : box([index % 2 === 0 ? 52 : 338, index < 2 ? 24 : 96], 100, 60);
+  return {
+    narrow: true,
+    width: 390,
+    height: 340,
+    messageBottom: 340,
+    nodes: new Map(run.nodes.map((node, index) => [node, box(at(positions, index), 132, 104)])),
+    clients: new Map(run.clients.map((client, index) => [client, clientBox(index)])),
+    labelSize: 13,
+    laneOffset: 30,
+  };
+}
+
 export function computeLayout(run: Run, narrow: boolean): Layout {
+  const compact = narrow && run.isLive ? compactLayout(run) : undefined;
+  if (compact !== undefined) return compact;
   const count = run.nodes.length;
   const [width, height] = nodeCardSize(count, narrow);
   const positions = (narrow ? NARROW_NODE_POSITIONS : NODE_POSITIONS)[count] ?? ringPositions(count, narrow);
@@ -150,11 +204,14 @@ export function computeLayout(run: Run, narrow: boolean): Layout {
   return {
     narrow,
     width: narrow ? 390 : 1280,
-    height: narrow ? 476 : 460,
+    // The playground draws a button on the bottom edge of each card.
+    height: (narrow ? 476 : 460) + (run.isLive ? 20 : 0),
     messageBottom: narrow ? 480 : 440,
     nodes,
     clients,
     labelSize: narrow ? 14 : count > 5 ? 16 : 20,
+    // The playground has a button on each link.
+    laneOffset: (narrow ? 12 : 20) * (run.isLive && count < 5 ? 2.2 : 1),
   };
 }
 
@@ -245,7 +302,7 @@ function edgePoint(box: CenteredBox, x: number, y: number, gap: number): [number
 
 /** Returns a message's route between two cards. The two directions are offset to opposite sides. */
 export function routeMessage(
-  { nodes, clients, narrow, messageBottom }: Layout,
+  { nodes, clients, narrow, messageBottom, laneOffset }: Layout,
   from: number,
   to: number,
 ): Route {
@@ -268,7 +325,7 @@ export function routeMessage(
   const [x1, y1] = from < 0 ? edgePoint(a, b.x, b.y, 5) : [a.x, a.y];
   const [x2, y2] = to < 0 ? edgePoint(b, a.x, a.y, 5) : [b.x, b.y];
   const length = Math.hypot(x2 - x1, y2 - y1) || 1;
-  const offset = narrow ? 12 : from < 0 && to < 0 ? 20 : 15;
+  const offset = from < 0 && to < 0 ? laneOffset : narrow ? 12 : 15;
   const [nx, ny] = [(-(y2 - y1) / length) * offset, ((x2 - x1) / length) * offset];
   const shifted = { x1: x1 + nx, y1: y1 + ny, x2: x2 + nx, y2: y2 + ny };
   const straight = trimToBoxes(shifted, from < 0 ? a : undefined, to < 0 ? b : undefined);

@@ -23,11 +23,13 @@ export interface Barrier {
 export function layOutBarriers(fault: Fault, run: Run, { nodes, narrow }: Layout): Barrier[] {
   const downLinks = (fault.cuts ?? []).filter(([a, b]) => nodes.has(a) && nodes.has(b));
   const links = downLinks.filter(([a, b]) => a < b || !downLinks.some(([c, d]) => c === b && d === a));
+  // In the playground, a barrier must extend beyond the link's button.
+  const halfLength = (narrow ? 20 : 30) * (run.isLive ? 1.9 : 1);
   const linkBarrier = ([from, to]: [number, number]): Barrier => {
     const [a, b] = [nodes.get(from), nodes.get(to)] as [CenteredBox, CenteredBox];
     const [x, y] = midpoint(a, b);
     const length = Math.hypot(b.x - a.x, b.y - a.y) || 1;
-    return { x, y, dx: -(b.y - a.y) / length, dy: (b.x - a.x) / length, halfLength: narrow ? 20 : 30 };
+    return { x, y, dx: -(b.y - a.y) / length, dy: (b.x - a.x) / length, halfLength };
   };
   const barriers = links.map(linkBarrier);
   const { side } = fault;
@@ -110,10 +112,12 @@ export class AnimatedMessage {
 
   /** Returns the fraction of the route that the message has travelled by `time`. */
   progressAt(time: number): number {
-    const { sent, ended } = this.message;
+    const { sent, ended, reached = ended } = this.message;
     if (time >= ended) return this.reach;
     // Start a quarter of the way along, clear of the sender. A message that never arrives stays halfway.
-    return this.reach * (ended === Infinity ? 0.5 : 0.25 + (0.65 * (time - sent)) / (ended - sent));
+    return (
+      this.reach * (reached === Infinity ? 0.5 : 0.25 + 0.65 * Math.min((time - sent) / (reached - sent), 1))
+    );
   }
 
   pointAt(fraction: number): [number, number] {

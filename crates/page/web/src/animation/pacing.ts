@@ -4,6 +4,8 @@
 import { at } from "../data";
 import type { Run } from "./run";
 
+export const reducedMotion = matchMedia("(prefers-reduced-motion:reduce)");
+
 export interface Pacing {
   durationMs: number;
   /** Maps the animation's progress, from 0 to 1, to a simulated time. */

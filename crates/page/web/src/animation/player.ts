@@ -1,19 +1,16 @@
 // The walkthrough player. Each click animates one step and then shows its caption.
 
-import type { Span, View } from "../data";
+import type { View } from "../data";
 import { clearWidthCache, htmlEl } from "../dom";
 import { MiniTimeline } from "./mini-timeline";
-import { computeLayout, type Layout } from "./layout";
-import { computePacing, type Pacing } from "./pacing";
+import { fitCaption, renderCaption } from "./caption";
+import { computeLayout, NARROW_BREAKPOINT, needsNarrowLayout, type Layout } from "./layout";
+import { computePacing, reducedMotion, type Pacing } from "./pacing";
 import { Run } from "./run";
 import { hatchPatterns, Scene } from "./scene";
-import type { WhatIfAction, WhatIfActions } from "./what-if";
 
-/** Below this width, the clients are placed above the nodes. */
-const NARROW_BREAKPOINT = 700;
 /** The fonts that must be loaded before text can be measured. */
 export const FONTS = ["16px Fira", "500 16px Fira"];
-const reducedMotion = matchMedia("(prefers-reduced-motion:reduce)");
 
 export interface PlayerHost {
   /** Called with the zero-based index whenever a step is shown. */
@@ -22,17 +19,9 @@ export interface PlayerHost {
   close?: () => void;
   /** The variant to offer at the last step, usually one that fixes the anomaly. */
   nextVariant?: { name: string; open: () => void };
-  /** Returns the actions that are possible at `time`. Absent if the run cannot be edited. */
-  whatIfActions?: (run: Run, time: number) => WhatIfActions | undefined;
-  /**
-   * Reruns with `action` applied, or undoes the last action if `action` is `undefined`. Resolves to the new view or
-   * an error message.
-   */
-  applyAction?: (action: WhatIfAction | undefined) => Promise<View | string>;
+  /** Opens the playground at `time`. Absent if the run cannot be edited. */
+  whatIf?: ((time: number) => void) | undefined;
 }
-
-export const renderCaption = (spans: Span[]): (HTMLElement | string)[] =>
-  spans.map(({ text, tone }) => (tone === "" ? text : htmlEl("span", { class: tone }, text)));
 
 export class Player {
   readonly element: HTMLElement;
@@ -41,7 +30,7 @@ export class Player {
   private readonly progressDots = htmlEl("div", { class: "dots", role: "img" });
   private readonly buttons: Record<"back" | "next" | "play" | "whatIf" | "variant", HTMLButtonElement>;
   private readonly abortController = new AbortController();
-  private run: Run;
+  private readonly run: Run;
   private layout: Layout;
   private timeline: MiniTimeline;
   private scene: Scene | undefined;
@@ -52,8 +41,6 @@ export class Player {
   private frameId = 0;
   private autoplayTimer = 0;
   private playing = false;
-  /** The what-if actions that the user has applied, and their steps. */
-  private readonly appliedActions: { stepIndex: number; description: string }[] = [];
 
   constructor(
     view: View,
@@ -62,7 +49,7 @@ export class Player {
     width = NARROW_BREAKPOINT,
   ) {
     this.run = Player.createRun(view);
-    const narrow = width < NARROW_BREAKPOINT;
+    const narrow = needsNarrowLayout(width);
     this.layout = computeLayout(this.run, narrow);
     this.timeline = new MiniTimeline(this.run, narrow);
     const button = (symbol: string, name: string, onClick: () => void, className = ""): HTMLButtonElement => {
@@ -80,8 +67,8 @@ export class Player {
       play: button("Play", "Play or pause (Space)", () => this.togglePlay()),
       whatIf: button(
         "What if…",
-        "Inject a fault or request at this step (w)",
-        () => void this.toggleWhatIf(),
+        "What if… Take over from this step in the playground (w)",
+        () => this.openPlayground(),
         "box",
       ),
       variant: button(
@@ -91,7 +78,7 @@ export class Player {
         "box next-variant",
       ),
     };
-    const fullscreen = button("Full screen", "Full screen (f)", () => this.toggleFullscreen());
+    const fullscreen = button("Full screen", "Full screen (f)", () => this.toggleFullscreen(), "full-screen");
     const close =
       host.close === undefined ? [] : [button("Close", "Close the walkthrough (Esc)", host.close)];
     const toolbar = htmlEl(
@@ -101,7 +88,7 @@ export class Player {
       this.buttons.next,
       this.progressDots,
       this.buttons.play,
-      ...(host.whatIfActions === undefined ? [] : [this.buttons.whatIf]),
+      ...(host.whatIf === undefined ? [] : [this.buttons.whatIf]),
       this.buttons.variant,
       htmlEl("span", { class: "push" }),
       ...(document.fullscreenEnabled ? [fullscreen] : []),
@@ -152,9 +139,10 @@ export class Player {
 
   private resize(): void {
     const { clientWidth } = this.element;
-    const narrow = clientWidth > 0 && clientWidth < NARROW_BREAKPOINT;
+    // Only a dialog has to fit in the height of the window.
+    const narrow = clientWidth > 0 && needsNarrowLayout(clientWidth, this.host.close && innerHeight);
     if (narrow !== this.layout.narrow) this.relayout(narrow);
-    else this.fitCaption();
+    else fitCaption(this.caption);
   }
 
   /** Recomputes the layout and redraws the current step. */
@@ -163,13 +151,6 @@ export class Player {
     this.layout = computeLayout(this.run, narrow);
     this.timeline = new MiniTimeline(this.run, narrow);
     this.goTo(this.stepIndex);
-  }
-
-  /** Switches to another run, such as the result of a what-if action. */
-  showView(view: View, stepIndex: number): void {
-    this.run = Player.createRun(view);
-    this.stepIndex = stepIndex;
-    this.relayout(this.layout.narrow);
   }
 
   /** Goes to a step. Animates it if `animate` is set, unless the user prefers reduced motion. */
@@ -233,18 +214,7 @@ export class Player {
   private updateCaption(): void {
     this.caption.classList.remove("past");
     this.caption.replaceChildren(...renderCaption(this.run.steps[this.stepIndex]?.say ?? []));
-    this.fitCaption();
-  }
-
-  /** Reduces the caption's font size until it fits. */
-  private fitCaption(): void {
-    const { caption } = this;
-    caption.style.fontSize = "";
-    const size = parseFloat(getComputedStyle(caption).fontSize);
-    const isTooLong = (): boolean =>
-      caption.scrollWidth > caption.clientWidth || caption.scrollHeight > caption.clientHeight;
-    for (let scale = 0.95; scale > 0.5 && isTooLong(); scale -= 0.05)
-      caption.style.fontSize = `${size * scale}px`;
+    fitCaption(this.caption);
   }
 
   /** Skips to the end of the current animation, or else starts the next step. */
@@ -261,55 +231,11 @@ export class Player {
       this.goTo(this.stepIndex === this.run.steps.length - 1 ? 0 : this.stepIndex + 1, true);
   }
 
-  /** Undoes the last what-if action or, if none is applied, shows the available actions. */
-  private async toggleWhatIf(): Promise<void> {
-    const { host, scene, run, stepIndex } = this;
-    const applied = this.appliedActions.pop();
-    if (applied !== undefined) {
-      await this.runAction(undefined, applied.stepIndex);
-      return;
-    }
-    const step = run.steps[stepIndex];
-    const actions =
-      step === undefined || step.kind === "orders" ? undefined : host.whatIfActions?.(run, step.to);
-    if (actions === undefined || scene === undefined) return;
+  /** Pauses at the end of the current step, and lets the user take over from there. */
+  private openPlayground(): void {
     this.playing = false;
     this.finishStep();
-    this.caption.replaceChildren("Choose what happens next.");
-    scene.showActions(actions, (action) => {
-      this.appliedActions.push({ stepIndex, description: action.description });
-      void this.runAction(action, stepIndex);
-    });
-  }
-
-  /** Applies or undoes a what-if action at a step. After applying one, plays the new run from that point. */
-  private async runAction(action: WhatIfAction | undefined, stepIndex: number): Promise<void> {
-    const time = this.run.steps[stepIndex]?.to ?? 0;
-    this.caption.replaceChildren(
-      action === undefined ? "Restoring the previous run…" : `${action.description}…`,
-    );
-    const result = (await this.host.applyAction?.(action)) ?? "This report does not include the simulator.";
-    if (typeof result === "string" || result.stage === undefined || result.stage === null) {
-      this.appliedActions.pop();
-      this.caption.replaceChildren(
-        typeof result === "string" ? result : "No walkthrough is available for the edited run.",
-      );
-      return;
-    }
-    this.showView(
-      result,
-      action === undefined
-        ? stepIndex
-        : Math.max(
-            result.stage.moments.findLastIndex(({ to }) => to <= time),
-            0,
-          ),
-    );
-    this.buttons.whatIf.textContent =
-      this.appliedActions.length === 0
-        ? "What if…"
-        : `Undo: ${this.appliedActions.at(-1)?.description ?? ""}`;
-    if (action !== undefined) this.togglePlay();
+    this.host.whatIf?.(this.run.steps[this.stepIndex]?.to ?? 0);
   }
 
   private toggleFullscreen(): void {
@@ -335,7 +261,7 @@ export class Player {
     else if (event.key === "End") this.goTo(Infinity);
     else if (event.key === " " && !isButton) this.togglePlay();
     else if (event.key === "f") this.toggleFullscreen();
-    else if (event.key === "w") void this.toggleWhatIf();
+    else if (event.key === "w") this.openPlayground();
     else if (event.key === "Escape" && this.host.close !== undefined) this.host.close();
     else return false;
     event.preventDefault();

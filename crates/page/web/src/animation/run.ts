@@ -1,6 +1,7 @@
 // Queries on a run for the walkthrough: its participants, node states and the messages of each step.
 
 import { at, type Fault, type NodeState, type WalkthroughStep, type Walkthrough, type View } from "../data";
+import { nodeAnnotations } from "./annotations";
 
 /** The maximum number of nodes that fit in the animation. */
 const MAX_NODES = 9;
@@ -13,6 +14,8 @@ export interface Message {
   sent: number;
   /** The time of delivery or loss, or `Infinity` if the message is still in flight when the run ends. */
   ended: number;
+  /** The time at which the message reached a paused node, where it waited until `ended`. */
+  reached?: number | undefined;
   lost: boolean;
   text: string;
   /** The link fault that dropped the message, if any. */
@@ -47,6 +50,8 @@ export const isLeader = (state: NodeState): boolean => (state[3] & 1) !== 0;
 export const nodeIndex = (endpoint: number): number => -1 - endpoint;
 
 export class Run {
+  /** Whether the user acts on the run in the playground. */
+  readonly isLive: boolean = false;
   readonly steps: WalkthroughStep[];
   readonly operations: Operation[];
   readonly clients: number[];
@@ -150,6 +155,11 @@ export class Run {
       this.walkthrough.servers[node]?.[0] ??
       EMPTY_STATE
     );
+  }
+
+  /** Returns the annotations on a node's card, most important first. */
+  annotations(node: number, time: number): string[] {
+    return nodeAnnotations(this, node, this.stateAt(node, time), time);
   }
 
   /** Returns whether a step highlights the anomaly: it shows a failing run's anomalous result or candidate orders. */

@@ -12,14 +12,12 @@ import {
   type AnimatedMessage,
   type Barrier,
 } from "./messages";
-import { nodeAnnotations } from "./annotations";
 import { drawLegend, orderEntries, stepEntries } from "./legend";
 import { drawSignals } from "./signals";
 import { drawCandidateOrders, drawExplanation } from "./orders";
-import { drawLabel, drawPath, type Group } from "./shapes";
-import { midpoint, type Layout } from "./layout";
+import { drawPath, type Group } from "./shapes";
+import { type Layout } from "./layout";
 import { isLeader, type Run } from "./run";
-import type { WhatIfAction, WhatIfActions } from "./what-if";
 
 /** Returns the hatch patterns for barriers. A document needs only one copy. */
 export function hatchPatterns(): SVGDefsElement {
@@ -121,7 +119,7 @@ export class Scene {
     const involvesClient = ({ message: { from, to } }: AnimatedMessage): boolean => from >= 0 || to >= 0;
     const groups = (items: AnimatedMessage[]): Group[] => items.map(({ group }) => group);
     this.clusterLayer.append(
-      ...(narrow
+      ...(narrow && !run.isLive
         ? []
         : linkLines.filter((line) => linkLines.length <= MAX_LINKS || line.classList.contains("cut"))),
       ...groups(this.messages.filter((message) => !involvesClient(message))),
@@ -154,59 +152,6 @@ export class Scene {
       ...this.orderElements.map(({ element }) => element),
       drawLegend(narrow ? [] : legend, layout),
     );
-  }
-
-  /**
-   * Shows a button for each what-if action, next to the node, link or client that it affects. Only the first
-   * ten links get a button.
-   */
-  showActions({ nodes, links, clients }: WhatIfActions, onSelect: (action: WhatIfAction) => void): void {
-    const { layout } = this;
-    const size = layout.narrow ? 13 : 17;
-    const button = (action: WhatIfAction, x: number, y: number): Group => {
-      const group = drawLabel(action.name, size, false, "what-if");
-      for (const [name, value] of Object.entries({
-        transform: `translate(${x},${y})`,
-        tabindex: "0",
-        role: "button",
-        "aria-label": action.description,
-      }))
-        group.setAttribute(name, value);
-      const activate = (event: Event): void => {
-        event.stopPropagation();
-        onSelect(action);
-      };
-      group.addEventListener("click", activate);
-      group.addEventListener(
-        "keydown",
-        (event) => (event.key === "Enter" || event.key === " ") && activate(event),
-      );
-      return group;
-    };
-    const buttons = links.slice(0, 10).flatMap(({ between: [node, other], action }) => {
-      const [a, b] = [layout.nodes.get(node), layout.nodes.get(other)];
-      return a === undefined || b === undefined ? [] : [button(action, ...midpoint(a, b))];
-    });
-    for (const [node, action] of nodes) {
-      const box = layout.nodes.get(node);
-      if (box !== undefined)
-        buttons.push(button(action, box.x + box.width / 2 - size * 2.2, box.y + box.height / 2 - size * 1.2));
-    }
-    for (const [client, action] of clients) {
-      const box = layout.clients.get(client);
-      if (box !== undefined)
-        buttons.push(
-          button(
-            action,
-            layout.narrow ? box.x : box.x + box.width / 2 - size * 1.6,
-            layout.narrow ? box.y + 58 : box.y,
-          ),
-        );
-    }
-    this.clusterLayer
-      .querySelectorAll<SVGElement>(".message")
-      .forEach((message) => (message.style.display = "none"));
-    this.svg.append(...buttons);
   }
 
   /** Shows the scene at `time`. `progress` runs from 0 at the start of the step to 1 at its end. */
@@ -246,7 +191,7 @@ export class Scene {
         const shownElection =
           isLeader(state) || step.kind !== "leader" || !ended ? highlights.election : undefined;
         const election = shownElection?.nodes[0] === index ? shownElection : undefined;
-        const annotations = nodeAnnotations(run, index, state, time);
+        const annotations = run.annotations(index, time);
         const key = `${state[0]} ${annotations.join()} ${missing} ${highlights.anomalousNodes.has(index)} ${election?.votes.join() ?? ""}`;
         if (box !== undefined)
           this.updateCard(this.nodeCards, `server ${index}`, key, () =>

@@ -18,8 +18,7 @@ import {
   type Edits,
   type Json,
 } from "./source";
-import type { PlayerHost } from "../animation/player";
-import { listWhatIfActions, type WhatIfAction } from "../animation/what-if";
+import type { Origin } from "../playground/attempt";
 import { htmlEl, type Content } from "../dom";
 import { formatTime, type Axis } from "../time";
 
@@ -273,20 +272,12 @@ export class Editor {
     }
   }
 
-  /** Returns the callbacks for the walkthrough's what-if actions. */
-  whatIfHooks(): Pick<PlayerHost, "whatIfActions" | "applyAction"> {
-    const { session, host } = this;
-    const { source: scenario } = session;
-    if (!(scenario instanceof ScenarioSource)) return {};
-    const applyAction = async (action: WhatIfAction | undefined): Promise<View | string> => {
-      const variant = host.variant();
-      await (action === undefined ? session.undo(variant) : session.commit(variant, action.edits));
-      return session.error === "" ? session.view(variant) : session.error;
-    };
-    return {
-      whatIfActions: (run, time) => listWhatIfActions(run, scenario, session.edits, time),
-      applyAction,
-    };
+  /** Returns the run with `edits` as a starting point for the playground, unless it is a recorded history. */
+  playgroundOrigin(edits: Edits): Origin | undefined {
+    const { source } = this.session;
+    if (!(source instanceof ScenarioSource)) return undefined;
+    const { name, seed } = this.original;
+    return { scenario: source.toFile(edits), variant: name, seed: formatValue(edits.seed ?? seed ?? "1") };
   }
 
   private get canQuiz(): boolean {
@@ -339,6 +330,8 @@ export class Editor {
       this.parameterPanel.contains(document.activeElement)
     )
       return;
+    const focusedMenu = this.parameterPanel.querySelector("select:focus")?.getAttribute("name");
+    const choices = this.report.source?.kind === "story" ? this.report.source.choices : undefined;
     const strip = htmlEl("div", { class: "seed-strip" });
     const tools = htmlEl(
       "p",
@@ -348,10 +341,11 @@ export class Editor {
     );
     this.parameterPanel.replaceChildren(
       summary,
-      renderParameterForm(session, session.source, host.variant()),
+      renderParameterForm(session, session.source, host.variant(), choices ?? {}),
       tools,
       this.parameterPanel.querySelector(".seed-strip") ?? strip,
     );
+    [...this.parameterPanel.querySelectorAll("select")].find(({ name }) => name === focusedMenu)?.focus();
   }
 
   /** Returns the command line that reproduces the edited run. */

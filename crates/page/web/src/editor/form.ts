@@ -1,6 +1,6 @@
 // The form for editing a scenario's times, options and seed, and the sweep over many seeds.
 
-import { at, type View } from "../data";
+import { at, type OptionChoices, type View } from "../data";
 import type { EditSession } from "./session";
 import { getPath, formatValue, operatorLabel, ScenarioSource, type Json } from "./source";
 import { htmlEl } from "../dom";
@@ -80,18 +80,32 @@ export function renderParameterForm(
   session: EditSession,
   scenario: ScenarioSource,
   variant: number,
+  choices: OptionChoices,
 ): HTMLElement {
   const view = session.view(variant);
+  const strategy = `variants/${scenario.variantIndex(view)}/strategy`;
+  const optionChoices = Object.entries(choices[formatValue(scenario.valueAt(`${strategy}/name`, {}))] ?? {});
   const seed = typeof session.edits.seed === "string" ? session.edits.seed : (view.seed ?? "");
   const renderField = (path: string, name: string, value: string): HTMLElement => {
-    const input = htmlEl("input", {
-      type: "text",
-      value,
-      name: path,
-      spellcheck: "false",
-      autocomplete: "off",
-      inputmode: path === "seed" ? "numeric" : "text",
-    });
+    const values = optionChoices
+      .find(([option]) => path === `${strategy}/options/${option}`)?.[1]
+      .map(String);
+    const input =
+      values === undefined
+        ? htmlEl("input", {
+            type: "text",
+            value,
+            name: path,
+            spellcheck: "false",
+            autocomplete: "off",
+            inputmode: path === "seed" ? "numeric" : "text",
+          })
+        : htmlEl(
+            "select",
+            { name: path },
+            ...[...new Set([...values, value])].map((text) => new Option(text)),
+          );
+    input.value = value;
     input.addEventListener(
       "change",
       () =>

@@ -2,8 +2,11 @@
 
 import { WasmError, type WasmClient } from "../wasm-client";
 import { htmlEl } from "../dom";
-import { gradeAnswer, type Exercise } from "./exercise";
+import type { Challenge } from "../playground/challenge";
+import { gradeAnswer, type Exercise as ShortExercise } from "./exercise";
 import { loadAnswers, parseAnswers, formatAnswers, type Answers } from "./answer-store";
+
+export type Exercise = ShortExercise | Challenge;
 
 interface GradedAnswer {
   exercise: Exercise;
@@ -63,7 +66,11 @@ function renderAnswerTable(rows: GradedAnswer[]): HTMLElement {
       {},
       htmlEl("th", { scope: "row" }, exercise.id),
       htmlEl("td", {}, exercise.ask),
-      htmlEl("td", {}, htmlEl("code", {}, answer)),
+      htmlEl(
+        "td",
+        {},
+        exercise.kind === "challenge" ? "an attempt in the playground" : htmlEl("code", {}, answer),
+      ),
       htmlEl(
         "td",
         {},

@@ -1,11 +1,16 @@
-// Exercise definitions and grading. Answers are graded by the checker, so no solutions are stored here.
+// Exercise definitions and grading. Answers are graded by the checker, not compared with a stored solution.
 // Property names are those of `docs/course/exercises/exercises.json`.
 //
 // An answer is a short string that fits in a URL: `3@33-37` (operation 3, from 33 to 37 ms), `2-3-4-1-5` (an
-// order) or `62` (a setting). Operations and choices are numbered from 1.
+// order) or `62` (a setting). Operations and choices are numbered from 1. The answer to a challenge is an
+// encoded attempt.
 
 import { at, type View } from "../data";
 import { isObject, ScenarioSource, type Edits, type Json } from "../editor/source";
+import { decodeAttempt, Simulator } from "../playground/attempt";
+import { milestoneTimes, type Challenge } from "../playground/challenge";
+import { LiveRun } from "../playground/live-run";
+import { HEALTHY_START } from "../playground/presets";
 
 /** An operation in the history file format, but with times in milliseconds. */
 export interface RecordedOperation {
@@ -144,7 +149,11 @@ export function initialAnswer(exercise: Exercise): string {
 }
 
 /** Validates and grades an answer. Validation is needed because the answer may come from a link. */
-export async function gradeAnswer(exercise: Exercise, answer: string, send: SendRequest): Promise<Grade> {
+export async function gradeAnswer(
+  exercise: Exercise | Challenge,
+  answer: string,
+  send: SendRequest,
+): Promise<Grade> {
   switch (exercise.kind) {
     case "move":
       return gradeMove(exercise, answer, send);
@@ -156,6 +165,8 @@ export async function gradeAnswer(exercise: Exercise, answer: string, send: Send
       return gradeCorrection(exercise, answer, send);
     case "settings":
       return gradeSettings(exercise, answer, send);
+    case "challenge":
+      return gradeChallenge(exercise, answer, send);
   }
 }
 
@@ -473,4 +484,14 @@ async function gradeSettings(exercise: SettingsExercise, answer: string, send: S
       };
   }
   return grade;
+}
+
+async function gradeChallenge(challenge: Challenge, answer: string, send: SendRequest): Promise<Grade> {
+  const attempt = decodeAttempt(answer);
+  if (attempt === undefined) return INVALID_ANSWER;
+  const run = new LiveRun(await new Simulator({ cluster: challenge.cluster }, send).run(attempt));
+  const missed = challenge.goal[milestoneTimes(challenge, run, HEALTHY_START).length];
+  return missed === undefined
+    ? { solved: true, message: "Every goal is reached.", explanation: [] }
+    : incorrect(`This goal is not reached: ${missed.says}`);
 }

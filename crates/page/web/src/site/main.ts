@@ -4,11 +4,11 @@ import "../main";
 import { htmlEl } from "../dom";
 import { ExerciseWidget } from "./exercise-widget";
 import { sharedWasmClient } from "./wasm-loader";
-import type { Exercise } from "./exercise";
 import { collapseFigure, showVariantTitles } from "./figure";
 import { initExample, updateProgress } from "./home";
 import { initScenarioSearch } from "./search";
-import { renderAnswersPage } from "./answers-page";
+import { initChallenge, initFreePlay } from "./playground";
+import { renderAnswersPage, type Exercise } from "./answers-page";
 import { loadAnswers, formatAnswers } from "./answer-store";
 import { addShareButtons } from "./share";
 
@@ -30,12 +30,18 @@ function initExercises(): void {
       for (const { isIntersecting, target } of entries) {
         if (!isIntersecting || !(target instanceof HTMLElement)) continue;
         observer.unobserve(target);
-        new ExerciseWidget(target, embeddedJson(target) as Exercise, wasm);
+        const exercise = embeddedJson(target) as Exercise;
+        if (exercise.kind !== "challenge") new ExerciseWidget(target, exercise, wasm);
       }
     },
     { rootMargin: "300px" },
   );
-  for (const exercise of queryAll(".exercise")) observer.observe(exercise);
+  for (const element of queryAll(".exercise")) {
+    const exercise = embeddedJson(element) as Exercise;
+    // A challenge loads the module only when it is opened.
+    if (exercise.kind === "challenge") initChallenge(element, exercise, wasm);
+    else observer.observe(element);
+  }
 }
 
 /** Renders the link with which the user can submit their answers. */
@@ -79,6 +85,7 @@ if (answersRoot !== undefined && wasm !== undefined) {
   void renderAnswersPage(answersRoot, wasm, exercises);
   addEventListener("hashchange", () => void renderAnswersPage(answersRoot, wasm, exercises));
 }
+if (wasm !== undefined) initFreePlay(queryAll("[data-preset]"), wasm);
 const refreshProgress = (): void => {
   updateProgress();
   updateSubmissionLinks();

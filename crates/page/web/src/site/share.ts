@@ -18,7 +18,7 @@ async function copyToClipboard(button: HTMLElement, text: string): Promise<void>
 }
 
 /** Returns the URL of a scenario's page or embeddable frame, including the run's current state. */
-function shareUrl(run: HTMLElement, directory: "stories" | "frames"): string {
+export function shareUrl(run: HTMLElement, directory: "stories" | "frames"): string {
   const { story: scenario = "" } = run.parentElement?.dataset ?? {};
   const { place: fragment = "" } = run.dataset;
   const siteRoot = document.querySelector<HTMLMetaElement>('meta[name="top"]')?.content ?? "";

@@ -1,0 +1,208 @@
+// An attempt: a starting point, a strategy and the user's actions. The engine runs it as an ordinary scenario.
+
+import type { View } from "../data";
+import {
+  formatValue,
+  getPath,
+  isObject,
+  parseDuration,
+  parseJsonLossless,
+  type Json,
+} from "../editor/source";
+import { decodeJson, encodeJson } from "../link";
+import { applyActions, exactDuration, isAction, type Action } from "./actions";
+import {
+  CLUSTERS,
+  clusterKind,
+  findPreset,
+  healthyScenario,
+  presetStrategy,
+  PRESETS,
+  type ClusterSetup,
+} from "./presets";
+
+/** Where attempts start: in a run of a scenario, or in a healthy cluster, which depends on the strategy by default. */
+export type Origin = { scenario: Json; seed: string; variant: string } | { cluster?: Partial<ClusterSetup> };
+
+export interface Attempt {
+  /** The scenario's variant, if it differs from the origin's. */
+  variant?: string | undefined;
+  /** The built-in strategy, which replaces the variant's. A healthy cluster needs one. */
+  preset?: string | undefined;
+  actions: Action[];
+  /** The latest time that the user has reached. The scenario lasts somewhat longer. */
+  reached: number;
+  /** The time on screen, if it is not `reached`. */
+  time?: number | undefined;
+}
+
+export const encodeAttempt = (attempt: Attempt): string => encodeJson(attempt);
+
+/** Parses the attempt in a link. Returns `undefined` if it is malformed. */
+export function decodeAttempt(encoded: string): Attempt | undefined {
+  const json = decodeJson(encoded) as Json;
+  if (!isObject(json)) return undefined;
+  const { variant, preset, reached } = json;
+  const time = typeof json.time === "number" && json.time >= 0 ? json.time : undefined;
+  const actions = Array.isArray(json.actions) ? (json.actions as unknown[]) : undefined;
+  const isName = (name: Json | undefined): name is string | undefined =>
+    name === undefined || typeof name === "string";
+  if (!isName(variant) || !isName(preset) || typeof reached !== "number" || actions?.every(isAction) !== true)
+    return undefined;
+  const isInOrder = actions.every(({ at }, index) => at > (actions[index - 1]?.at ?? 0));
+  return isInOrder && reached >= 0 ? { variant, preset, actions, reached, time } : undefined;
+}
+
+/** The description of one input to a node or client, or of a fault. */
+export interface Caption {
+  at: number;
+  kind: string;
+  /** Whether it concerns only background traffic, such as heartbeats. */
+  routine: boolean;
+  text: string;
+  /** The message that was delivered or lost. */
+  received: number | null;
+  sent: number[];
+}
+
+/** The first moment at which the history is not linearizable. */
+export type Violation = Pick<View, "headline" | "deck" | "proof" | "cause" | "numbered" | "tones"> & {
+  at: number;
+};
+
+/** The response to a `play` request. See `crates/page/src/playground.rs`. */
+interface PlayResponse {
+  view: View;
+  captions: Caption[];
+  /** Each change to an election timer: its time, its node, and when the timer is due unless it was cancelled. */
+  timers: [number, number, number | null][];
+  /** The messages that waited at a paused node, and when they reached it. */
+  queued: [number, number][];
+  violation: Violation | null;
+}
+
+/** The response to a `fork` request. */
+interface Fork {
+  scenario: string;
+  nodes: string[];
+  keys: string[];
+  /** The names of the model's operations. */
+  operations: string[];
+}
+
+/** A simulated attempt. */
+export interface Outcome extends PlayResponse, Pick<Fork, "keys" | "operations"> {
+  attempt: Attempt;
+  /** The scenario file that replays it. */
+  file: Record<string, Json>;
+  /** The time at which the simulation ends. */
+  end: number;
+  /** The typical latency between nodes. */
+  latency: number;
+}
+
+/** How far the simulation runs ahead of the user, in multiples of the latency, and at least. */
+const [LOOKAHEAD_LATENCIES, MIN_LOOKAHEAD] = [100, 400e6];
+const DEFAULT_LATENCY = 2e6;
+
+export const lookahead = (latency: number): number => Math.max(LOOKAHEAD_LATENCIES * latency, MIN_LOOKAHEAD);
+
+/** A strategy that the user can choose. */
+export interface StrategyChoice extends Pick<Attempt, "variant" | "preset"> {
+  group: string;
+  title: string;
+}
+
+/** Simulates the attempts that start from one origin. */
+export class Simulator {
+  private readonly forks = new Map<string, Fork>();
+
+  constructor(
+    readonly origin: Origin,
+    private readonly send: <T>(request: object) => Promise<T>,
+  ) {}
+
+  private get variants(): Record<string, Json>[] {
+    const variants = "scenario" in this.origin ? getPath(this.origin.scenario, "variants") : [];
+    return Array.isArray(variants) ? variants.filter(isObject) : [];
+  }
+
+  /** Returns the scenario's variants, and the built-in strategies that can run in its cluster. */
+  choices(): StrategyChoice[] {
+    const { origin, variants } = this;
+    const strategy = variants[0]?.strategy;
+    const kind = clusterKind(formatValue(isObject(strategy) ? strategy.name : strategy));
+    const isFixed = "scenario" in origin || origin.cluster !== undefined;
+    // A lock service's options depend on the cluster, so a scenario offers only its own.
+    const presets = PRESETS.filter(
+      (preset) => !isFixed || (kind !== "locks" && clusterKind(preset.strategy) === kind),
+    );
+    return [
+      ...variants.map(({ name, title }) => ({
+        variant: formatValue(name),
+        group: "This scenario",
+        title: formatValue(title ?? name),
+      })),
+      ...presets.map(({ id, group, title }) => ({ preset: id, group, title })),
+    ];
+  }
+
+  /** Returns the request fields for the run that an attempt edits. */
+  private async baseRun({ variant: variantName, preset: presetId }: Attempt): Promise<object> {
+    const { origin } = this;
+    const preset = findPreset(presetId);
+    if (preset === undefined) {
+      if (presetId !== undefined || !("scenario" in origin))
+        throw new Error(`Unknown strategy “${presetId ?? ""}”.`);
+      return {
+        story: JSON.stringify(origin.scenario),
+        variant: variantName ?? origin.variant,
+        seed: origin.seed,
+      };
+    }
+    const withPreset = (file: Record<string, Json>, nodes: string[], seed: string): object => {
+      const variant = {
+        name: preset.id,
+        title: preset.title,
+        strategy: presetStrategy(preset, nodes[0] ?? ""),
+      };
+      return { story: JSON.stringify({ ...file, variants: [variant] }), variant: preset.id, seed };
+    };
+    if ("scenario" in origin) {
+      const { scenario, nodes } = await this.fork({ variant: variantName, actions: [], reached: 0 });
+      return withPreset(parseFile(scenario), nodes, origin.seed);
+    }
+    const cluster = { ...CLUSTERS[clusterKind(preset.strategy)], ...origin.cluster };
+    return withPreset(healthyScenario(cluster), cluster.nodes, "1");
+  }
+
+  private async fork(attempt: Attempt): Promise<Fork> {
+    const key = JSON.stringify([attempt.variant, attempt.preset]);
+    const fork =
+      this.forks.get(key) ?? (await this.send<Fork>({ do: "fork", ...(await this.baseRun(attempt)) }));
+    this.forks.set(key, fork);
+    return fork;
+  }
+
+  /** Simulates an attempt. Rejects with a message for the user if its scenario is invalid or too large. */
+  async run(attempt: Attempt): Promise<Outcome> {
+    const { scenario, nodes, keys, operations } = await this.fork(attempt);
+    const file = parseFile(scenario);
+    const latency = Math.max(parseDuration(getPath(file, "cluster/network/latency")) ?? DEFAULT_LATENCY, 1e5);
+    const times = attempt.actions.map((action) => (action.do === "drop" ? action.arrival : action.at));
+    const needed = Math.ceil((Math.max(attempt.reached, ...times) + lookahead(latency)) / 1e8) * 1e8;
+    const end = Math.max(parseDuration(file.duration) ?? 0, needed);
+    // The order of the keys can affect a run, and by default it depends on the operations.
+    [file.keys, file.duration] = [keys, exactDuration(end)];
+    applyActions(file, nodes, attempt.actions);
+    const response = await this.send<PlayResponse>({
+      do: "play",
+      story: JSON.stringify(file),
+      variant: getPath(file, "variants/0/name"),
+      seed: "seed" in this.origin ? this.origin.seed : "1",
+    });
+    return { ...response, attempt, file, end, latency, keys, operations };
+  }
+}
+
+const parseFile = (text: string): Record<string, Json> => parseJsonLossless(text) as Record<string, Json>;

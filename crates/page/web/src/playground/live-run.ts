@@ -1,0 +1,268 @@
+// A run in the playground. It has a step for every instant at which something happens.
+
+import { isDown, isLeader, nodeIndex, Run, type Message, type Operation } from "../animation/run";
+import { at, type Walkthrough, type WalkthroughStep } from "../data";
+import { describeAction, type Action } from "./actions";
+import type { Caption, Outcome } from "./attempt";
+
+/** A message on its way to its receiver. */
+export interface Flight extends Message {
+  /** Whether it is background traffic, such as a heartbeat. */
+  isRoutine: boolean;
+  /** Whether the user has dropped it. */
+  isDropped: boolean;
+}
+
+/** An instant at which the user acts or the cluster does something. */
+interface Moment {
+  at: number;
+  text: string;
+  isRoutine: boolean;
+}
+
+/** Faults that are shorter than this implement a dropped or delayed message, which has its own caption. */
+const BRIEF_FAULT = 10;
+/** The kinds of caption that only repeat an action. */
+const ACTION_KINDS = ["fault", "fault-ends", "crash", "pause", "resume"];
+/** The length up to which the captions of one instant are shown together. */
+const MAX_CAPTION_LENGTH = 220;
+
+const joinCaptions = ([first = "", ...others]: string[]): string =>
+  others.reduce(
+    (text, other) => (text.length + other.length < MAX_CAPTION_LENGTH ? `${text} ${other}` : text),
+    first,
+  );
+
+function listMoments({ captions, attempt, view }: Outcome): Moment[] {
+  const brief = view.faults.filter(
+    ({ fault, from, to }) => fault !== undefined && to !== null && to > from && to - from < BRIEF_FAULT,
+  );
+  const briefTimes = new Set(brief.flatMap(({ from, to }) => [from, to]));
+  const actions = new Map(attempt.actions.map((action) => [action.at, action]));
+  const byTime = new Map<number, Caption[]>([0, ...actions.keys()].map((time) => [time, []]));
+  for (const caption of captions) {
+    if (caption.kind.startsWith("fault") && briefTimes.has(caption.at)) continue;
+    byTime.set(caption.at, [...(byTime.get(caption.at) ?? []), caption]);
+  }
+  const moments = [...byTime].map(([time, all]): Moment => {
+    const action = actions.get(time);
+    const notable = all.filter(({ routine }) => !routine);
+    if (action !== undefined) return { at: time, text: actionText(action, notable), isRoutine: false };
+    // A response matters most, because it is what the checker sees.
+    const shown = (notable.length > 0 ? notable : all).toSorted(
+      (a, b) => Number(b.kind === "response") - Number(a.kind === "response"),
+    );
+    return { at: time, text: joinCaptions(shown.map(({ text }) => text)), isRoutine: notable.length === 0 };
+  });
+  return moments.sort((a, b) => a.at - b.at);
+}
+
+/** Describes an action and its immediate effects. */
+function actionText(action: Action, captions: Caption[]): string {
+  const [, sentence] = describeAction(action);
+  const effects = captions.filter(({ kind }) => !ACTION_KINDS.includes(kind)).map(({ text }) => text);
+  if (action.do === "request")
+    return captions.some(({ kind }) => kind === "request")
+      ? sentence
+      : `${action.client} will send its next request to ${action.node} when its current one ends.`;
+  const isDescribed = effects.length > 0 && (action.do === "promote" || action.do === "restart");
+  return joinCaptions([...(isDescribed ? [] : [sentence]), ...effects]);
+}
+
+function toWalkthrough(stage: Walkthrough | null | undefined, moments: Moment[]): Walkthrough {
+  if (stage === undefined || stage === null) throw new Error("The run has no trace.");
+  const step = ({ at: time, text }: Moment): WalkthroughStep => ({
+    ...at(stage.moments, 0),
+    from: time,
+    to: time,
+    say: [{ text, tone: "" }],
+  });
+  return { ...stage, moments: moments.map(step) };
+}
+
+export class LiveRun extends Run {
+  override readonly isLive = true;
+  private readonly moments: Moment[];
+  private readonly flights: Flight[];
+
+  constructor(readonly outcome: Outcome) {
+    const { view, captions, queued, attempt } = outcome;
+    const moments = listMoments(outcome);
+    super(view, toWalkthrough(view.stage, moments));
+    this.moments = moments;
+    // The user can act on every client and node, even one that has done nothing.
+    this.clients.splice(0, Infinity, ...view.clients.keys());
+    const notable = new Set(captions.flatMap(({ routine, received }) => (routine ? [] : [received])));
+    const background = new Set(captions.flatMap(({ routine, sent }) => (routine ? sent : [])));
+    const reached = new Map(queued);
+    const drops = attempt.actions.filter((action) => action.do === "drop");
+    this.flights = this.walkthrough.messages.flatMap(([index]): Flight[] => {
+      const message = this.message(index);
+      if (message === undefined || message.from === message.to) return [];
+      const [from, to] = [this.endpointName(message.from), this.endpointName(message.to)];
+      const isDropped = drops.some(
+        (drop) => drop.arrival === message.ended && drop.from === from && drop.to === to,
+      );
+      const isRoutine = background.has(index) && !notable.has(index);
+      return [{ ...message, reached: reached.get(index), isRoutine, isDropped }];
+    });
+  }
+
+  endpointName(endpoint: number): string {
+    return endpoint < 0 ? at(this.view.nodes, nodeIndex(endpoint)).name : at(this.view.clients, endpoint);
+  }
+
+  /** Returns the index of the last step at or before `time`. */
+  stepAt(time: number): number {
+    return Math.max(
+      this.moments.findLastIndex((moment) => moment.at <= time),
+      0,
+    );
+  }
+
+  isRoutine(stepIndex: number): boolean {
+    return at(this.moments, stepIndex).isRoutine;
+  }
+
+  /** Returns the time of the next event that is not routine or, if there is none, of the next routine one. */
+  nextEvent(time: number): number | undefined {
+    const later = this.moments.filter((moment) => moment.at > time);
+    return (later.find(({ isRoutine }) => !isRoutine) ?? later[0])?.at;
+  }
+
+  /** Returns the time of the last event before `time` that is not routine. */
+  previousEvent(time: number): number {
+    return this.moments.findLast((moment) => moment.at < time && !moment.isRoutine)?.at ?? 0;
+  }
+
+  /**
+   * Returns the time at which to pause after an action. A request runs until its response, or until it makes no more
+   * progress. After any other action, messages stay in flight so that the user can act on them.
+   */
+  settledTime(action: Action): number {
+    const { latency } = this.outcome;
+    const client = action.do === "request" ? this.view.clients.indexOf(action.client) : -1;
+    const operation = this.operations.find((other) => other.client === client && other.call === action.at);
+    if (operation === undefined) return action.at;
+    let time = action.at;
+    for (const moment of this.moments) {
+      if (moment.at <= time || moment.isRoutine) continue;
+      if (moment.at > operation.end || moment.at - time > 3 * latency) break;
+      time = moment.at;
+    }
+    return time;
+  }
+
+  /** Returns the first time at which every action has been taken and every operation that will end has ended. */
+  finalTime(): number {
+    const ends = this.operations.map(({ call, end }) => (end === Infinity ? call : end));
+    return Math.max(0, ...ends, ...this.outcome.attempt.actions.map((action) => action.at));
+  }
+
+  /** Returns the messages in flight. Those that travel together are merged, because an action affects all of them. */
+  flightsAt(time: number): Flight[] {
+    const merged = new Map<string, Flight>();
+    const isDrawn = (endpoint: number): boolean => endpoint >= 0 || this.nodes.includes(nodeIndex(endpoint));
+    for (const flight of this.flights) {
+      if (flight.sent > time) break;
+      if (flight.ended <= time || !isDrawn(flight.from) || !isDrawn(flight.to)) continue;
+      const key = `${flight.from} ${flight.to} ${flight.sent}`;
+      if (merged.get(key)?.isRoutine !== false) merged.set(key, flight);
+    }
+    return [...merged.values()];
+  }
+
+  /** Counts the actions on messages that this run does not send, because they were taken under another strategy. */
+  missedActions(): number {
+    return this.outcome.attempt.actions.filter((action) => {
+      if (action.do !== "drop" && action.do !== "delay") return false;
+      return !this.flights.some(
+        ({ from, to, sent, ended }) =>
+          (action.do === "drop" ? ended === action.arrival : sent === action.sent) &&
+          this.endpointName(from) === action.from &&
+          this.endpointName(to) === action.to,
+      );
+    }).length;
+  }
+
+  /** Returns the operations that have been called and have not returned. */
+  pendingAt(time: number): Operation[] {
+    return this.operations.filter(({ call, end }) => call <= time && time < end);
+  }
+
+  isCut(a: number, b: number, time: number): boolean {
+    return this.linkFaultsAt(time).some(({ cuts }) =>
+      cuts?.some((link) => link.includes(a) && link.includes(b)),
+    );
+  }
+
+  /** Returns the fraction of a node's election timeout that remains, if that timer is running. */
+  electionTimer(node: number, time: number): number | undefined {
+    const state = this.stateAt(node, time);
+    const [set, , due] = this.outcome.timers.findLast((timer) => timer[0] <= time && timer[1] === node) ?? [
+      0,
+      0,
+      null,
+    ];
+    if (due === null || due < time || isLeader(state) || isDown(state)) return undefined;
+    return (due - time) / Math.max(due - set, 1);
+  }
+
+  /** Returns the violation if it has occurred by `time`. */
+  violationAt(time: number): Outcome["violation"] {
+    const { violation } = this.outcome;
+    return violation !== null && violation.at <= time ? violation : null;
+  }
+
+  /** The playground draws the messages itself, above its controls. */
+  override stepMessages(): Message[] {
+    return [];
+  }
+
+  override showsAnomaly(stepIndex: number): boolean {
+    return this.steps[stepIndex]?.to === this.outcome.violation?.at;
+  }
+
+  /** Returns the node whose response made the history non-linearizable. */
+  override anomalousNodes(): Set<number> {
+    const responses = this.flights.filter(({ to, ended }) => to >= 0 && ended === this.outcome.violation?.at);
+    return new Set(responses.map(({ from }) => nodeIndex(from)));
+  }
+
+  override missingWrites(stepIndex: number): Set<string> {
+    const time = this.steps[stepIndex]?.to ?? 0;
+    const { labels, operations } = this.view;
+    const latest = new Map<number, string>();
+    for (const { index, end, outcome } of this.operations) {
+      const { verb, value } = at(labels, at(operations.label, index));
+      if (verb === "write" && outcome === "o" && end <= time) latest.set(at(operations.key, index), value);
+    }
+    const stored = this.nodes.flatMap((node) => this.stateAt(node, time)[4]);
+    const missing = [...latest].filter(([key, value]) =>
+      stored.some((other) => other[0] === key && other[1] !== value),
+    );
+    return new Set(missing.map(([key, value]) => `${key} ${value}`));
+  }
+
+  /** Adds the number of votes that a candidate has received in its current term, including its own. */
+  override annotations(node: number, time: number): string[] {
+    const state = this.stateAt(node, time);
+    const others = super.annotations(node, time);
+    if (state[1] !== "candidate") return others;
+    const since =
+      this.walkthrough.servers[node]?.find((other) => other[1] === state[1] && other[2] === state[2])?.[0] ??
+      0;
+    const votes = this.flights.filter(
+      ({ to, sent, ended, lost, text }) =>
+        nodeIndex(to) === node &&
+        sent > since &&
+        ended <= time &&
+        !lost &&
+        (text === "yes" || text === "promise"),
+    );
+    return [
+      `${new Set(votes.map(({ from }) => from)).size + 1} of ${this.view.nodes.length} votes`,
+      ...others,
+    ];
+  }
+}

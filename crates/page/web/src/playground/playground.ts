@@ -1,0 +1,562 @@
+// The playground: the walkthrough's scene, with controls that let the user decide what happens next.
+//
+// An action is appended to the attempt, the engine runs the edited scenario from the start, and the scene continues from
+// the same time in the new run.
+
+import { fitCaption, renderCaption } from "../animation/caption";
+import { computeLayout, needsNarrowLayout, type Layout } from "../animation/layout";
+import { hatchPatterns, Scene } from "../animation/scene";
+import { at, type Span } from "../data";
+import { htmlEl } from "../dom";
+import { formatTime } from "../time";
+import type { Action, Command } from "./actions";
+import { encodeAttempt, lookahead, type Attempt, type Simulator, type StrategyChoice } from "./attempt";
+import { milestoneTimes, type Challenge } from "./challenge";
+import { button, closeButton, select } from "./controls";
+import { renderHistory } from "./history";
+import { LiveRun } from "./live-run";
+import { messageMenu, nodeMenu, type Menu, type MenuContext } from "./menus";
+import { Playback } from "./playback";
+import { Popover } from "./popover";
+import { clusterKind, findPreset } from "./presets";
+import { SidePanel } from "./side-panel";
+import { Targets } from "./targets";
+
+export interface PlaygroundHost {
+  simulator: Simulator;
+  /** The attempt without actions. The user takes over at the time that it has reached. */
+  start: Attempt;
+  challenge?: Challenge | undefined;
+  /** Returns the URL of an encoded attempt. Absent if the run has no address. */
+  link?: ((attempt: string) => string) | undefined;
+  /** Called with the encoded attempt whenever time stops. */
+  onChange?: (attempt: string) => void;
+  /** Called with the encoded attempt when the user has solved the challenge. */
+  onSolved?: (attempt: string) => void;
+  close: () => void;
+}
+
+const SPEEDS = ["0.5×", "1×", "2×", "4×", "8×"];
+const INVITATION = "Select a node to send it a request or to crash it, or cut a link.";
+const MAX_ANNOTATED_CAPTION = 110;
+const SCRIPT_NOTE = " The rest of the scenario happens when you press Play.";
+
+const plain = (text: string): Span[] => [{ text, tone: "" }];
+const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;
+
+/** Returns a note on what is left to happen while time stands still, unless the caption is too long to add to. */
+function pauseNote(run: LiveRun, time: number, caption: string): string {
+  if (caption.length > MAX_ANNOTATED_CAPTION) return "";
+  const flights = run
+    .flightsAt(time)
+    .filter(({ isRoutine, isDropped, droppedBy }) => !isRoutine && !isDropped && !droppedBy);
+  if (flights.length > 0)
+    return ` ${count(flights.length, "message")} ${flights.length === 1 ? "is" : "are"} in flight.`;
+  const [waiting] = run.pendingAt(time);
+  return waiting === undefined
+    ? ""
+    : ` ${at(run.view.clients, waiting.client)} is still waiting for a response.`;
+}
+
+export class Playground {
+  readonly element: HTMLElement;
+  private readonly caption = htmlEl(
+    "h2",
+    { class: "caption", "aria-live": "polite" },
+    "Starting the simulator…",
+  );
+  private readonly canvas = htmlEl("div", { class: "canvas" });
+  private readonly clock = htmlEl("p", { class: "clock" });
+  private readonly verdict = htmlEl("div", { class: "live-verdict", role: "status" });
+  private readonly history = htmlEl("div", { class: "history", role: "group", "aria-label": "History" });
+  private readonly goal = htmlEl("div", { class: "goal" });
+  private readonly strategy = htmlEl("select", { "aria-label": "Strategy" });
+  private readonly buttons: Record<"back" | "play" | "next" | "undo", HTMLButtonElement>;
+  private readonly popover = new Popover();
+  private readonly panel: SidePanel;
+  private readonly playback: Playback;
+  private readonly choices: StrategyChoice[];
+  private readonly resizeObserver = new ResizeObserver(() => this.relayout());
+  private readonly undoStack: Attempt[] = [];
+  private shown: { run: LiveRun; layout: Layout; targets: Targets; milestones: number[] } | undefined;
+  private scene: Scene | undefined;
+  private stepIndex = -1;
+  /** A caption that replaces the step's while the time is unchanged. */
+  private notice: { time: number; spans: Span[] } | undefined;
+  /** The changes to the attempt, which are applied one at a time. */
+  private queue = Promise.resolve();
+  private queueLength = 0;
+  /** The time to which an animation was heading when the user pressed on the scene. */
+  private interrupted: number | undefined;
+
+  constructor(
+    private readonly host: PlaygroundHost,
+    attempt: Attempt,
+    warning = "",
+  ) {
+    this.choices = host.simulator.choices();
+    this.playback = new Playback({
+      run: () => this.run,
+      show: (time) => this.show(time),
+      onStop: () => this.onStop(),
+    });
+    this.panel = new SidePanel(host.challenge, {
+      dismiss: () => this.showDetails(false),
+      restart: () =>
+        this.change(async () =>
+          this.load({ ...this.attempt, actions: [], reached: host.start.reached, time: undefined }),
+        ),
+      replay: () => this.replay(),
+      watchSolution: () => this.watchSolution(),
+      link: host.link && (() => host.link?.(encodeAttempt(this.attempt)) ?? ""),
+      usePreset: (preset) => this.switchStrategy({ preset }),
+    });
+    this.buttons = {
+      back: button("◂ Back", () => this.step(-1)),
+      play: button("Play", () => this.togglePlay(), "play"),
+      next: button("Next event ▸", () => this.step(1), "next"),
+      undo: button("Undo", () => this.undo()),
+    };
+    this.element = this.build();
+    this.resizeObserver.observe(this.element);
+    this.change(async () => {
+      try {
+        await this.load(attempt, warning);
+      } catch (error) {
+        if (attempt === host.start) throw error;
+        await this.load(host.start, `This link cannot be opened. ${errorText(error)}`);
+      }
+    });
+  }
+
+  private build(): HTMLElement {
+    const { back, play, next, undo } = this.buttons;
+    const speed = select("Speed", SPEEDS, "1×");
+    speed.addEventListener("change", () => (this.playback.speed = parseFloat(speed.value)));
+    for (const group of new Set(this.choices.map((choice) => choice.group))) {
+      const options = this.choices.flatMap((choice, index) =>
+        choice.group === group ? [new Option(choice.title, String(index))] : [],
+      );
+      this.strategy.append(htmlEl("optgroup", { label: group }, ...options));
+    }
+    this.strategy.addEventListener("change", () =>
+      this.switchStrategy(at(this.choices, Number(this.strategy.value))),
+    );
+    // Stop the animation at once, because it replaces the element under the pointer.
+    this.canvas.addEventListener("pointerdown", () => {
+      const { target, isPlaying, time } = this.playback;
+      this.showDetails(false);
+      if (target === undefined) return;
+      this.playback.jumpTo(time);
+      if (!isPlaying) this.interrupted = target;
+    });
+    return htmlEl(
+      "section",
+      { class: "player playground", "aria-label": "Playground" },
+      htmlEl(
+        "div",
+        { class: "top" },
+        htmlEl("b", { class: "title" }, "Playground"),
+        this.strategy,
+        button("More", () => this.showDetails(true), "more"),
+        closeButton("Close the playground", this.host.close),
+      ),
+      this.goal,
+      this.caption,
+      this.canvas,
+      this.popover.element,
+      htmlEl("div", { class: "record" }, this.verdict, this.history),
+      htmlEl("nav", { "aria-label": "Playback" }, back, play, next, speed, this.clock, undo),
+      this.panel.element,
+    );
+  }
+
+  close(): void {
+    this.playback.stop();
+    this.resizeObserver.disconnect();
+    this.element.remove();
+  }
+
+  private get run(): LiveRun {
+    if (this.shown === undefined) throw new Error("The simulator has not started.");
+    return this.shown.run;
+  }
+
+  /** The attempt on screen, at the current time. */
+  private get attempt(): Attempt {
+    return { ...this.run.outcome.attempt, time: this.playback.time };
+  }
+
+  /** Runs `task` after the earlier changes. If it fails, the attempt stays as it was and the caption says why. */
+  private change(task: () => Promise<void>): void {
+    this.queueLength++;
+    this.element.ariaBusy = "true";
+    this.queue = this.queue
+      .then(task)
+      .catch((error: unknown) => {
+        if (this.shown !== undefined) {
+          this.playback.jumpTo(this.playback.time);
+          this.selectStrategy();
+        }
+        this.setCaption([{ text: errorText(error), tone: "got" }]);
+      })
+      .finally(() => (this.element.ariaBusy = String(--this.queueLength > 0)));
+  }
+
+  /** Simulates an attempt and makes it the current one, without drawing it. */
+  private async simulate(attempt: Attempt, isUndoable: boolean): Promise<LiveRun> {
+    const run = new LiveRun(await this.host.simulator.run(attempt));
+    if (this.shown !== undefined && isUndoable) this.undoStack.push(this.attempt);
+    this.setRun(run);
+    this.selectStrategy();
+    return run;
+  }
+
+  /** Shows an attempt at its saved time. */
+  private async load(attempt: Attempt, notice = "", isUndoable = true): Promise<void> {
+    this.finishAnimation();
+    const { outcome } = await this.simulate(attempt, isUndoable);
+    const time = Math.min(attempt.time ?? attempt.reached, outcome.end);
+    const invitation = INVITATION + ("scenario" in this.host.simulator.origin ? SCRIPT_NOTE : "");
+    const text = notice || (attempt.actions.length === 0 ? invitation : "");
+    this.notice = text === "" ? undefined : { time, spans: plain(text) };
+    this.showDetails(false);
+    this.playback.jumpTo(time);
+  }
+
+  private act(command: Command): void {
+    this.popover.close();
+    this.change(async () => {
+      this.finishAnimation();
+      // The action follows everything that has happened, at the next whole microsecond.
+      const action: Action = { ...command, at: (Math.floor(this.playback.time / 1000) + 1) * 1000 };
+      const { actions } = this.attempt;
+      const kept = actions.filter((other) => other.at < action.at);
+      const run = await this.simulate(
+        { ...this.attempt, actions: [...kept, action], reached: action.at },
+        true,
+      );
+      const discarded = actions.length - kept.length;
+      const note = plain(` This replaces ${count(discarded, "later action")}; Undo goes back.`);
+      const { say } = at(run.steps, run.stepAt(action.at));
+      this.notice = discarded === 0 ? undefined : { time: action.at, spans: [...say, ...note] };
+      this.playback.time = action.at;
+      this.playback.advanceTo(run.settledTime(action));
+    });
+  }
+
+  private undo(): void {
+    this.change(async () => {
+      const previous = this.undoStack.pop();
+      if (previous !== undefined) await this.load(previous, "", false);
+    });
+  }
+
+  /** Repeats the actions under another strategy, and shows the result. */
+  private switchStrategy({ variant, preset }: Pick<Attempt, "variant" | "preset">): void {
+    this.change(async () => {
+      this.finishAnimation();
+      const current = this.attempt;
+      const kinds = [current.preset, preset]
+        .map((id) => findPreset(id))
+        .map((found) => found && clusterKind(found.strategy));
+      const isSameCluster = kinds.includes(undefined) || kinds[0] === kinds[1];
+      const attempt = { ...current, variant: variant ?? current.variant, preset };
+      if (!isSameCluster || current.actions.length === 0) {
+        const notice =
+          current.actions.length === 0 ? "" : "This strategy has other operations, so it starts over.";
+        await this.load(
+          { ...attempt, actions: [], reached: this.host.start.reached, time: undefined },
+          notice,
+        );
+        return;
+      }
+      const run = await this.simulate(attempt, true);
+      const time = run.finalTime();
+      const title = this.strategy.selectedOptions[0]?.text ?? "";
+      const result =
+        run.violationAt(time) === null ? "the history is linearizable" : "the history is not linearizable";
+      const missed = run.missedActions();
+      const note =
+        missed === 0
+          ? ""
+          : ` ${count(missed, "message")} that you dropped or delayed ${missed === 1 ? "is" : "are"} not sent here.`;
+      this.notice = { time, spans: plain(`The same actions under ${title}: ${result}.${note}`) };
+      this.showDetails(false);
+      this.playback.jumpTo(time);
+    });
+  }
+
+  private watchSolution(): void {
+    const { challenge, start } = this.host;
+    this.change(async () => {
+      this.finishAnimation();
+      await this.simulate({ ...start, actions: challenge?.solution ?? [] }, true);
+      this.replay();
+    });
+  }
+
+  /** Plays the attempt from the time at which the user took over. */
+  private replay(): void {
+    this.notice = undefined;
+    this.showDetails(false);
+    this.playback.time = Math.min(this.host.start.reached, (this.attempt.actions[0]?.at ?? Infinity) - 1);
+    this.playback.advanceTo(Math.max(this.run.finalTime(), this.shown?.milestones.at(-1) ?? 0), true);
+  }
+
+  /** Skips to the end of the current action or step, or pauses playback. */
+  private finishAnimation(): void {
+    const { target, isPlaying, time } = this.playback;
+    const end = this.interrupted ?? (isPlaying && target !== undefined ? time : target);
+    if (end !== undefined) this.playback.jumpTo(end);
+  }
+
+  private step(direction: number): void {
+    if (this.shown === undefined) return;
+    this.popover.close();
+    this.finishAnimation();
+    const { run, playback } = this;
+    if (direction < 0) playback.jumpTo(run.previousEvent(playback.time));
+    else {
+      const next = run.nextEvent(playback.time);
+      if (next !== undefined) playback.advanceTo(next);
+      else this.setCaption(plain("Nothing more happens until you act."));
+    }
+  }
+
+  private togglePlay(): void {
+    if (this.shown === undefined) return;
+    this.popover.close();
+    this.interrupted = undefined;
+    if (this.playback.isPlaying) this.playback.jumpTo(this.playback.time);
+    else this.playback.advanceTo(Infinity, true);
+  }
+
+  private openMenu(anchor: Element, build: (context: MenuContext) => Menu): void {
+    const values = this.host.challenge?.values ?? [];
+    const context = {
+      run: this.run,
+      time: this.playback.time,
+      values,
+      act: (command: Command) => this.act(command),
+    };
+    this.popover.open(build(context), anchor, this.buttons.next);
+  }
+
+  private showDetails(isOpen: boolean): void {
+    const wasOpen = this.element.classList.contains("shows-details");
+    this.element.classList.toggle("shows-details", isOpen);
+    if (isOpen) this.panel.element.focus();
+    else if (wasOpen) this.buttons.next.focus();
+  }
+
+  private selectStrategy(): void {
+    const { origin } = this.host.simulator;
+    const { preset, variant = "variant" in origin ? origin.variant : undefined } = this.run.outcome.attempt;
+    const isCurrent = (choice: StrategyChoice): boolean =>
+      preset === undefined ? choice.variant === variant : choice.preset === preset;
+    this.strategy.value = String(this.choices.findIndex(isCurrent));
+  }
+
+  /** Switches to another run. The layout and its buttons are kept if the nodes and clients are in the same places. */
+  private setRun(run: LiveRun): void {
+    const narrow = needsNarrowLayout(innerWidth, innerHeight);
+    const layout = computeLayout(run, narrow);
+    const signature = (of: LiveRun, { nodes }: Layout): string => JSON.stringify([of.view.nodes, [...nodes]]);
+    const previous = this.shown;
+    const targets =
+      previous !== undefined && signature(previous.run, previous.layout) === signature(run, layout)
+        ? previous.targets
+        : new Targets(run, layout, {
+            onNode: (node, element) => {
+              this.finishAnimation();
+              this.openMenu(element, (context) => nodeMenu(node, context));
+            },
+            onLink: (a, b) => {
+              this.finishAnimation();
+              const [from, to] = [at(this.run.view.nodes, a).name, at(this.run.view.nodes, b).name];
+              this.act({ do: this.run.isCut(a, b, this.playback.time) ? "heal" : "cut", from, to });
+            },
+            onMessage: (flight, element) => {
+              this.playback.jumpTo(this.playback.time);
+              this.openMenu(element, (context) => messageMenu(flight, context));
+            },
+          });
+    targets.layout = layout;
+    if (targets !== previous?.targets) this.canvas.replaceChildren(targets.svg);
+    const { challenge, start } = this.host;
+    this.shown = {
+      run,
+      layout,
+      targets,
+      milestones: challenge ? milestoneTimes(challenge, run, start.reached) : [],
+    };
+    this.element.classList.toggle("narrow", narrow);
+    this.stepIndex = -1;
+  }
+
+  private relayout(): void {
+    if (this.shown !== undefined && needsNarrowLayout(innerWidth, innerHeight) !== this.shown.layout.narrow) {
+      this.popover.close();
+      this.setRun(this.run);
+      this.show(this.playback.time);
+    }
+    fitCaption(this.caption);
+  }
+
+  private setCaption(spans: Span[]): void {
+    if (this.caption.textContent === spans.map(({ text }) => text).join("")) return;
+    this.caption.replaceChildren(...renderCaption(spans));
+    fitCaption(this.caption);
+  }
+
+  /** Draws the run at `time`. */
+  private show(time: number): void {
+    if (this.shown === undefined) return;
+    const { run, layout, targets } = this.shown;
+    const index = run.stepAt(time);
+    if (index !== this.stepIndex) {
+      this.stepIndex = index;
+      this.scene?.svg.remove();
+      this.scene = new Scene(run, layout, index, this.scene);
+      this.scene.svg.prepend(hatchPatterns());
+      this.canvas.prepend(this.scene.svg);
+      targets.showStep(run, time);
+      this.showRecord(time);
+    }
+    this.scene?.seek(time, 1);
+    targets.seek(run, time);
+    this.showCaption(time);
+    const { target, isPlaying } = this.playback;
+    this.clock.textContent = formatTime(run.view, time) + (target === undefined ? " · paused" : "");
+    this.buttons.play.textContent = isPlaying ? "Pause" : "Play";
+    this.buttons.undo.disabled = this.undoStack.length === 0;
+    const { end, latency } = run.outcome;
+    if (end - time < lookahead(latency) / 2 && this.queueLength === 0)
+      this.change(async () => {
+        await this.simulate({ ...this.attempt, reached: this.playback.time }, false);
+        this.show(this.playback.time);
+      });
+  }
+
+  private showCaption(time: number): void {
+    const { run, stepIndex, notice } = this;
+    const { say } = at(run.steps, stepIndex);
+    const violation = run.violationAt(time);
+    if (notice?.time === time) this.setCaption(notice.spans);
+    else if (violation !== null && run.showsAnomaly(stepIndex))
+      this.setCaption([{ text: "Not linearizable! ", tone: "got" }, ...violation.headline, ...plain(".")]);
+    else if (this.playback.target === undefined) {
+      this.setCaption([...say, ...plain(pauseNote(run, time, say[0]?.text ?? ""))]);
+    }
+    // Heartbeats would replace the caption before it could be read.
+    else if (!run.isRoutine(stepIndex)) this.setCaption(say);
+  }
+
+  /** Draws the history, the verdict and the progress of the challenge. */
+  private showRecord(time: number): void {
+    const { run } = this;
+    const hadFocus = this.history.contains(document.activeElement);
+    this.history.replaceChildren(...renderHistory(run, time, (other) => this.playback.jumpTo(other)));
+    this.history.scrollLeft = this.history.scrollWidth;
+    if (hadFocus) this.buttons.next.focus();
+    const violation = run.violationAt(time);
+    const verdict =
+      violation !== null
+        ? "not-linearizable"
+        : run.view.verdict === "undecided"
+          ? "undecided"
+          : "linearizable";
+    if (this.verdict.dataset.verdict !== verdict) {
+      this.verdict.dataset.verdict = verdict;
+      const text = {
+        "not-linearizable": "✗ Not linearizable",
+        undecided: "? Undecided",
+        linearizable: "✓ Linearizable so far",
+      };
+      const why = violation === null ? [] : [button("Why?", () => this.showDetails(true), "more")];
+      this.verdict.replaceChildren(
+        htmlEl("span", { class: "dim" }, "History"),
+        htmlEl("b", {}, text[verdict]),
+        ...why,
+      );
+    }
+    const { progress, isSolution } = this.progressAt(time);
+    const offersRaft =
+      run.outcome.attempt.preset !== "raft" && this.choices.some(({ preset }) => preset === "raft");
+    this.panel.update({ run, time, progress, isSolution, offersRaft });
+    this.showGoal(progress, isSolution);
+  }
+
+  private progressAt(time: number): { progress: number; isSolution: boolean } {
+    const solution = this.host.challenge?.solution ?? [];
+    return {
+      progress: this.shown?.milestones.filter((reached) => reached <= time).length ?? 0,
+      isSolution:
+        solution.length > 0 && JSON.stringify(this.attempt.actions[0]) === JSON.stringify(solution[0]),
+    };
+  }
+
+  /** Shows the next milestone, for screens without room for the side panel. */
+  private showGoal(progress: number, isSolution: boolean): void {
+    const goal = this.host.challenge?.goal;
+    const key = `${progress} ${isSolution}`;
+    if (goal === undefined || this.goal.dataset.progress === key) return;
+    this.goal.dataset.progress = key;
+    const next = goal[progress];
+    this.goal.classList.toggle("solved", next === undefined);
+    const label =
+      next === undefined
+        ? isSolution
+          ? "That is one solution."
+          : "Solved!"
+        : goal.length > 1
+          ? `Goal ${progress + 1} of ${goal.length}:`
+          : "Goal:";
+    const open = (): void => {
+      if (next !== undefined) this.panel.showHint();
+      this.showDetails(true);
+    };
+    this.goal.replaceChildren(
+      htmlEl("p", { role: "status" }, htmlEl("b", {}, label), ` ${next?.says ?? ""}`),
+      button(next === undefined ? "Explain" : "Hint", open),
+    );
+  }
+
+  private onStop(): void {
+    this.interrupted = undefined;
+    this.show(this.playback.time);
+    const { challenge, onChange, onSolved } = this.host;
+    const encoded = encodeAttempt(this.attempt);
+    onChange?.(encoded);
+    const { progress, isSolution } = this.progressAt(this.playback.time);
+    if (progress === challenge?.goal.length && !isSolution) onSolved?.(encoded);
+  }
+
+  /** Handles a key press anywhere in the window. */
+  handleKey(event: KeyboardEvent): void {
+    const { key, target } = event;
+    const isField = target instanceof HTMLInputElement || target instanceof HTMLSelectElement;
+    const isModified = event.ctrlKey || event.metaKey;
+    if (key === "Escape") {
+      if (this.popover.isOpen) this.popover.close();
+      else if (this.element.classList.contains("shows-details")) this.showDetails(false);
+      else this.host.close();
+    } else if (isField || event.altKey) return;
+    else if (key === (isModified ? "z" : "u")) this.undo();
+    else if (isModified) return;
+    else if ((key === "Enter" || key === " ") && target instanceof SVGElement)
+      target.dispatchEvent(new MouseEvent("click"));
+    else if (this.popover.isOpen) return;
+    else if (key === "ArrowRight" || key === "ArrowLeft") this.step(key === "ArrowRight" ? 1 : -1);
+    else if (key === " " && !(target instanceof HTMLButtonElement)) this.togglePlay();
+    else return;
+    event.preventDefault();
+  }
+}
+
+/** Returns an error's message without the path in the scenario file, which the user has not seen. */
+const errorText = (error: unknown): string =>
+  (error instanceof Error ? error.message : String(error))
+    .replace(/^[\w.[\]/-]+: /, "")
+    .replaceAll("\nhint:", ". Hint:");

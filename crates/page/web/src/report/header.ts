@@ -1,0 +1,81 @@
+// The parts of a report's header, other than its headline.
+
+import { type DerivedRun, type PendingVariant, type Report, type View } from "../data";
+import { verdictIcon } from "../panel";
+import { htmlEl } from "../dom";
+
+/** Renders the banner that describes a derived run or shows a warning, such as for a mismatched link. */
+export function renderBanner(derived: DerivedRun | undefined, warning: string): HTMLElement[] {
+  if (derived === undefined)
+    return warning === ""
+      ? []
+      : [htmlEl("div", { class: "banner", role: "alert" }, htmlEl("p", {}, warning))];
+  const { description, backLabel } = derived;
+  const button = (name: string, action: string): HTMLElement =>
+    htmlEl("button", { type: "button", class: "box", "data-do": action }, name);
+  return [
+    htmlEl(
+      "div",
+      { class: "banner", role: "status" },
+      htmlEl("p", {}, description),
+      button("Save scenario", "save"),
+      button(backLabel, "close-derived"),
+    ),
+  ];
+}
+
+/** Renders a tab for each variant. `edited` returns the view of a variant with the edits applied. */
+export function renderTabs(
+  { views }: Report,
+  current: number,
+  edited: (index: number) => View | undefined,
+): HTMLElement[] {
+  if (views.length < 2) return [];
+  const tabs = views.map((original, index) => {
+    const view = edited(index) ?? original;
+    const selected = index === current;
+    const icon = verdictIcon(view);
+    return htmlEl(
+      "button",
+      {
+        type: "button",
+        role: "tab",
+        "aria-selected": String(selected),
+        tabindex: selected ? 0 : -1,
+        "data-view": index,
+        title: view.title,
+      },
+      icon,
+      view.name,
+      ...(view === original ? [] : [htmlEl("span", { class: "dim small" }, "edited")]),
+    );
+  });
+  return [htmlEl("div", { class: "tabs", role: "tablist", "aria-label": "Variants" }, ...tabs)];
+}
+
+export function renderPendingVariants(
+  pending: PendingVariant[],
+  running: Set<PendingVariant>,
+  run: (variant: PendingVariant) => void,
+): HTMLElement[] {
+  const buttons = pending.map((variant) => {
+    const isRunning = running.has(variant);
+    const button = htmlEl("button", { type: "button" }, `${isRunning ? "Running" : "Run"} ${variant.name}`);
+    button.disabled = isRunning;
+    button.addEventListener("click", () => run(variant));
+    return button;
+  });
+  const label = htmlEl("span", { class: "dim" }, "Other variants");
+  return buttons.length === 0 ? [] : [htmlEl("p", { class: "jumps small" }, label, ...buttons)];
+}
+
+/** Renders the buttons that open the walkthrough and, if the run is `playable`, the playground. */
+export function renderPlayerButtons({ stage: walkthrough }: View, playable: boolean): HTMLElement[] {
+  if (walkthrough === undefined || walkthrough === null) return [];
+  const button = (name: string, action: string): HTMLElement =>
+    htmlEl("button", { type: "button", class: `box ${action}`, "data-do": action }, name);
+  return [
+    button(`▸ Walkthrough (${walkthrough.moments.length} steps)`, "open-walkthrough"),
+    ...(playable ? [button("Playground", "open-playground")] : []),
+  ];
+}

@@ -1,0 +1,158 @@
+// Moves a report's cursor, selection and visible range.
+
+import { at, type WalkthroughStep, type View } from "../data";
+import { logEntries } from "../log/entries";
+import { htmlEl } from "../dom";
+import type { Viewport } from "../timeline/types";
+
+export interface NavigationHost {
+  view: () => View;
+  viewport: () => Viewport;
+  redraw: () => void;
+}
+
+export class Navigation {
+  /** Tells screen readers what happens at the cursor. */
+  readonly liveRegion = htmlEl("p", { class: "unseen", "aria-live": "polite" });
+  private readonly eventTimesCache = new WeakMap<View, number[]>();
+
+  constructor(private readonly host: NavigationHost) {}
+
+  private get view(): View {
+    return this.host.view();
+  }
+
+  private get viewport(): Viewport {
+    return this.host.viewport();
+  }
+
+  /** Centres the visible range on `time`, unless it is already visible. */
+  reveal(time: number): void {
+    const { from, to } = this.viewport;
+    if (time < from || time > to) this.panTo(time - (to - from) / 2);
+  }
+
+  /**
+   * Returns the sorted times of all calls, returns, fault injections, node state changes and arrivals of
+   * relevant messages.
+   */
+  private eventTimes(): number[] {
+    let sorted = this.eventTimesCache.get(this.view);
+    if (sorted === undefined) {
+      const { operations, bars, faults, messages, changes } = this.view;
+      const times = new Set<number>([
+        ...operations.call,
+        ...operations.end.filter((end) => end !== null),
+        ...bars.map((bar) => bar.from),
+        ...faults.map((fault) => fault.from),
+        ...changes.map((change) => change.at),
+      ]);
+      messages.matters.forEach((relevance, index) => {
+        const arrived = messages.arrived[index] ?? null;
+        if (relevance === 1 && arrived !== null) times.add(arrived);
+      });
+      sorted = [...times].sort((a, b) => a - b);
+      this.eventTimesCache.set(this.view, sorted);
+    }
+    return sorted;
+  }
+
+  /**
+   * Returns the time range for switching to another variant. It keeps the current range for comparison and,
+   * unless the user has zoomed in, extends it to cover that variant's initial range.
+   */
+  rangeForVariant(next: View): { from: number; to: number } {
+    const { viewport } = this;
+    const [first, last] = this.view.window;
+    const [from, to] = next.window;
+    if (viewport.from >= next.end) return { from, to };
+    const zoomedIn = viewport.from > first || viewport.to < last;
+    return zoomedIn ? viewport : { from: Math.min(viewport.from, from), to: Math.max(viewport.to, to) };
+  }
+
+  toggleOperation(operation: number | null): void {
+    this.viewport.operation = this.viewport.operation === operation ? null : operation;
+    if (operation !== null) {
+      const [call, end] = [
+        at(this.view.operations.call, operation),
+        this.view.operations.end[operation] ?? null,
+      ];
+      this.viewport.cursor = end ?? call;
+      this.reveal(call);
+    }
+    this.host.redraw();
+  }
+
+  panTo(from: number): void {
+    const { viewport } = this;
+    const width = viewport.to - viewport.from;
+    const start = Math.min(Math.max(from, 0), Math.max(this.view.end - width, 0));
+    [viewport.from, viewport.to] = [start, start + width];
+  }
+
+  /** Returns the last walkthrough step that ends at or before `time`. */
+  stepAt(time: number): WalkthroughStep | undefined {
+    return this.view.stage?.moments.findLast(({ to }) => to <= time);
+  }
+
+  /**
+   * Moves the cursor to the adjacent walkthrough step, or to the adjacent event if `byEvent` is set or there
+   * is no walkthrough.
+   */
+  stepCursor(direction: number, byEvent = false): void {
+    const { viewport } = this;
+    const stepTimes = byEvent ? undefined : this.view.stage?.moments.map(({ to }) => to);
+    const times = stepTimes ?? this.eventTimes();
+    const now = viewport.cursor ?? this.view.failure?.at ?? viewport.from;
+    const next =
+      direction > 0 ? times.findIndex((time) => time > now) : times.findLastIndex((time) => time < now);
+    const index =
+      next < 0
+        ? direction > 0
+          ? times.length - 1
+          : 0
+        : next + (direction > 0 ? direction - 1 : direction + 1);
+    const cursor = times[Math.min(Math.max(index, 0), times.length - 1)];
+    if (cursor === undefined) return;
+    viewport.cursor = cursor;
+    this.reveal(cursor);
+    this.announce(cursor);
+    this.host.redraw();
+  }
+
+  private announce(cursor: number): void {
+    const step = this.stepAt(cursor);
+    const events = logEntries(this.view)
+      .filter((event) => event.at === cursor)
+      .slice(0, 3);
+    this.liveRegion.textContent =
+      step?.to === cursor
+        ? step.say.map(({ text }) => text).join("")
+        : events.map((event) => event.text).join(". ");
+  }
+
+  /**
+   * The return time of the anomalous operation, if it is visible. It anchors zooming if there is no cursor.
+   */
+  private get anomalyTime(): number | undefined {
+    const { numbered, tones, operations, failure } = this.view;
+    const anomalous = numbered.findLast((_, index) => tones[index] === "got");
+    const end = anomalous === undefined ? failure?.at : (operations.end[anomalous] ?? undefined);
+    return end !== undefined && end >= this.viewport.from && end <= this.viewport.to ? end : undefined;
+  }
+
+  /** Zooms around a time. A factor below 1 zooms in. */
+  zoom(factor: number, around?: number): void {
+    const { viewport } = this;
+    const anchorTime = around ?? viewport.cursor ?? this.anomalyTime ?? (viewport.from + viewport.to) / 2;
+    const minWidth = this.view.unit === "ns" ? 1000 : 2;
+    const width = Math.min(
+      Math.max((viewport.to - viewport.from) * factor, minWidth),
+      Math.max(this.view.end, minWidth),
+    );
+    const fraction = (anchorTime - viewport.from) / (viewport.to - viewport.from);
+    const from = Math.min(Math.max(anchorTime - fraction * width, 0), Math.max(this.view.end - width, 0));
+    [viewport.from, viewport.to] = [from, from + width];
+    this.host.redraw();
+  }
+}

@@ -1,0 +1,234 @@
+// Tests the playground's actions and challenges with the committed WebAssembly module, without a browser.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { test } from "node:test";
+import { replay } from "./replay.mjs";
+import { sample } from "./sample.mjs";
+import { importSources, send } from "./wasm.mjs";
+
+const { Simulator, LiveRun, PRESETS, HEALTHY_START, encodeAttempt, decodeAttempt, gradeAnswer } =
+  await importSources("playground/attempt", "playground/live-run", "playground/presets", "site/exercise");
+const root = new URL("../../../../", import.meta.url);
+const readJson = (path) => JSON.parse(readFileSync(new URL(path, root), "utf8"));
+const SEEDS = process.env.ANACHRON_ALL_CASES === undefined ? 1 : 10;
+const MS = 1e6;
+
+/** Returns a function that picks a pseudo-random item of a list. */
+function picker(seed) {
+  let state = seed;
+  return (list) => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return list[Math.floor((state / 2 ** 32) * list.length)];
+  };
+}
+
+/** Returns a random command among those that the playground offers at `time`. */
+function randomCommand(run, time, pick, value) {
+  const { nodes, clients } = run.view;
+  const { keys, operations, latency } = run.outcome;
+  const index = pick(run.nodes);
+  const [node, flags] = [nodes[index].name, run.stateAt(index, time)[3]];
+  const flight = pick(
+    run.flightsAt(time).filter(({ ended, reached = ended }) => reached > time && reached < Infinity),
+  );
+  const other = pick(run.nodes.filter((candidate) => candidate !== index));
+  const kind = pick(["request", "request", "request", "request", "link", "message", "message", "node"]);
+  if (kind === "node") {
+    if (flags & 2) return { do: "restart", node };
+    if (flags & 4) return { do: pick(["resume", "crash"]), node };
+    return pick([
+      ...["crash", "pause", "promote"].map((name) => ({ do: name, node })),
+      { do: "shift-clock", node, by: pick([-1, 1]) * 100 * MS },
+    ]);
+  }
+  if (kind === "link" && other !== undefined)
+    return { do: run.isCut(index, other, time) ? "heal" : "cut", from: node, to: nodes[other].name };
+  if (kind === "message" && flight !== undefined) {
+    const message = {
+      from: run.endpointName(flight.from),
+      to: run.endpointName(flight.to),
+      label: flight.text,
+    };
+    return pick([
+      { do: "drop", ...message, arrival: flight.reached ?? flight.ended },
+      { do: "delay", ...message, sent: flight.sent, by: 10 * latency },
+    ]);
+  }
+  const [f, key] = [pick(operations), pick(keys.filter((name) => name !== "database"))];
+  const request = { do: "request", client: pick([...clients, "Eve"]), node, f };
+  if (f === "txn")
+    return {
+      ...request,
+      arg: [
+        ["r", key],
+        ["w", key, value],
+      ],
+    };
+  if (["read", "delete", "acquire", "release", "dequeue"].includes(f)) return { ...request, key };
+  return { ...request, key, arg: f === "cas" ? [value - 1, value] : f === "append" ? `v${value}` : value };
+}
+
+/** Returns what has happened in a run by `time`. */
+const past = (run, time) => ({
+  states: run.nodes.map((node) => run.stateAt(node, time).slice(1, 4)),
+  operations: run.operations
+    .filter(({ end }) => end <= time)
+    .map(({ call, end, outcome }) => [call, end, outcome]),
+  deliveries: run.view.messages.arrived.filter((arrived) => arrived !== null && arrived <= time),
+});
+
+/** Takes random actions, and compares the result with the command line's. Returns the verdict. */
+async function playAtRandom(simulator, start, seed, actionCount) {
+  const pick = picker(seed);
+  let run = new LiveRun(await simulator.run(start));
+  let time = start.reached;
+  for (let count = 0; count < actionCount; count++) {
+    time += pick([0, 0, 0.3, 1, 1, 8]) * run.outcome.latency;
+    const action = {
+      ...randomCommand(run, time, pick, 100 + count),
+      at: (Math.floor(time / 1000) + 1) * 1000,
+    };
+    const attempt = { ...start, actions: [...run.outcome.attempt.actions, action], reached: action.at };
+    const context = `seed ${seed}: ${JSON.stringify(attempt)}`;
+    const next = new LiveRun(
+      await simulator.run(attempt).catch((error) => assert.fail(`${error.message}\n${context}`)),
+    );
+    assert.deepEqual(past(next, time), past(run, time), `the past changed with ${context}`);
+    assert.ok(
+      next.steps.every(({ say }) => say[0].text !== ""),
+      `a step has no caption with ${context}`,
+    );
+    assert.equal(next.missedActions() > run.missedActions() && action.do === "drop", false, context);
+    [run, time] = [next, next.settledTime(action)];
+  }
+  const { verdict, fingerprint } = replay(JSON.stringify(run.outcome.file));
+  assert.equal(fingerprint, run.view.fingerprint);
+  assert.equal(
+    run.violationAt(Infinity) !== null,
+    verdict === "not-linearizable",
+    `seed ${seed}: ${verdict}`,
+  );
+  return verdict;
+}
+
+test("the playground offers every built-in strategy", () => {
+  const lines = execFileSync(process.env.ANACHRON, ["list", "--strategies", "--output", "jsonl"], {
+    encoding: "utf8",
+  });
+  const names = lines
+    .trim()
+    .split("\n")
+    .flatMap((line) => JSON.parse(line).strategy ?? []);
+  assert.deepEqual(new Set(PRESETS.map(({ strategy }) => strategy)), new Set(names));
+});
+
+test("random actions on every strategy leave the past unchanged and give the command line's verdict", async () => {
+  const verdicts = new Set();
+  for (const [index, { id }] of PRESETS.entries()) {
+    const [simulator, start] = [new Simulator({}, send), { preset: id, actions: [], reached: HEALTHY_START }];
+    const [first] = new LiveRun(await simulator.run(start)).operations;
+    assert.ok(first.outcome === "o" && first.end < HEALTHY_START, `${id} is not healthy at the start`);
+    for (let seed = 0; seed < SEEDS; seed++)
+      verdicts.add(await playAtRandom(simulator, start, 1000 * seed + index, 20));
+  }
+  assert.ok(verdicts.has("linearizable") && verdicts.has("not-linearizable"));
+});
+
+test("random actions continue a scenario from the middle of its run", async () => {
+  const files = readdirSync(new URL("scenarios", root)).filter((name) => /(?<!schema)\.json$/.test(name));
+  for (const [seed, file] of sample(files).entries()) {
+    const scenario = readJson(`scenarios/${file}`);
+    const { name, seed: runSeed = 1 } = scenario.variants[seed % scenario.variants.length];
+    const simulator = new Simulator({ scenario, variant: name, seed: String(runSeed) }, send);
+    const { view } = await send({
+      do: "run",
+      story: JSON.stringify(scenario),
+      variant: name,
+      seed: String(runSeed),
+    });
+    const forked = await simulator.run({ actions: [], reached: 0 });
+    assert.deepEqual(forked.view.operations.call, view.operations.call, file);
+    await playAtRandom(simulator, { actions: [], reached: Math.round(view.end / 2) }, seed, 10);
+  }
+});
+
+test("healing one link of a partition leaves its other links down until the partition ends", async () => {
+  const scenario = readJson("scenarios/lost-acked-write-on-failover.json");
+  const simulator = new Simulator({ scenario, variant: "asynchronous", seed: "1" }, send);
+  const actions = [{ at: 19 * MS, do: "heal", from: "n1", to: "n2" }];
+  const run = new LiveRun(await simulator.run({ actions, reached: 19 * MS }));
+  const cuts = (time) => [run.isCut(0, 1, time * MS), run.isCut(0, 2, time * MS)];
+  assert.deepEqual(
+    [cuts(18.5), cuts(20), cuts(99), cuts(101)],
+    [
+      [true, true],
+      [false, true],
+      [false, true],
+      [false, false],
+    ],
+  );
+  assert.equal(run.violationAt(Infinity), null, "n2 has the write of 10 when it is promoted");
+});
+
+test("dropping or delaying a message affects no other", async () => {
+  const simulator = new Simulator({}, send);
+  const write = { at: 126 * MS, do: "request", client: "Ann", node: "n1", f: "write", key: "X", arg: 7 };
+  const play = async (...actions) =>
+    new LiveRun(await simulator.run({ preset: "lamport", actions, reached: 130 * MS }));
+  const values = (run, time) => run.nodes.map((node) => run.stateAt(node, time * MS)[4][0][1]);
+  const { sent, ended } = (await play(write)).flightsAt(130 * MS).find(({ to }) => to === -2);
+  const message = { at: 130 * MS, from: "n1", to: "n2", label: "" };
+  assert.deepEqual(values(await play(write), 150), ["7", "7", "7"]);
+  assert.deepEqual(values(await play(write, { ...message, do: "drop", arrival: ended }), 150), [
+    "7",
+    "0",
+    "7",
+  ]);
+  const delayed = await play(write, { ...message, do: "delay", sent, by: 50 * MS });
+  assert.deepEqual(
+    [values(delayed, 180), values(delayed, 190)],
+    [
+      ["7", "0", "7"],
+      ["7", "7", "7"],
+    ],
+  );
+});
+
+for (const challenge of readJson("docs/course/exercises/challenges.json")) {
+  test(`${challenge.id} is solved by its solution, and not without the last action or under Raft`, async () => {
+    const { preset, solution } = challenge;
+    const isSolved = async (attempt) =>
+      (await gradeAnswer(challenge, encodeAttempt({ preset, reached: HEALTHY_START, ...attempt }), send))
+        .solved;
+    assert.equal(await isSolved({ actions: solution }), true);
+    assert.equal(await isSolved({ actions: solution.slice(0, -1) }), false);
+    assert.equal(await isSolved({ actions: solution, preset: "raft" }), false);
+    const simulator = new Simulator({ cluster: challenge.cluster }, send);
+    assert.equal((await simulator.run({ preset: "raft", actions: solution, reached: 0 })).violation, null);
+  });
+}
+
+test("writing 1 a second time does not solve the challenge to read 1, 5, 1", async () => {
+  const challenge = readJson("docs/course/exercises/challenges.json").find(({ id }) => id === "5.4");
+  const actions = [1, undefined, 5, undefined, 1, undefined].map((arg, index) => ({
+    ...{ at: (130 + 30 * index) * MS, do: "request", client: "Ann", node: "A", key: "X" },
+    ...(arg === undefined ? { f: "read" } : { f: "write", arg }),
+  }));
+  const grade = await gradeAnswer(challenge, encodeAttempt({ preset: "lamport", actions, reached: 0 }), send);
+  assert.match(grade.message, /not reached: Then make a read return 1 again/);
+});
+
+test("a malformed link is rejected", () => {
+  const crash = { at: 5, do: "crash", node: "n1" };
+  assert.deepEqual(decodeAttempt(encodeAttempt({ actions: [crash], reached: 5 })).actions, [crash]);
+  for (const actions of [
+    undefined,
+    [null],
+    [{ ...crash, do: "toString" }],
+    [{ ...crash, node: 1 }],
+    [crash, crash],
+  ])
+    assert.equal(decodeAttempt(encodeAttempt({ actions, reached: 5 })), undefined, JSON.stringify(actions));
+  assert.equal(decodeAttempt("%"), undefined);
+});
