@@ -24,13 +24,18 @@ test("every internal link points to an existing file and anchor", () => {
       new Set([...readPage(name).matchAll(/ id="([^"]+)"/g)].map((match) => match[1])),
     ]),
   );
+  // The fragment of a scenario's page can also name a variant.
+  for (const name of pages.filter((page) => /^stories.(?!index)/.test(page))) {
+    const { variants } = JSON.parse(readPage(name.replace(/^stories/, "scenarios").replace(/html$/, "json")));
+    for (const variant of variants) anchors.get(name).add(variant.name);
+  }
   const broken = [];
   let checked = 0;
   for (const page of pages) {
     for (const [, link] of readPage(page).matchAll(/ (?:href|src)="([^"]*)"/g)) {
       if (/^(https:\/\/|data:)/.test(link)) continue;
       checked++;
-      const [path, anchor] = link.split("#");
+      const [path, anchor] = link.replace(/&amp;play$/, "").split("#");
       const to = path === "" ? page : normalize(join(dirname(page), path));
       // A link that leaves the site's directory breaks under a path prefix.
       if (path.startsWith("/") || to.startsWith("..")) broken.push(`${page}: ${link}`);
