@@ -56,7 +56,8 @@ function randomCommand(run, time, pick, value) {
     ]);
   }
   const [f, key] = [pick(operations), pick(keys.filter((name) => name !== "database"))];
-  const request = { do: "request", client: pick([...clients, "Eve"]), node, f };
+  const server = nodes[pick(run.nodes.filter((candidate) => run.servesClients(candidate)))].name;
+  const request = { do: "request", client: pick([...clients, "Eve"]), node: server, f };
   if (f === "txn")
     return {
       ...request,

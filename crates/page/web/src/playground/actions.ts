@@ -217,7 +217,9 @@ class ScenarioEditor {
     const policy = Object.entries(clients[0] ?? {}).filter(
       ([field]) => field === "timeout" || field === "retry",
     );
-    const client = { name, ...Object.fromEntries(policy) };
+    // If clients keep to one node, others may be unable to serve them, such as the servers of a lock service.
+    const isFixed = this.nodes.includes(formatValue(clients[0]?.node));
+    const client = { name, ...(isFixed ? { node } : {}), ...Object.fromEntries(policy) };
     const regions =
       isObject(this.file.cluster) && isObject(this.file.cluster.regions) ? this.file.cluster.regions : {};
     for (const [region, target] of Object.entries(regions)) {

@@ -170,7 +170,7 @@ export class Simulator {
     };
     if ("scenario" in origin) {
       const { scenario, nodes } = await this.fork({ variant: variantName, actions: [], reached: 0 });
-      return withPreset(parseFile(scenario), nodes, origin.seed);
+      return withPreset(followRedirects(parseFile(scenario), nodes), nodes, origin.seed);
     }
     const cluster = { ...CLUSTERS[clusterKind(preset.strategy)], ...origin.cluster };
     return withPreset(healthyScenario(cluster), cluster.nodes, "1");
@@ -206,3 +206,14 @@ export class Simulator {
 }
 
 const parseFile = (text: string): Record<string, Json> => parseJsonLossless(text) as Record<string, Json>;
+
+/** Lets the clients that keep to one node follow redirects, as a strategy with a leader requires. They start at that node. */
+function followRedirects(file: Record<string, Json>, nodes: string[]): Record<string, Json> {
+  for (const client of Array.isArray(file.clients) ? file.clients.filter(isObject) : []) {
+    const { node, operations } = client;
+    if (typeof node !== "string" || !nodes.includes(node) || !Array.isArray(operations)) continue;
+    for (const operation of operations.filter(isObject)) operation.node ??= node;
+    delete client.node;
+  }
+  return file;
+}

@@ -1,7 +1,7 @@
 // A run in the playground. It has a step for every instant at which something happens.
 
 import { isDown, isLeader, nodeIndex, Run, type Message, type Operation } from "../animation/run";
-import { at, type Walkthrough, type WalkthroughStep } from "../data";
+import { at, type NodeState, type Walkthrough, type WalkthroughStep } from "../data";
 import { describeAction, type Action } from "./actions";
 import type { Caption, Outcome } from "./attempt";
 
@@ -188,6 +188,13 @@ export class LiveRun extends Run {
   /** Returns the operations that have been called and have not returned. */
   pendingAt(time: number): Operation[] {
     return this.operations.filter(({ call, end }) => call <= time && time < end);
+  }
+
+  /** Returns whether clients may send requests to a node. In a lock service, only the workers serve them. */
+  servesClients(node: number): boolean {
+    const isWorker = (states: NodeState[] | undefined): boolean =>
+      states?.some(([, role]) => role === "worker") === true;
+    return isWorker(this.walkthrough.servers[node]) || !this.walkthrough.servers.some(isWorker);
   }
 
   isCut(a: number, b: number, time: number): boolean {

@@ -156,16 +156,13 @@ export function nodeMenu(index: number, context: MenuContext): Menu {
     ] as const;
     return button(`${capitalize(kind)} link to ${to}`, () => act({ do: kind, from: node, to }));
   });
-  // In a lock service, only the workers serve clients.
-  const roles = run.walkthrough.servers.map((states) => states[0]?.[1]);
-  const servesClients = !roles.includes("worker") || roles[index] === "worker";
   const status = isDown(state) ? "down" : isPaused(state) ? "paused" : state[1];
   const facts = state[7]?.facts ?? [];
   return {
     title: [node, status].filter(Boolean).join(" · "),
     content: [
       ...(facts.length === 0 ? [] : [htmlEl("p", { class: "dim" }, facts.join(" · "))]),
-      ...(servesClients
+      ...(run.servesClients(index)
         ? requestForms(node, context)
         : [htmlEl("p", { class: "dim" }, "Clients send requests to the workers.")]),
       htmlEl("hr"),

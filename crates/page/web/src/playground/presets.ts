@@ -145,6 +145,7 @@ export function healthyScenario({ model, nodes, keys, initial, first }: ClusterS
     clients: [
       {
         name: "Ann",
+        ...(first.node === undefined ? {} : { node: first.node }),
         timeout,
         retry: { attempts: 20, backoff: "25ms" },
         operations: [{ at: "50ms", ...first }],
