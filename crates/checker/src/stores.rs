@@ -28,6 +28,8 @@ pub struct Anomaly {
     pub text: String,
     /// The operations that it concerns, ending with the anomalous one.
     pub operations: Vec<OperationId>,
+    /// A note on how an incomplete recording could also cause it.
+    pub caveat: Option<&'static str>,
 }
 
 impl Anomaly {
@@ -42,7 +44,7 @@ impl Anomaly {
             operations.retain(|&other| other != id);
             operations.push(id);
         }
-        Self { kind, title, text, operations }
+        Self { kind, title, text, operations, caveat: None }
     }
 }
 

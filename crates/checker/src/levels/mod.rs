@@ -148,6 +148,71 @@ pub fn classify_with_verdict(
     })
 }
 
+/// Returns whether a verdict on linearizability shows that `level` holds.
+pub(crate) fn follows_from(level: Level, history: &History, verdict: &HistoryVerdict) -> bool {
+    use Level::{DeltaAtomicity, KAtomicity, Linearizable, Regular, Safe};
+    verdict.kind() == VerdictKind::Linearizable
+        && (matches!(level, Linearizable | Regular | Safe | KAtomicity | DeltaAtomicity)
+            || sequential::merge_linearizations(history, verdict).is_some())
+}
+
+/// Finds the smallest k for which a history is k-atomic.
+pub(crate) fn min_k(history: &History, options: &CheckOptions, budget: &mut Budget<'_>) -> StalenessBound {
+    Registers::new(history, options)
+        .map_or_else(StalenessBound::NotDefined, |registers| k_atomicity::min_k(&registers, budget))
+}
+
+/// Checks one level, and no other.
+pub(crate) fn check_level(
+    level: Level,
+    history: &History,
+    options: &CheckOptions,
+    verdict: &HistoryVerdict,
+    budget: &mut Budget<'_>,
+) -> Result<LevelResult, InvalidOperation> {
+    let subhistories = partition(history, options)?;
+    Ok(match (level, Registers::new(history, options)) {
+        (Level::Linearizable | Level::KAtomicity | Level::DeltaAtomicity, _) => {
+            linearizability_result(verdict.clone())
+        }
+        (Level::Sequential, registers) => {
+            sequential::check_sequential(history, &subhistories, verdict, registers.as_ref().ok(), budget)
+        }
+        (_, Err(undefined)) => LevelResult::NotDefined(undefined),
+        (Level::Regular, Ok(registers)) => regularity::check_regular_and_safe(&registers).0,
+        (Level::Safe, Ok(registers)) => regularity::check_regular_and_safe(&registers).1,
+        (Level::Pram, Ok(registers)) => causal::check_pram(&registers, budget),
+        (_, Ok(registers)) => {
+            check_causal_level(level, &registers, budget).unwrap_or_else(LevelResult::Undecided)
+        }
+    })
+}
+
+/// Checks one of the levels that depend on the causal order.
+fn check_causal_level(
+    level: Level,
+    registers: &Registers,
+    budget: &mut Budget<'_>,
+) -> Result<LevelResult, Limit> {
+    let base = base_edges(registers, true);
+    let order = Closure::new(registers, &base, budget)?;
+    let (guarantee, sharing) = match level {
+        Level::CausalMemory => return Ok(causal::check_causal(registers, &order, &base, budget).memory),
+        Level::CausalConvergence => {
+            return Ok(causal::check_causal(registers, &order, &base, budget).convergence);
+        }
+        Level::WeakCausal => return Ok(causal::check_causal(registers, &order, &base, budget).weak),
+        Level::ReadYourWrites => (Guarantee::ReadYourWrites, Sharing::PerSession),
+        Level::MonotonicReads => (Guarantee::MonotonicReads, Sharing::PerSession),
+        Level::MonotonicWrites => (Guarantee::MonotonicWrites, Sharing::PerSession),
+        Level::WritesFollowReads => (Guarantee::WritesFollowReads, Sharing::PerSession),
+        Level::FourSessionGuaranteesOneOrderEach => (Guarantee::AllFour, Sharing::PerSession),
+        Level::FourSessionGuaranteesOneOrderForAll => (Guarantee::AllFour, Sharing::Shared),
+        _ => unreachable!("{level} does not depend on the causal order"),
+    };
+    Ok(sessions::check_guarantee(registers, &order, guarantee, sharing, budget))
+}
+
 fn linearizability_result(verdict: HistoryVerdict) -> LevelResult {
     match verdict.kind() {
         VerdictKind::Linearizable => LevelResult::Holds(Evidence::Judgement(verdict)),

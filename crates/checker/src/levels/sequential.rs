@@ -87,7 +87,7 @@ pub(super) fn check_sequential(
 ///
 /// Returns `None` if an object has no linearization, or if equal timestamps let the linearizations contradict
 /// process order.
-fn merge_linearizations(history: &History, verdict: &HistoryVerdict) -> Option<Vec<OperationId>> {
+pub(super) fn merge_linearizations(history: &History, verdict: &HistoryVerdict) -> Option<Vec<OperationId>> {
     let mut ids = Vec::new();
     let mut times = Vec::new();
     let mut next_in_object: Vec<Option<u32>> = Vec::new();

@@ -372,14 +372,20 @@ impl Diagnose for Etcd<'_> {
                 Err(correct) => correct,
             };
             let revision = state.revision;
+            if response.revision > correct.revision && self.rank(id) > revision {
+                let text = format!(
+                    "no request can have created revision {} in a way that agrees with all responses",
+                    revision + 1
+                );
+                let caveat = Some(
+                    "a revision is also unexplained if a client's requests are missing; check the report's entire directory",
+                );
+                return Some(Anomaly {
+                    caveat,
+                    ..Anomaly::new(AnomalyKind::NoOrder, "Unexplained revision", text, [id])
+                });
+            }
             let (title, text) = match (&response.body, &correct.body) {
-                _ if response.revision > correct.revision && self.rank(id) > revision => (
-                    "Unexplained revision",
-                    format!(
-                        "no request can have created revision {} in a way that agrees with all responses",
-                        revision + 1
-                    ),
-                ),
                 (_, Body::Persisted) => return None,
                 (Body::Txn { has_failed, .. }, Body::Txn { has_failed: must_fail, .. })
                     if has_failed != must_fail =>

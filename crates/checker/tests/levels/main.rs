@@ -8,6 +8,7 @@ mod catalogue;
 mod descriptions;
 mod evidence;
 mod generate;
+mod guarantees;
 mod notation;
 mod oracle;
 mod random;
