@@ -39,13 +39,15 @@ def check(
     *,
     model: str | _model.Model | object | None = None,
     initial: object = None,
+    expect: str | None = None,
     options: Sequence[str] = (),
 ) -> Verdict:
     """Checks a history given as a file, a data frame, a `Recorder` or an iterable of dicts.
 
     `model` is the data type of the objects, such as `register`, `queue` or `mutex`. By default it is inferred
     from the operations. It may also be a custom `Model`, whose exceptions propagate. `initial` is the objects'
-    value before the first write. `options` are extra arguments for `anachron check`.
+    value before the first write. `expect` is a guarantee to require instead of linearizability, such as
+    `causal`, `snapshot-isolation` or `at-least-once`. `options` are extra arguments for `anachron check`.
 
     Raises `InputError` if the history is invalid, or its subclass `UncertainValue` if a type conversion may
     have altered a value, as when pandas rounds a number.
@@ -55,8 +57,10 @@ def check(
         arguments += ["--model", model]
     custom = None if isinstance(model, str) else model
     arguments += [*initial_option(initial), *options]
+    if expect is not None:
+        arguments.append(f"--expect={expect}")
     if isinstance(history, (str, os.PathLike)):
-        return Verdict(arguments, os.fspath(history), model=custom)
+        return Verdict(arguments, os.fspath(history), model=custom, requires_guarantee=expect is not None)
     directory = tempfile.TemporaryDirectory(prefix="anachron-")
     file = Path(directory.name, "history.jsonl")
     if isinstance(history, Recorder):
@@ -64,7 +68,7 @@ def check(
     else:
         _write_history(history, file)
     try:
-        return Verdict(arguments, file.name, directory, model=custom)
+        return Verdict(arguments, file.name, directory, model=custom, requires_guarantee=expect is not None)
     except InputError as error:
         # The error refers to a temporary file. Point to the caller's operation instead.
         location = re.compile(re.escape(file.name) + r":(\d+):\d+")
@@ -113,7 +117,10 @@ def _write_history(history: pd.DataFrame | Iterable[Mapping[str, object]], file:
 
 
 class Verdict(Renderable):
-    """The result of a check. It is truthy only if the history is linearizable, so `assert check(...)` works."""
+    """The result of a check. It is truthy only if the history is linearizable, or has the guarantee in `expect`.
+
+    So `assert check(...)` works.
+    """
 
     def __init__(
         self,
@@ -122,12 +129,14 @@ class Verdict(Renderable):
         directory: tempfile.TemporaryDirectory[str] | None = None,
         *,
         model: object = None,
+        requires_guarantee: bool = False,
     ) -> None:
         # Output files are written only by the first command, not by those that lazy properties run.
         self.arguments, outputs = _split_output_options(arguments)
         """The arguments of the `anachron` command, without the history file and the options that write files."""
         self._file = file
         self._model = model
+        self._requires_guarantee = requires_guarantee
         self._directory = directory  # Deleted when this object is garbage collected.
         output = self._call([*outputs, "--output", "jsonl"])
         self._exit_code = output.code
@@ -141,6 +150,10 @@ class Verdict(Renderable):
         """Notes on how the input was interpreted, and hints about options that would interpret it differently."""
         self.facts: dict[str, Any] = next(record for record in records if record["kind"] == "verdict")
         """The `verdict` record of the JSON output."""
+        self.guarantee: dict[str, Any] | None = next(
+            (record for record in records if record["kind"] == "guarantee"), None
+        )
+        """The result for the expected guarantee, with its `state` and `evidence`, or `None` if none was expected."""
 
     @property
     def verdict(self) -> str:
@@ -187,6 +200,8 @@ class Verdict(Renderable):
         return self.counterexample
 
     def __bool__(self) -> bool:
+        if self.guarantee is not None and self._requires_guarantee:
+            return bool(self.guarantee["state"] == "holds")
         return self.verdict == "linearizable"
 
     @property
@@ -215,6 +230,8 @@ class Verdict(Renderable):
         return self._call(options).text
 
     def __repr__(self) -> str:
+        if self.guarantee is not None:
+            return f"<{self.guarantee['guarantee']}: {self.guarantee['state']}>"
         summary = (
             self.explanations[0]["headline"]
             if self.explanations

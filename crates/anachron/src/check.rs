@@ -45,7 +45,7 @@ pub use anachron_checker::certificate::{Verified, VerifyError};
 pub use anachron_checker::explain::AnomalyKind;
 pub use anachron_checker::levels::Level as ConsistencyLevel;
 pub use anachron_checker::transactions::IsolationLevel;
-pub use anachron_checker::{Model, VerdictKind};
+pub use anachron_checker::{Guarantee, Model, VerdictKind};
 pub use anachron_experiment::check::Limits;
 pub use anachron_history::format::FailedCas;
 pub use anachron_history::{Format, History, Keys, Naming, ParseError, ReadOptions};

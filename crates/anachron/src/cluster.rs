@@ -23,10 +23,10 @@ mod coverage;
 mod debug;
 mod faults;
 mod file;
-mod guarantee;
 mod history;
 mod hosts;
 mod html;
+mod identity;
 mod output;
 mod plan;
 mod run;
@@ -50,9 +50,10 @@ pub use run::ClusterRun;
 pub use shrink::Shrunk;
 
 use crate::artefact::sha256;
-use crate::check::Limits;
+use crate::check::{Guarantee, Limits};
 use crate::output::display_path;
-use crate::sweeps::{self, Sweep};
+use crate::runs::Status;
+use crate::sweeps::{self, Programs, Repeat, Repeatability, Sweep};
 use file::ClusterFile;
 
 /// An error that prevents a cluster from being tested. A failed test is a [`ClusterRun`], not an error.
@@ -81,12 +82,23 @@ pub enum Error {
         /// The complete logs of all hosts.
         log: String,
     },
-    /// This machine cannot run the simulation.
+    /// This machine cannot run programs in virtual time. The message has the cause, and continues with hints.
+    #[error("{0}")]
+    Unsupported(String),
+    /// The simulation failed, for example because a resource ran out.
     #[error("cannot simulate the cluster: {0}")]
     Simulation(#[from] io::Error),
     /// The interrupt flag was set.
     #[error("interrupted")]
     Interrupted,
+}
+
+/// Tests whether this machine can simulate clusters.
+///
+/// # Errors
+/// Returns [`Error::Unsupported`] with the cause and a way forward.
+pub fn check_support() -> Result<(), Error> {
+    anachron_cluster::check_support().map_err(|error| Error::Unsupported(error.to_string()))
 }
 
 /// The options of one run.
@@ -149,6 +161,19 @@ impl Cluster {
         Ok(())
     }
 
+    /// Overrides the guarantee that the file expects.
+    ///
+    /// # Errors
+    /// Fails if the guarantee does not apply to the file's model, or if its client prints no history.
+    pub fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), Error> {
+        self.file.workload.set_guarantee(guarantee).map_err(Error::Invalid)?;
+        // The table identifies the test in a sweep file, and a shrunk file is written from it.
+        if let Some(toml::Value::Table(clients)) = self.file.table.get_mut("clients") {
+            clients.insert("expect".to_owned(), guarantee.to_string().into());
+        }
+        Ok(())
+    }
+
     /// Sets the limits for checking a history, and the number of threads for shrinking.
     pub fn set_limits(&mut self, limits: Limits) {
         self.limits = limits;
@@ -175,25 +200,34 @@ impl Cluster {
     /// Plans a sweep, which runs seeds in parallel and can be saved, sharded and merged like a scenario's sweep.
     ///
     /// The options that select variants, parameters and metrics do not apply. A seed for which [`run`](Self::run) returns an
-    /// error counts as a run failure.
+    /// error counts as a run failure. The first seed is [repeated](ClusterRun::repeat), and so is each failing one unless it ends
+    /// the sweep.
     ///
     /// # Errors
     /// Fails if an option is invalid, or if the sweep file is unusable or belongs to another sweep.
     pub fn sweep(&self, options: &sweeps::Options) -> Result<Sweep, sweeps::Error> {
         let mut cluster = self.clone();
         cluster.limits = options.limits.per_thread();
-        let run = move |seed, interrupted: &AtomicBool| match cluster.run(
-            seed,
-            &RunOptions::default(),
-            interrupted,
-        ) {
-            Ok(run) => Some(run.sweep_entry()),
-            Err(Error::Interrupted) => None,
-            Err(error) => Some(run::failed_entry(seed, &error)),
+        let is_saved = options.storage.path().is_some();
+        let run = move |seed, repeat: Repeat, interrupted: &AtomicBool| {
+            let result = cluster.run(seed, &RunOptions::default(), interrupted).and_then(|mut run| {
+                let has_failed = !matches!(run.status(), Status::Pass | Status::Empty);
+                if has_failed && repeat.after_failure || !has_failed && repeat.after_pass {
+                    run.repeat(None, interrupted)?;
+                }
+                Ok(run.sweep_entry(is_saved))
+            });
+            match result {
+                Err(Error::Interrupted) => None,
+                result => Some(result.unwrap_or_else(|error| run::failed_entry(seed, &error))),
+            }
         };
-        let name = self.name();
-        Ok(Sweep::with_rows((&name, &self.digest()), &[&name], &[&self.path], options)?
-            .with_runner(Arc::new(run)))
+        let (name, directory) = (self.name(), self.file.directory.clone());
+        let programs =
+            Programs { directory, scripts: self.scripts(), repeatability: Repeatability::Required };
+        let sweep =
+            Sweep::with_rows((&name, &self.digest()), &[&name], &[&self.path], Some(&programs), options)?;
+        Ok(sweep.with_runner(Arc::new(run)))
     }
 
     /// Returns the file's name without its extension or, for `cluster.toml`, the name of its directory.

@@ -169,7 +169,7 @@ fn needs_entire_history(checker: &Checker) -> bool {
     let is_other_format = checker.read_options.raw
         || checker.read_options.format.is_some_and(|format| format != Format::JsonLines);
     is_other_format
-        || checker.level.is_some()
+        || checker.guarantee.is_some()
         || checker.all_levels
         || checker.certify
         || checker.verify

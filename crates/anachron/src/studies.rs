@@ -34,6 +34,8 @@ use anachron_report::{Style, text};
 use crate::check::Limits;
 use crate::scenarios::{self, Source, did_you_mean};
 
+#[doc(hidden)]
+pub use anachron_experiment::assess::{Expectation, Severity};
 pub use anachron_experiment::campaign::{Coverage, Generator};
 pub use anachron_experiment::explore::{Clocks as ClockModel, Settings as ExploreSettings};
 pub use anachron_experiment::matrix::SEEDS as MATRIX_SEEDS;
@@ -97,8 +99,9 @@ pub trait Render {
     }
 }
 
-/// The overall result of a study. Later variants take precedence over earlier ones.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+/// The overall result of a study. The greater of two takes precedence, in the order `Pass`, `Empty`, `Undecided`, `Failure`,
+/// `Violation`, `Interrupted`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Status {
     /// Every check passed.
@@ -114,6 +117,34 @@ pub enum Status {
     Violation,
     /// The study was interrupted.
     Interrupted,
+}
+
+impl Status {
+    /// Returns the result of the runs, or `None` if the study was interrupted.
+    #[doc(hidden)]
+    pub fn severity(self) -> Option<Severity> {
+        Some(match self {
+            Self::Pass => Severity::Pass,
+            Self::Empty => Severity::Empty,
+            Self::Undecided => Severity::Undecided,
+            Self::Failure => Severity::Failure,
+            Self::Violation => Severity::Violation,
+            Self::Interrupted => return None,
+        })
+    }
+}
+
+impl Ord for Status {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        let rank = |status: &Self| (status.severity().is_none(), status.severity());
+        rank(self).cmp(&rank(other))
+    }
+}
+
+impl PartialOrd for Status {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 /// An error that prevents a study from producing a result.

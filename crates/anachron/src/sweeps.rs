@@ -37,9 +37,11 @@ mod merge;
 pub mod metrics;
 mod options;
 mod plot;
+mod provenance;
 mod records;
 mod results;
 mod run;
+mod saved;
 mod tally;
 
 pub use anachron_experiment::check::Limits;
@@ -51,9 +53,18 @@ pub use error::{Error, MergeProblem, Mismatch};
 pub use merge::Merge;
 pub use options::{Options, Parameter, Shard, StopAt, Storage};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
+#[cfg(any(feature = "programs", feature = "clusters"))]
+pub(crate) use provenance::FileHashes;
+#[cfg(feature = "clusters")]
+pub(crate) use provenance::hash_file;
+pub use provenance::{HOST_SIMULATION, RunIdentity};
 pub use records::RunRecord;
 pub use results::{Results, Row};
+#[cfg(feature = "clusters")]
+pub(crate) use run::Repeat;
 pub use run::Sweep;
+#[cfg(any(feature = "programs", feature = "clusters"))]
+pub(crate) use saved::{Programs, Repeatability};
 pub(crate) use tally::Entry;
 #[cfg(feature = "clusters")]
 pub(crate) use tally::intern;

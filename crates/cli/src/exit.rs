@@ -5,6 +5,8 @@ use std::io;
 use std::path::Path;
 use std::process::ExitCode;
 
+use anachron::studies::Severity;
+use anachron::sweeps::Results;
 use anachron_report::{Style, text};
 
 use crate::output::note;
@@ -33,6 +35,74 @@ pub(crate) enum Exit {
     Interrupted = 130,
     /// Stdout was closed early. A shell reports the same code for a process killed by SIGPIPE.
     BrokenPipe = 141,
+}
+
+/// A situation in which the exit code of a result is not the usual one.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Context {
+    Campaign,
+    /// A shard that has run all its seeds.
+    CompleteShard,
+    /// A shard that ran out of time.
+    PartialShard,
+    /// Two runs of a cluster's seed differed.
+    Nondeterministic,
+    /// The client of a cluster broke.
+    BrokenTest,
+}
+
+/// The exit codes that differ from that of the [`Severity`]. The first row that applies wins. `docs/reference/output.md` has the
+/// same table.
+const EXCEPTIONS: [(Context, &[Severity], Exit); 5] = {
+    use Severity::{Empty, Failure, Pass, Undecided, Violation};
+    [
+        (Context::BrokenTest, &[Pass, Empty, Undecided, Failure], Exit::Usage),
+        (Context::Nondeterministic, &[Pass, Empty, Undecided, Failure, Violation], Exit::Diverged),
+        // A batch scheduler must retry a shard if, and only if, it is incomplete.
+        (Context::CompleteShard, &[Empty, Undecided, Failure, Violation], Exit::Success),
+        (Context::PartialShard, &[Pass], Exit::Undecided),
+        (Context::Campaign, &[Failure], Exit::Violation),
+    ]
+};
+
+impl Context {
+    /// Returns the context of a shard.
+    pub(crate) fn shard(is_complete: bool) -> Self {
+        if is_complete { Self::CompleteShard } else { Self::PartialShard }
+    }
+
+    /// Returns the contexts of a search that has ended.
+    pub(crate) fn of_search(results: &Results) -> [Option<Self>; 2] {
+        [
+            results.is_shard().then(|| Self::shard(results.is_complete())),
+            results.nondeterministic_seed().map(|_| Self::Nondeterministic),
+        ]
+    }
+}
+
+impl Exit {
+    /// Returns the exit code of a result.
+    pub(crate) fn of(severity: Severity, contexts: &[Option<Context>]) -> Self {
+        let exception = EXCEPTIONS.iter().find(|(context, severities, _)| {
+            contexts.contains(&Some(*context)) && severities.contains(&severity)
+        });
+        match (exception, severity) {
+            (Some(&(.., exit)), _) => exit,
+            (None, Severity::Pass) => Self::Success,
+            (None, Severity::Empty) => Self::Empty,
+            (None, Severity::Undecided) => Self::Undecided,
+            (None, Severity::Failure) => Self::RunFailure,
+            (None, Severity::Violation) => Self::Violation,
+        }
+    }
+
+    /// Returns the exit code of a search.
+    pub(crate) fn of_search(results: &Results) -> Self {
+        if results.is_interrupted() {
+            return Self::Interrupted;
+        }
+        Self::of(results.severity(), &Context::of_search(results))
+    }
 }
 
 impl From<Exit> for ExitCode {
@@ -130,5 +200,32 @@ impl From<io::Error> for CliError {
         } else {
             Self::internal(format_args!("cannot write the results: {error}"))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_study_ranks_its_statuses_by_severity() {
+        use anachron::studies::Status::{Empty, Failure, Interrupted, Pass, Undecided, Violation};
+        let mut statuses = [Interrupted, Violation, Failure, Undecided, Empty, Pass];
+        statuses.sort();
+        assert_eq!(statuses.map(|status| Exit::from(status) as u8), [0, 5, 3, 6, 1, 130]);
+    }
+
+    #[test]
+    fn exceptions_apply_only_in_their_context() {
+        let code = |severity, contexts: &[Context]| {
+            Exit::of(severity, &contexts.iter().copied().map(Some).collect::<Vec<_>>()) as u8
+        };
+        assert_eq!(code(Severity::Failure, &[]), 6);
+        assert_eq!(code(Severity::Failure, &[Context::Campaign]), 1);
+        assert_eq!(code(Severity::Failure, &[Context::Campaign, Context::CompleteShard]), 0);
+        assert_eq!(code(Severity::Pass, &[Context::PartialShard]), 3);
+        assert_eq!(code(Severity::Failure, &[Context::BrokenTest, Context::CompleteShard]), 2);
+        assert_eq!(code(Severity::Violation, &[Context::BrokenTest]), 1);
+        assert_eq!(code(Severity::Violation, &[Context::Nondeterministic]), 4);
     }
 }

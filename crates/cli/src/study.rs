@@ -102,14 +102,7 @@ pub(crate) fn interrupted_error() -> CliError {
 
 impl From<Status> for Exit {
     fn from(status: Status) -> Self {
-        match status {
-            Status::Pass => Self::Success,
-            Status::Failure => Self::RunFailure,
-            Status::Empty => Self::Empty,
-            Status::Undecided => Self::Undecided,
-            Status::Interrupted => Self::Interrupted,
-            _ => Self::Violation,
-        }
+        status.severity().map_or(Self::Interrupted, |severity| Self::of(severity, &[]))
     }
 }
 

@@ -11,6 +11,7 @@
 mod driver;
 mod simulation;
 
+use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
 use anachron_history::History;
 use anachron_sim::{PANIC_INVARIANT, Panic};
@@ -24,6 +25,9 @@ pub use simulation::{Checked, Requirements};
 
 /// The rule of a finding about the linearizability verdict.
 pub const LINEARIZABILITY: &str = "Linearizability";
+
+/// The rule of the finding that two runs of a seed differ.
+pub const DETERMINISM: &str = "determinism";
 
 /// The class of a finding. A run's findings are reported in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -53,9 +57,10 @@ pub enum Kind {
 }
 
 /// The overall result of one or more runs. Later variants take precedence.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Severity {
     /// There is no finding.
+    #[default]
     Pass,
     /// There was nothing to check.
     Empty,
@@ -65,6 +70,34 @@ pub enum Severity {
     Failure,
     /// The history is not consistent.
     Violation,
+}
+
+/// The verdict on linearizability that counts as a pass. By default, that is `linearizable`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Expectation {
+    /// The verdict.
+    pub verdict: VerdictKind,
+    /// The anomaly, or `None` to accept any.
+    pub anomaly: Option<AnomalyKind>,
+}
+
+impl Default for Expectation {
+    fn default() -> Self {
+        Self { verdict: VerdictKind::Linearizable, anomaly: None }
+    }
+}
+
+impl Expectation {
+    /// Returns the result of a history with this verdict and anomaly.
+    pub fn severity(self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Severity {
+        match verdict {
+            _ if verdict == self.verdict && (self.anomaly.is_none() || self.anomaly == anomaly) => {
+                Severity::Pass
+            }
+            VerdictKind::Undecided => Severity::Undecided,
+            _ => Severity::Violation,
+        }
+    }
 }
 
 impl Kind {
@@ -118,6 +151,11 @@ impl Finding {
     /// Creates the finding for a check of `rule` that ran out of time or memory.
     pub fn undecided(rule: &'static str) -> Self {
         Self::new(Kind::Undecided, rule, "undecided: the checker reached its time or memory limit")
+    }
+
+    /// Creates the finding for a seed whose two runs differ.
+    pub fn nondeterminism(difference: impl Into<String>) -> Self {
+        Self::new(Kind::Nondeterminism, DETERMINISM, difference)
     }
 
     /// Adds the operations of `history` that demonstrate the finding.

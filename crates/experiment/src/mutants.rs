@@ -16,6 +16,7 @@ use anachron_scenario::{Scenario, WriteError};
 use serde_json::Value as Json;
 
 use crate::Experiment;
+use crate::assess::SeedSearch;
 use crate::campaign::{self, Generator, Runner, SeedResult};
 use crate::catalogue::{Case, Plan, verify};
 use crate::check::Limits;
@@ -24,7 +25,7 @@ pub use crate::renamed::mutants::*;
 use crate::shrink::{Settings, ShrinkError, ShrinkTarget, Shrunk, Size, shrink_with};
 use crate::strategy::mode::Consistency;
 use crate::strategy::{BugDoc, Mode, STRATEGIES, StrategyEntry};
-use crate::sweep::{in_order, over_seeds};
+use crate::sweep::over_seeds;
 pub use exemptions::Exemption;
 
 /// A strategy with one injected bug.
@@ -377,12 +378,13 @@ impl<'a> MutantSearch<'a> {
         let threads = self.limits.threads;
         let limits =
             Limits { threads: NonZeroUsize::MIN, memory: self.limits.memory / threads, ..self.limits };
-        let run = |seed| {
+        let run = |_, seed| {
             let result = expose(runner, seed, limits, self.interrupted);
             let detects = |oracle: Oracle| result.as_ref().is_some_and(|result| oracle.detects(mode, result));
             self.finish_run((seed, Oracle::ALL.map(detects)))
         };
-        in_order(seeds, threads, self.interrupted, &run, on_result);
+        SeedSearch { seeds, rows: 1, time: None, threads, is_slow: false, interrupted: self.interrupted }
+            .run(&run, &mut |results| results.into_iter().try_for_each(&mut *on_result));
     }
 }
 

@@ -181,10 +181,11 @@ class Workload:
                 f'`expect = "{level}"` does not apply to the `{self.model}` model of this client\n'
                 f"hint: it applies to: {', '.join(models)}"
             )
-        self.is_at_least_once = self.model == "queue"
-        if "write" in self.operations:
+        self.is_at_least_once = list(models) == ["queue"]
+        self.has_sessions = not self.is_at_least_once and self.model != "transactions"
+        if self.model in ("register", "cas-register", "key-value") and "write" in self.operations:
             # The weaker levels are defined only for reads and writes.
-            self.model, self.has_sessions = "register", True
+            self.model = "register"
             self.operations &= {"read", "write"}
 
     def _infer_model(self) -> str:

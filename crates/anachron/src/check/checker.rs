@@ -11,8 +11,8 @@ use anachron_history::{Note, Parsed};
 
 use super::inference::{infer_model, widen_model};
 use super::{
-    ConsistencyLevel, Error, FailedCas, Format, History, Input, IsolationLevel, Limits, Model, ReadOptions,
-    Report, Setting, Syntax, Value, Verdict, caveats, pipeline,
+    ConsistencyLevel, Error, FailedCas, Format, Guarantee, History, Input, IsolationLevel, Limits, Model,
+    ReadOptions, Report, Setting, Syntax, Value, Verdict, caveats, pipeline,
 };
 
 static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -31,7 +31,7 @@ static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
 pub struct Checker {
     pub(crate) model: Option<Model>,
     pub(crate) initial: Option<Initial>,
-    pub(crate) level: Option<IsolationLevel>,
+    pub(crate) guarantee: Option<Guarantee>,
     pub(crate) all_levels: bool,
     pub(crate) read_options: ReadOptions,
     pub(crate) limits: Limits,
@@ -91,7 +91,7 @@ impl Default for Checker {
         Self {
             model: None,
             initial: None,
-            level: None,
+            guarantee: None,
             all_levels: false,
             read_options: ReadOptions::default(),
             limits: Limits::default(),
@@ -134,7 +134,12 @@ impl Checker {
 
     /// Checks transactions against an isolation level instead of strict serializability.
     pub fn level(self, level: IsolationLevel) -> Self {
-        Self { level: Some(level), ..self }
+        self.expect(level)
+    }
+
+    /// Requires a guarantee instead of linearizability, such as [`Guarantee::AT_LEAST_ONCE`] or a [`ConsistencyLevel`].
+    pub fn expect(self, guarantee: impl Into<Guarantee>) -> Self {
+        Self { guarantee: Some(guarantee.into()), ..self }
     }
 
     /// Also checks every weaker consistency or isolation level.
@@ -254,7 +259,7 @@ impl Checker {
     /// Checks a history that has already been read.
     ///
     /// # Errors
-    /// Fails if the model cannot be inferred, or does not support the operations, the initial value or the isolation level.
+    /// Fails if the model cannot be inferred, or does not support the operations, the initial value or the guarantee.
     /// With [`verify`](Self::verify), also fails if the verifier rejects a certificate.
     pub fn check_input(&self, input: Input) -> Result<Report, Error> {
         let mut notes = input.notes();
@@ -308,8 +313,17 @@ impl Checker {
         let model = self.resolve_model(parsed)?;
         normalize(&mut parsed.history, model);
         self.validate_initial(model)?;
-        if let Some(level) = self.level.filter(|_| model != Model::Transactions) {
-            return Err(Error::NotTransactions { level, model });
+        if let Some(guarantee) = self.guarantee.filter(|guarantee| !guarantee.applies_to(model)) {
+            return Err(match guarantee.isolation_level() {
+                Some(level) if guarantee.consistency_level().is_none() => {
+                    Error::NotTransactions { level, model }
+                }
+                _ => Error::Guarantee(format!(
+                    "{} does not apply to the `{model}` model\nhint: it applies to: {}",
+                    guarantee.title(model),
+                    guarantee.models().map(Model::name).collect::<Vec<_>>().join(", ")
+                )),
+            });
         }
         let options = CheckOptions::new(model);
         // Ignore the format's initial value if the model has a fixed initial state, or if the value is a

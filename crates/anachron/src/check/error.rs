@@ -52,6 +52,9 @@ pub enum Error {
         /// The history's model.
         model: Model,
     },
+    /// The expected guarantee is not defined for the model or for this history.
+    #[error("{0}")]
+    Guarantee(String),
     /// The verifier rejected a certificate that the checker produced. This is a bug in Anachron.
     #[error("the certificate for {key:?} is invalid: {flaw}")]
     InvalidCertificate {

@@ -83,7 +83,7 @@ impl Checker {
             return Ok(CheckOptions { own_initial, ..options });
         }
         // Weaker levels ignore real time, so they could order the initial write after other operations.
-        if self.level.is_some() || self.all_levels {
+        if self.guarantee.is_some() || self.all_levels {
             return Err(Error::InvalidInitial(format!(
                 "weaker levels cannot be checked with an initial value for each key\nhint: pass {} to infer the \
                  values from the reads",

@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
 use anachron_checker::explain::{Explanation, explain_first_within};
-use anachron_checker::levels::LevelResults;
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Limit};
+use anachron_checker::levels::{LevelResults, State};
+use anachron_checker::{Budget, CheckOptions, GuaranteeResult, HistoryVerdict, Limit};
 use anachron_experiment::check::{check_history, unchecked};
 use anachron_history::{Note, Parsed};
 
@@ -20,8 +20,8 @@ use super::analysis::{
 };
 use super::hints::{Assumptions, Hints};
 use super::{
-    AnomalyKind, Checker, Detail, Error, History, Input, Model, Phase, Report, VerdictKind, caveats,
-    equal_timestamps,
+    AnomalyKind, Checker, Detail, Error, Guarantee, History, Input, IsolationLevel, Model, Phase, Report,
+    VerdictKind, caveats, equal_timestamps,
 };
 
 /// The stack size of the checking thread. Some searches recurse, so it matches that of a main thread on Linux and macOS.
@@ -49,6 +49,8 @@ pub(super) struct Findings {
     pub(super) isolation: Option<Arc<Isolation>>,
     /// The reason that isolation levels are not defined for these transactions.
     pub(super) isolation_undefined: Option<String>,
+    /// The result for [`Task::guarantee`].
+    pub(super) guarantee: Option<GuaranteeResult>,
     pub(super) verification: Option<Verification>,
     /// Notes on how the verdict depends on the interpretation of the input.
     caveats: Vec<String>,
@@ -97,6 +99,9 @@ pub(super) fn run(
                 Some(Arc::new(unchecked(&task.parsed.history, &task.options, Limit::Stopped)?));
         }
     }
+    if task.guarantee().is_some() {
+        findings.guarantee.get_or_insert(GuaranteeResult::undecided(Limit::Stopped));
+    }
     notes.append(&mut findings.caveats);
     notes.extend(task.deadline.note(task.checker.syntax));
     Ok(Report::new(task, findings, notes))
@@ -140,10 +145,39 @@ impl Checker {
 }
 
 impl Task {
+    /// Returns the expected guarantee if it is an isolation level of transactions.
+    pub(super) fn isolation_level(&self) -> Option<IsolationLevel> {
+        self.checker.guarantee?.isolation_level().filter(|_| self.options.model == Model::Transactions)
+    }
+
+    /// Returns the expected guarantee, unless it is linearizability or an isolation level.
+    pub(super) fn guarantee(&self) -> Option<Guarantee> {
+        let is_other =
+            |guarantee: &_| *guarantee != Guarantee::LINEARIZABLE && self.isolation_level().is_none();
+        self.checker.guarantee.filter(is_other)
+    }
+
+    fn check_guarantee(
+        &self,
+        guarantee: Guarantee,
+        verdict: &HistoryVerdict,
+    ) -> Result<GuaranteeResult, Error> {
+        let Self { parsed, options, deadline, .. } = self;
+        let result = deadline
+            .with_remaining(|budget| guarantee.check(&parsed.history, options, Some(verdict), budget))?;
+        if result.state != State::NotDefined {
+            return Ok(result);
+        }
+        let (title, reason) = (guarantee.title(options.model), result.evidence.join(" "));
+        Err(Error::Guarantee(format!(
+            "{title} is not defined for the history: {reason}\nhint: use only reads, and writes of unique values"
+        )))
+    }
+
     fn isolation_options(&self) -> IsolationOptions {
-        let Checker { level, all_levels, certify, verify, detail, .. } = self.checker;
+        let Checker { all_levels, certify, verify, detail, .. } = self.checker;
         IsolationOptions {
-            expected: level,
+            expected: self.isolation_level(),
             all_levels,
             needs_verdict: certify || verify || detail >= Detail::Verdict,
         }
@@ -152,7 +186,7 @@ impl Task {
     fn run_phases(&self, findings: &Shared) -> Result<(), Error> {
         let Self { checker, parsed, options, deadline, .. } = self;
         let history = &parsed.history;
-        let limits = deadline.verdict_limits(checker.all_levels);
+        let limits = deadline.verdict_limits(checker.all_levels || self.guarantee().is_some());
         let publish = |partial| findings.lock().isolation = Some(Arc::new(partial));
         let (verdict, isolation, isolation_undefined) =
             match Isolation::check(history, options, self.isolation_options(), deadline, publish) {
@@ -173,6 +207,11 @@ impl Task {
         let Some(verdict) = verdict else { return Ok(()) };
         let begin = |phase| findings.lock().phase = Some(phase);
         deadline.record_minimization_timeout(history, &verdict, limits);
+        if let Some(guarantee) = self.guarantee() {
+            begin("checking the expected guarantee");
+            let result = self.check_guarantee(guarantee, &verdict)?;
+            findings.lock().guarantee = Some(result);
+        }
         if checker.verify {
             begin("verifying the certificates");
             let verification = verify_objects(history, options, &verdict, deadline)?;

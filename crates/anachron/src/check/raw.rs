@@ -7,7 +7,6 @@ mod python_process;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use anachron_checker::explain::Explanation;
 use anachron_checker::stores::{Diagnose, Etcd, WatchedStore};
 use anachron_checker::{
     Algorithm, Budget, Counterexample, CounterexampleOperation, OperationForm, Specification,
@@ -21,12 +20,12 @@ use anachron_vocabulary::{Key, Outcome};
 
 use super::analysis::Deadline;
 use super::checker::Initial;
-use super::{Checker, Error, History, Model, OperationId, Report, Setting, Value};
-use crate::record::custom::explanation::{explain, explain_contradiction};
+use super::{Checker, Error, Guarantee, History, Model, OperationId, Report, Setting, Value};
+use crate::record::custom::explanation::{Explained, explain, explain_contradiction};
 pub(super) use etcd_report::read_etcd_report;
 
 /// The verdict on one object, and the explanation of its violation.
-type Checked = (SubhistoryVerdict, Option<Explanation>);
+type Checked = (SubhistoryVerdict, Option<Explained>);
 
 fn invalid(error: &InvalidRaw) -> Error {
     Error::Model(error.to_string())
@@ -73,13 +72,10 @@ impl Checker {
             part
         });
         let verdict = combine(parts.collect());
-        let explanation =
+        let explained =
             verdict.first_violation(history).and_then(|(part, _)| explanations.remove(&part.key)?);
-        if model == RawModel::Etcd
-            && explanation.as_ref().is_some_and(|found| found.title() == "Unexplained revision")
-        {
-            notes.push("a revision is also unexplained if a client's requests are missing; check the report's entire directory".to_owned());
-        }
+        notes.extend(explained.as_ref().and_then(|explained| explained.caveat).map(str::to_owned));
+        let explanation = explained.map(|explained| explained.explanation);
         Ok(self.clone().all_levels(false).custom_report(parsed, deadline, (verdict, explanation), notes))
     }
 
@@ -105,7 +101,7 @@ impl Checker {
         if !self.model.is_none_or(is_included) {
             return reject(Setting::Model);
         }
-        if self.level.is_some() {
+        if self.guarantee.is_some_and(|guarantee| guarantee != Guarantee::LINEARIZABLE) {
             return reject(Setting::Level);
         }
         let unverified = self

@@ -1,5 +1,6 @@
 //! The result of a check.
 
+mod guarantee;
 #[cfg(feature = "html")]
 mod html;
 mod json;
@@ -30,7 +31,7 @@ use crate::stream::{FileLocation, LargeFile};
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Verdict {
-    /// The history is linearizable, or meets the requested isolation level.
+    /// The history is linearizable, or has the expected guarantee.
     Pass,
     /// The history violates the consistency model.
     Violation,
@@ -112,12 +113,13 @@ impl Report {
         Self { name: name.into(), ..self }
     }
 
-    /// Returns the verdict on linearizability, or on the isolation level if [`Checker::level`] set one.
+    /// Returns the verdict on linearizability, or on the guarantee that [`Checker::expect`] or [`Checker::level`] set.
     pub fn verdict(&self) -> Verdict {
-        match self.task.checker.level {
-            Some(level) => self.isolation_level(level),
-            None if self.is_empty => Verdict::Empty,
-            None => self.linearizability().into(),
+        match (self.guarantee(), self.task.isolation_level()) {
+            _ if self.is_empty => Verdict::Empty,
+            (Some((_, result)), _) => Verdict::from_level_state(result.state),
+            (None, Some(level)) => self.isolation_level(level),
+            (None, None) => self.linearizability().into(),
         }
     }
 
@@ -141,7 +143,7 @@ impl Report {
 
     /// Returns whether the history is linearizable, which for transactions means strictly serializable.
     ///
-    /// Unlike [`verdict`](Self::verdict), this ignores [`Checker::level`]. It is undecided for an empty history.
+    /// Unlike [`verdict`](Self::verdict), this ignores [`Checker::expect`]. It is undecided for an empty history.
     pub fn linearizability(&self) -> VerdictKind {
         if self.large_file_totals.is_some() {
             return VerdictKind::Linearizable;
@@ -188,6 +190,9 @@ impl Report {
 
     /// Returns the kind of anomaly, or `None` if there is no violation or time ran out before it was identified.
     pub fn anomaly(&self) -> Option<AnomalyKind> {
+        if let Some((_, result)) = self.guarantee() {
+            return result.anomaly;
+        }
         let is_known = self.verdict() == Verdict::Violation && self.findings.is_classified;
         self.findings.explanation.as_ref().filter(|_| is_known).map(|explanation| explanation.kind)
     }
@@ -197,7 +202,10 @@ impl Report {
         if self.verdict() != Verdict::Violation {
             return None;
         }
-        if let (Some(level), Some(isolation)) = (self.task.checker.level, &self.findings.isolation) {
+        if let Some((_, result)) = self.guarantee() {
+            return Some(result.operations.clone());
+        }
+        if let (Some(level), Some(isolation)) = (self.task.isolation_level(), &self.findings.isolation) {
             return isolation.counterexample(level).map(<[_]>::to_vec);
         }
         let (_, counterexample) = self.findings.verdict.as_ref()?.first_violation(self.history())?;

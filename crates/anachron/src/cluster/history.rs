@@ -1,7 +1,5 @@
 //! Parses and checks the history that the client has printed.
 
-use std::sync::atomic::AtomicBool;
-
 use anachron_cluster::{EPOCH, UPTIME};
 use anachron_history::format::Note;
 use anachron_history::format::raw::RawModel;
@@ -10,9 +8,8 @@ use anachron_vocabulary::VirtualTime;
 use serde::Deserialize;
 
 use super::file::{ClusterFile, Initial};
-use super::guarantee::{self, Guarantee};
 use super::workload::ClientModel;
-use crate::check::{Checker, Detail, Input, Limits, Model, ReadOptions, Report, Setting, Syntax, Verdict};
+use crate::check::{Checker, Detail, Error, Input, Limits, ReadOptions, Report, Setting, Syntax};
 
 /// Spells a setting as a field of the cluster file, or as the option that applies it to the run or to its saved history.
 const SYNTAX: Syntax = Syntax::new(|setting, value| {
@@ -49,19 +46,18 @@ struct Header {
     negative_balances: bool,
 }
 
-/// Checks the history of a client that printed its first line at `start`. Also returns the result for the expected guarantee,
-/// unless the report has it.
+/// Checks the history of a client that printed its first line at `start`.
 pub(super) fn check(
     file: &ClusterFile,
     text: &str,
     start: VirtualTime,
     limits: Limits,
-    interrupted: &AtomicBool,
-) -> Result<(Report, Option<Guarantee>), String> {
-    let invalid = |error| {
-        format!(
+) -> Result<Report, String> {
+    let invalid = |error| match error {
+        Error::Guarantee(message) => message,
+        error => format!(
             "cannot check the history that the client printed: {error}\nhint: the client must print only its history to standard output"
-        )
+        ),
     };
     let text = if file.workload.has_history { text.trim_start() } else { "" };
     let header: Header =
@@ -91,7 +87,7 @@ pub(super) fn check(
     };
     let expectation = file.workload.expectation.as_ref().filter(|_| !input.history().is_vacuous());
     let Some(expectation) = expectation else {
-        return Ok((checker.check_input(input).map_err(invalid)?, None));
+        return checker.check_input(input).map_err(invalid);
     };
     let model = match model {
         Some(model) => model,
@@ -100,16 +96,7 @@ pub(super) fn check(
         None => ClientModel::Object(checker.resolve_model(&input.0).map_err(invalid)?),
     };
     expectation.validate(model)?;
-    if let Some(level) = expectation.isolation.filter(|_| model == ClientModel::Object(Model::Transactions)) {
-        return Ok((checker.level(level).check_input(input).map_err(invalid)?, None));
-    }
-    let report = checker.check_input(input).map_err(invalid)?;
-    let guarantee = match expectation.consistency {
-        _ if report.verdict() == Verdict::Empty => None,
-        Some(level) => Some(guarantee::check_level(&report, level, limits, interrupted)?),
-        None => Some(guarantee::check_at_least_once(report.history())),
-    };
-    Ok((report, guarantee))
+    checker.expect(expectation.guarantee).check_input(input).map_err(invalid)
 }
 
 /// Returns the numbers of attempted and of successful transfers among JSON events. A parsed bank history has only its reads.

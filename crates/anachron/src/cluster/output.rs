@@ -16,7 +16,6 @@ use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
 use super::assertions::{FailedAssertion, is_sdk_record};
-use super::guarantee::Guarantee;
 use super::run::{Finding, StartedFault, log_lines};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
@@ -113,18 +112,6 @@ pub(super) fn seconds(nanoseconds: i64) -> String {
     format!("{}{}.{:03} s", if nanoseconds < 0 { "-" } else { "" }, millis / 1_000, millis % 1_000)
 }
 
-fn guarantee_text(Guarantee { title, verdict, evidence, .. }: &Guarantee, style: Style) -> String {
-    let heading = match verdict {
-        Verdict::Pass => format!("{} HOLDS: {title}\n", style.verdict(true)),
-        Verdict::Violation => format!("{} VIOLATED: {title}\n", style.verdict(false)),
-        _ => format!("? UNDECIDED: {title}\n"),
-    };
-    let lines = evidence.iter().map(|line| truncate(&sanitize(line, style), 2 * EXCERPT_COLUMNS, style));
-    lines
-        .take(2 * EXCERPT_LINES)
-        .fold(heading, |text, line| text + &paragraph("  ", line.trim_start(), style))
-}
-
 /// Lists the rows of [`ClusterRun::injected_faults`]. Empty if there are none.
 fn faults_text(faults: &[(u64, Option<u64>, String)], style: Style) -> String {
     let mut out = String::from(if faults.is_empty() { "" } else { "Faults:\n" });
@@ -207,18 +194,6 @@ impl ClusterRun {
         self.status() == Status::Empty && self.verdict() == Verdict::Pass
     }
 
-    /// Returns the verdict that a report shows in place of the one on linearizability, if the cluster file expects another.
-    fn guarantee_verdict(&self) -> Option<PropertyVerdict> {
-        let Guarantee { title, verdict, evidence, .. } = self.guarantee.as_ref()?;
-        let (is_right, word) = match verdict {
-            Verdict::Pass => (Some(true), "Holds"),
-            Verdict::Violation => (Some(false), "Violated"),
-            _ => (None, "Undecided"),
-        };
-        let headline = format!("{word}: {title}");
-        Some(PropertyVerdict { is_right, headline, sentences: evidence.clone(), operations: Vec::new() })
-    }
-
     /// Renders the checker's result. For a pass, omits the linearization, which is too long to be useful.
     fn verdict_text(&self, style: Style) -> String {
         if self.is_pass_without_writes() {
@@ -234,10 +209,7 @@ impl ClusterRun {
                 String::new()
             };
         }
-        let text = match &self.guarantee {
-            Some(guarantee) => guarantee_text(guarantee, style),
-            None => self.report.text_with_cause(&self.cause(style), style),
-        };
+        let text = self.report.text_with_cause(&self.cause(style), style);
         if self.verdict() != Verdict::Pass || self.report.model() == Model::Transactions {
             return text + "\n";
         }
@@ -299,7 +271,12 @@ impl ClusterRun {
         if self.status() == Status::Violation {
             parts.reverse();
         }
-        let (mut out, faults) = (parts.concat(), self.injected_faults());
+        let nondeterminism = self.nondeterminism().map(|text| {
+            let hint = "hint: look for state that a program keeps outside `$DATA`";
+            format!("{} NOT DETERMINISTIC: {text}\n{hint}\n\n", style.verdict(false))
+        });
+        let (mut out, faults) =
+            (nondeterminism.unwrap_or_default() + &parts.concat(), self.injected_faults());
         if self.status() != Status::Pass {
             let sections = [faults_text(&faults, style), self.losses_text(style)];
             for section in sections.iter().filter(|section| !section.is_empty()) {
@@ -363,7 +340,7 @@ impl ClusterRun {
             "cluster": self.cluster.name(),
             "seed": self.seed,
             "status": status,
-            "failure": self.finding_headline(),
+            "failure": self.finding_headline().or_else(|| self.nondeterminism()),
             "fingerprint": self.fingerprint().to_string(),
             "deterministic": is_deterministic,
             "virtual_ns": self.end().0,
@@ -372,7 +349,7 @@ impl ClusterRun {
             "unsupported": self.outcome.unsupported,
             "replay": replay,
             "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
-            "evidence": self.guarantee.as_ref().map(|guarantee| &guarantee.evidence),
+            "evidence": self.report.guarantee_evidence(),
             "failed_assertions": self.assertions.failed.iter().map(|failed| &failed.name).collect::<Vec<_>>(),
             "coverage": self.coverage().to_json(),
             "cause": self.assess().cause().map(anachron_experiment::assess::Finding::label),
@@ -387,6 +364,14 @@ impl ClusterRun {
     /// Fails if writing to `out` fails.
     pub fn write_log(&self, out: &mut impl Write) -> io::Result<()> {
         merged_log(&self.scenario, &self.outcome).try_for_each(|line| writeln!(out, "{line}"))
+    }
+
+    /// Returns the name of each host, and the lines that it has logged.
+    pub fn logs(&self) -> impl Iterator<Item = (&str, Vec<&str>)> {
+        self.scenario.node_ids().map(|host| {
+            let lines = log_lines(&self.outcome).filter(|(_, node, _)| *node == host);
+            (self.host(host), lines.map(|(.., line)| line).collect())
+        })
     }
 
     /// Describes the first difference in the logs, or else in the histories, of two runs of one seed.
@@ -431,7 +416,7 @@ impl ClusterRun {
                 operations: Vec::new(),
             })
         });
-        let property_verdict = property_verdict.or_else(|| self.guarantee_verdict());
+        let property_verdict = property_verdict.or_else(|| self.report.guarantee_ruling());
         let (name, no_verdict) = (self.cluster.name(), HistoryVerdict { parts: Vec::new() });
         let input = self.report.report_input(&no_verdict);
         let summary = format!(

@@ -86,6 +86,24 @@ impl Plan {
         Scenario { faults: self.faults.iter().map(label).collect(), ..self.scenario.clone() }
     }
 
+    /// Returns the plan for a copy of its [scenario](Self::labelled_scenario) in which faults were removed or ended earlier.
+    pub(super) fn reduced_to(&self, scenario: &Scenario) -> Self {
+        let labelled = self.labelled_scenario().faults;
+        let mut originals = labelled.into_iter().zip(&self.faults);
+        let restore = |kept: &ScheduledFault| {
+            let is_kept =
+                |original: ScheduledFault| ScheduledFault { until: kept.until, ..original } == *kept;
+            let mut fault =
+                originals.find_map(|(original, fault)| is_kept(original).then_some(fault))?.clone();
+            fault.scheduled.until = kept.until;
+            Some(fault)
+        };
+        Self {
+            faults: scenario.faults.iter().filter_map(restore).collect(),
+            scenario: Scenario { faults: Vec::new(), ..scenario.clone() },
+        }
+    }
+
     pub(super) fn effects(&self) -> Vec<Option<Effect>> {
         self.faults.iter().map(|fault| fault.effect.clone()).collect()
     }

@@ -16,11 +16,10 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
 use super::assertions::Assertions;
-use super::guarantee::Guarantee;
+use super::identity::Repetition;
 use super::output::{log_excerpt, merged_log, unsupported_note};
 use super::plan::Plan;
 use super::{Cluster, Error, RunOptions, history};
-use crate::artefact::sha256;
 use crate::check::{Report, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
@@ -73,12 +72,12 @@ pub struct ClusterRun {
     /// The start of the workload, when the client printed its first line. Displayed times are relative to it.
     pub(super) start: VirtualTime,
     pub(super) report: Report,
-    /// The result for the expected guarantee, if `report` does not have it.
-    pub(super) guarantee: Option<Guarantee>,
     pub(super) assertions: Assertions,
     pub(super) finding: Option<Finding>,
     /// The time after `start` at which the caller asked for the run to be stopped, if any.
     pub(super) until: Option<VirtualDuration>,
+    /// `None` unless the seed has been [repeated](Self::repeat).
+    pub(super) repetition: Option<Repetition>,
 }
 
 /// A fault that has started. Its times are relative to the start of the workload.
@@ -155,7 +154,7 @@ impl ClusterRun {
         let has_failed_assertion = !assertions.failed.is_empty();
         // A program may stop at a failed assertion, which does not make the test a broken one.
         finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
-        let check = |text| history::check(&cluster.file, text, start, cluster.limits, interrupted);
+        let check = |text| history::check(&cluster.file, text, start, cluster.limits);
         let mut checked = check(&outcome.history);
         if checked.is_err() && (finding.is_some() || has_failed_assertion) {
             checked = check(history::complete_lines(&outcome.history));
@@ -164,12 +163,11 @@ impl ClusterRun {
             checked = check("");
         }
         if let Some(Finding::Broken(breakage)) = &finding
-            && !checked.as_ref().is_ok_and(|(report, _)| !report.history().records.is_empty())
+            && !checked.as_ref().is_ok_and(|report| !report.history().records.is_empty())
         {
             return Err(breakage.to_error(&scenario, &outcome));
         }
-        let (report, guarantee) = checked.map_err(Error::Invalid)?;
-        let report = report.named(cluster.name());
+        let report = checked.map_err(Error::Invalid)?.named(cluster.name());
         Ok(Self {
             cluster: cluster.clone(),
             plan,
@@ -178,10 +176,10 @@ impl ClusterRun {
             outcome,
             start,
             report,
-            guarantee,
             assertions,
             finding,
             until,
+            repetition: None,
         })
     }
 
@@ -195,13 +193,12 @@ impl ClusterRun {
         self.outcome.fingerprint
     }
 
-    /// Returns the result of checking the history for linearizability or its isolation level. If the cluster file expects less of
-    /// registers or queues, only [`status`](Self::status) takes that into account.
+    /// Returns the result of checking the history for the guarantee that the cluster file expects.
     pub fn report(&self) -> &Report {
         &self.report
     }
 
-    /// Returns the overall result. Unless the history has a violation, a failed assertion, a server that exits, a cluster that does not recover or
+    /// Returns the overall result. Unless the history has a violation, a failed assertion, a server that exits, a cluster that does not recover or [replay](Self::repeat), or
     /// a [`test_error`](Self::test_error) gives [`Status::Failure`].
     /// An otherwise passing run that attempted writes but had none acknowledged is [`Status::Empty`].
     pub fn status(&self) -> Status {
@@ -225,17 +222,20 @@ impl ClusterRun {
             ..RunOptions::default()
         };
         let second = Self::new(&self.cluster, self.plan.clone(), self.seed, &options, interrupted)?;
-        Ok((second.fingerprint() != self.fingerprint()).then_some(second))
+        // The fingerprint does not cover the logs, in which an assertion may fail.
+        let failures = |run: &Self| (run.assertions.failed.len(), run.finding.is_some());
+        Ok((second.fingerprint() != self.fingerprint() || failures(&second) != failures(self))
+            .then_some(second))
     }
 
     /// Returns the findings of every check.
     pub(super) fn assess(&self) -> Assessment {
         let of_history = match self.verdict() {
             Verdict::Violation => {
-                let (rule, anomaly) = match &self.guarantee {
-                    Some(guarantee) => (guarantee.title, guarantee.anomaly),
-                    None => ("Consistency", self.report.anomaly()),
-                };
+                let (rule, anomaly) = (
+                    self.report.guarantee().map_or("Consistency", |(title, _)| title),
+                    self.report.anomaly(),
+                );
                 let finding = assess::Finding::new(Kind::Consistency, rule, "the history is not consistent");
                 Some(assess::Finding { anomaly, ..finding })
             }
@@ -251,7 +251,7 @@ impl ClusterRun {
 
     /// Returns whether the history has the expected guarantee.
     pub(super) fn verdict(&self) -> Verdict {
-        self.guarantee.as_ref().map_or(self.report.verdict(), |guarantee| guarantee.verdict)
+        self.report.verdict()
     }
 
     /// Returns whether the test relies on assertions alone, or one has failed before any operation succeeded.
@@ -269,7 +269,9 @@ impl ClusterRun {
             let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
             RunFailure::Other(assess::Finding { detail: failed.name.clone(), at, ..finding }.into())
         });
-        assertions.chain(self.run_failure()).collect()
+        let nondeterminism =
+            self.nondeterminism().map(|text| RunFailure::Other(assess::Finding::nondeterminism(text).into()));
+        nondeterminism.into_iter().chain(assertions).chain(self.run_failure()).collect()
     }
 
     fn run_failure(&self) -> Option<RunFailure> {
@@ -300,16 +302,6 @@ impl ClusterRun {
             && !writes.any(|record| matches!(record.outcome, anachron_vocabulary::Outcome::Ok(_)))
     }
 
-    /// Returns a short hash of the executables, libraries and Java archives that the run has loaded. A replay is guaranteed to
-    /// match only while they are unchanged.
-    pub fn binaries_hash(&self) -> String {
-        let hashes = self.outcome.binaries.iter().filter_map(|path| Some(sha256(&fs::read(path).ok()?)));
-        let mut hashes: Vec<String> = hashes.collect();
-        hashes.sort();
-        hashes.dedup();
-        sha256(hashes.concat().as_bytes())[..12].to_owned()
-    }
-
     /// Writes the history as the client printed it.
     ///
     /// # Errors
@@ -318,20 +310,21 @@ impl ClusterRun {
         out.write_all(self.outcome.history.trim_start().as_bytes())
     }
 
-    /// Returns the run's entry in a sweep.
-    pub(super) fn sweep_entry(&self) -> Entry {
+    /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's binaries.
+    pub(super) fn sweep_entry(&self, is_saved: bool) -> Entry {
         let mut entry = Entry::new(self.seed, self.fingerprint(), &self.assess());
-        let counterexample = self
-            .report
-            .counterexample()
-            .filter(|_| self.status() == Status::Violation && self.guarantee.is_none());
-        entry.outcome.core = counterexample.map_or(0, |operations| operations.len());
+        entry.outcome.core = self.report.counterexample().map_or(0, |operations| operations.len());
         entry.outcome.progressed = entry.outcome.progressed.or(self.finding.is_none().then_some(true));
         entry.outcome.troubles = self.run_failures();
         entry.outcome.troubles.dedup_by_key(|failure| failure.name());
         entry.counts = self.coverage().into_counts();
         // The faults of one seed may block every write, which is counted but does not end the search.
         entry.cause.take_if(|_| self.status() == Status::Empty);
+        entry.identity =
+            (entry.cause.is_some() && self.is_deterministic() != Some(false)).then(|| self.identity());
+        if is_saved {
+            entry.binaries = self.binaries();
+        }
         entry
     }
 

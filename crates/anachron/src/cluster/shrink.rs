@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::shrink::{Settings, shrink_schedule};
-use anachron_scenario::{Scenario, ScheduledFault};
+use anachron_scenario::Scenario;
 
-use super::plan::{Plan, PlannedFault};
+use super::plan::Plan;
 use super::{ClusterRun, Error, RunOptions, schedule};
 
 /// The maximum number of runs for shrinking. It is low because each run takes seconds.
@@ -46,25 +46,11 @@ impl ClusterRun {
         }
         let (mut cluster, limits) = (self.cluster.clone(), self.cluster.limits);
         cluster.limits = limits.per_thread();
-        // The search sees each fault with its index as its label. One that found no leader has no parts, and had no effect.
-        let resolved = self.plan.resolve(&self.outcome);
-        let numbered =
-            resolved.faults.iter().enumerate().filter(|(_, fault)| !fault.scheduled.fault.parts().is_empty());
-        let numbered = numbered
-            .map(|(index, fault)| ScheduledFault { label: index.to_string(), ..fault.scheduled.clone() });
-        let first = Scenario { faults: numbered.collect(), ..resolved.scenario.clone() };
-        let to_plan = |scenario: &Scenario| {
-            let restore = |kept: &ScheduledFault| {
-                let mut fault: PlannedFault =
-                    resolved.faults[kept.label.parse::<usize>().expect("an index")].clone();
-                fault.scheduled.until = kept.until;
-                fault
-            };
-            Plan {
-                faults: scenario.faults.iter().map(restore).collect(),
-                scenario: Scenario { faults: Vec::new(), ..scenario.clone() },
-            }
-        };
+        // A fault that found no leader has no parts, and had no effect.
+        let mut resolved = self.plan.resolve(&self.outcome);
+        resolved.faults.retain(|fault| !fault.scheduled.fault.parts().is_empty());
+        let first = resolved.labelled_scenario();
+        let to_plan = |scenario: &Scenario| resolved.reduced_to(scenario);
         let run = |scenario: &Scenario, seed| {
             Some(
                 Self::new(&cluster, to_plan(scenario), seed, &RunOptions::default(), interrupted)

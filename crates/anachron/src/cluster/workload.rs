@@ -3,29 +3,12 @@
 use toml::Spanned;
 
 use super::file::{Diagnostics, RawClients, choose};
-use crate::check::{ConsistencyLevel, IsolationLevel, Model};
+use crate::check::{Guarantee, Model};
 
 const MAX_KEYS: u32 = 10_000;
 
 /// The default number of keys if the file sets `initial`.
 const PRELOADED_KEYS: u32 = 3;
-
-const AT_LEAST_ONCE: &str = "at-least-once";
-
-/// The levels that a register can be required to have. Of the causal levels, `causal` is the weakest.
-const REGISTER_LEVELS: [(&str, ConsistencyLevel); 11] = [
-    ("sequential", ConsistencyLevel::Sequential),
-    ("causal", ConsistencyLevel::WeakCausal),
-    ("causal-memory", ConsistencyLevel::CausalMemory),
-    ("causal-convergence", ConsistencyLevel::CausalConvergence),
-    ("pram", ConsistencyLevel::Pram),
-    ("read-your-writes", ConsistencyLevel::ReadYourWrites),
-    ("monotonic-reads", ConsistencyLevel::MonotonicReads),
-    ("monotonic-writes", ConsistencyLevel::MonotonicWrites),
-    ("writes-follow-reads", ConsistencyLevel::WritesFollowReads),
-    ("regular", ConsistencyLevel::Regular),
-    ("safe", ConsistencyLevel::Safe),
-];
 
 /// A value of `model`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,53 +36,36 @@ impl ClientModel {
     }
 }
 
-/// A value of `expect` other than `linearizable`. Its meaning can depend on the model.
+/// A value of `expect` other than `linearizable`.
 #[derive(Clone, Debug)]
 pub(super) struct Expectation {
+    /// The name as it was written.
     pub(super) name: String,
-    /// The meaning for transactions.
-    pub(super) isolation: Option<IsolationLevel>,
-    /// The meaning for registers.
-    pub(super) consistency: Option<ConsistencyLevel>,
+    pub(super) guarantee: Guarantee,
 }
 
 impl Expectation {
-    fn parse(name: &str) -> Result<Option<Self>, String> {
-        if name == "linearizable" {
+    /// Fails if the name is unknown, or if the guarantee is not defined for a known `model`.
+    fn new(name: &str, model: Option<ClientModel>) -> Result<Option<Self>, String> {
+        let Some(guarantee) = Guarantee::from_name(name) else {
+            let names: Vec<String> = Guarantee::standard().map(|guarantee| guarantee.to_string()).collect();
+            return choose("level", name, names.iter().map(|name| (name.as_str(), None)));
+        };
+        if guarantee == Guarantee::LINEARIZABLE {
             return Ok(None);
         }
-        let consistency = REGISTER_LEVELS.iter().find(|(known, _)| *known == name).map(|&(_, level)| level);
-        let expectation =
-            Self { name: name.to_owned(), isolation: IsolationLevel::from_name(name), consistency };
-        if !expectation.models().is_empty() {
-            return Ok(Some(expectation));
-        }
-        let isolation = IsolationLevel::STANDARD.iter().map(|level| level.name());
-        let others = REGISTER_LEVELS
-            .iter()
-            .map(|&(name, _)| name)
-            .filter(|name| !isolation.clone().any(|other| other == *name));
-        let names = ["linearizable", AT_LEAST_ONCE].into_iter().chain(isolation.clone()).chain(others);
-        choose("level", name, names.map(|name| (name, None)))
-    }
-
-    /// Returns the models for which the guarantee is defined.
-    fn models(&self) -> Vec<Model> {
-        let registers = self.consistency.map(|_| [Model::Register, Model::CasRegister, Model::KeyValue]);
-        let others = [
-            self.isolation.map(|_| Model::Transactions),
-            (self.name == AT_LEAST_ONCE).then_some(Model::Queue),
-        ];
-        registers.into_iter().flatten().chain(others.into_iter().flatten()).collect()
+        let expectation = Self { name: name.to_owned(), guarantee };
+        model.map(|model| expectation.validate(model)).transpose()?;
+        Ok(Some(expectation))
     }
 
     fn model_names(&self, separator: &str) -> String {
-        self.models().iter().map(|model| model.name()).collect::<Vec<_>>().join(separator)
+        self.guarantee.models().map(Model::name).collect::<Vec<_>>().join(separator)
     }
 
     /// Fails unless the guarantee is defined for `model`.
     pub(super) fn validate(&self, model: ClientModel) -> Result<(), String> {
-        if self.models().into_iter().any(|other| ClientModel::Object(other) == model) {
+        if self.guarantee.models().any(|other| ClientModel::Object(other) == model) {
             return Ok(());
         }
         Err(format!(
@@ -125,15 +91,7 @@ impl Workload {
     pub(super) fn resolve(clients: &RawClients, errors: &mut Diagnostics<'_>) -> Self {
         let models = ClientModel::all().map(|model| (model.name(), model));
         let model = errors.convert(clients.model.as_ref(), |name| choose("model", name, models));
-        let expectation = errors.convert(clients.expect.as_ref(), |name| {
-            let expectation = Expectation::parse(name)?;
-            expectation
-                .as_ref()
-                .zip(model)
-                .map(|(expectation, model)| expectation.validate(model))
-                .transpose()?;
-            Ok(expectation)
-        });
+        let expectation = errors.convert(clients.expect.as_ref(), |name| Expectation::new(name, model));
         let minimum = if model == Some(ClientModel::Bank) { 2 } else { 1 };
         let keys = errors.convert(clients.keys.as_ref(), |&keys| {
             let is_valid = (minimum..=MAX_KEYS).contains(&keys);
@@ -155,6 +113,14 @@ impl Workload {
             errors.add(span, "`history = false` cannot be used with `python`, `model`, `initial` or `expect`\nhint: remove it");
         }
         Self { model, expectation: expectation.flatten(), keys, has_history: without_history.is_none() }
+    }
+
+    pub(super) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
+        if !self.has_history {
+            return Err("a guarantee cannot be checked, because the file sets `history = false`".to_owned());
+        }
+        self.expectation = Expectation::new(&guarantee.to_string(), self.model)?;
+        Ok(())
     }
 
     /// Returns the environment variables that describe the workload to the client.

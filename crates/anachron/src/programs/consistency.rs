@@ -4,29 +4,16 @@ use std::fmt;
 
 use anachron_checker::CheckOptions;
 use anachron_checker::explain::Explanation;
+use anachron_checker::levels::State;
 
-use crate::check::analysis::{Deadline, Isolation};
-use crate::check::{History, IsolationLevel, Verdict};
-
-/// The names and titles of the session guarantees, all of which causal consistency implies.
-const SESSION_GUARANTEES: [(&str, &str); 5] = [
-    ("pram", "PRAM"),
-    ("monotonic-reads", "monotonic reads"),
-    ("monotonic-writes", "monotonic writes"),
-    ("read-your-writes", "read your writes"),
-    ("writes-follow-reads", "writes follow reads"),
-];
+use crate::check::analysis::Deadline;
+use crate::check::{Guarantee, History, IsolationLevel, Model};
 
 /// A consistency model for transactions: an [`IsolationLevel`] or a session guarantee.
 ///
 /// A session guarantee holds if the history is causally consistent, and is otherwise undecided.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ConsistencyModel {
-    name: &'static str,
-    title: &'static str,
-    /// `None` for a session guarantee.
-    level: Option<IsolationLevel>,
-}
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct ConsistencyModel(Guarantee);
 
 /// The result of checking one model.
 pub(super) enum Decision {
@@ -39,25 +26,23 @@ pub(super) enum Decision {
 }
 
 impl ConsistencyModel {
-    /// Looks up a model by any name that Elle or [`IsolationLevel::from_name`] accepts.
+    /// Looks up a model by any name of a [`Guarantee`] that applies to transactions. These include all of Elle's names.
     pub fn from_name(name: &str) -> Option<Self> {
-        IsolationLevel::from_name(name).map(Self::from).or_else(|| {
-            let name = name.trim_start_matches(':');
-            let guarantee = SESSION_GUARANTEES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name));
-            guarantee.map(|&(name, title)| Self { name, title, level: None })
-        })
+        let guarantee =
+            Guarantee::from_name(name).filter(|guarantee| guarantee.applies_to(Model::Transactions))?;
+        Some(guarantee.isolation_level().map_or(Self(guarantee), Self::from))
     }
 
     /// Returns the canonical name, such as `read-committed`.
     pub fn name(self) -> &'static str {
-        self.name
+        self.0.name()
     }
 
     /// Returns Elle's name for the model, or the canonical name if Elle has none.
     ///
     /// Elle's `session-serializable` and `causal` are different models from Anachron's.
     pub(super) fn elle_name(self) -> &'static str {
-        match self.name {
+        match self.name() {
             "session-serializable" => "strong-session-serializable",
             "session-snapshot-isolation" => "strong-session-snapshot-isolation",
             "session-read-committed" => "strong-session-read-committed",
@@ -70,7 +55,7 @@ impl ConsistencyModel {
 
     /// Returns whether the model is an isolation level, as opposed to a session guarantee.
     pub(super) fn is_isolation_level(self) -> bool {
-        self.level.is_some()
+        self.0.isolation_level().is_some()
     }
 
     /// Checks a history of transactions. Returns `None` if isolation levels are not defined for it.
@@ -80,39 +65,41 @@ impl ConsistencyModel {
         options: &CheckOptions,
         deadline: &Deadline<'_>,
     ) -> Option<Decision> {
-        let decide = |level| Isolation::decide(history, options, level, deadline);
-        let stronger = match self.level {
-            None => IsolationLevel::CAUSAL,
-            Some(level) => match (decide(level)?, level.bounds()) {
-                ((Verdict::Pass, _), _) => return Some(Decision::Holds),
-                ((Verdict::Violation, explanation), _) => {
-                    return Some(Decision::Violated(explanation.map(Box::new)));
-                }
-                (_, None) => return Some(Decision::OutOfBudget),
-                (_, Some((_, stronger))) => stronger,
-            },
-        };
-        Some(match decide(stronger)?.0 {
-            Verdict::Pass => Decision::Holds,
-            Verdict::Violation => Decision::Inconclusive(format!(
-                "{self} is not checked directly. It follows from {}, which this history violates",
-                stronger.title()
-            )),
-            Verdict::Undecided | Verdict::Empty => Decision::OutOfBudget,
-        })
+        if options.model != Model::Transactions {
+            return None;
+        }
+        let result = deadline.with_remaining(|budget| self.0.check(history, options, None, budget)).ok()?;
+        match result.state {
+            State::Holds => Some(Decision::Holds),
+            State::Violated => Some(Decision::Violated(result.explanation.map(Box::new))),
+            State::Undecided if result.limit.is_some() => Some(Decision::OutOfBudget),
+            State::Undecided => Some(Decision::Inconclusive(result.evidence.join(" "))),
+            State::NotDefined => None,
+        }
     }
 }
 
 impl From<IsolationLevel> for ConsistencyModel {
     fn from(level: IsolationLevel) -> Self {
-        Self { name: level.name(), title: level.title(), level: Some(level) }
+        Self(level.into())
+    }
+}
+
+/// Sweep files identify a test by a hash that includes this text.
+impl fmt::Debug for ConsistencyModel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ConsistencyModel")
+            .field("name", &self.name())
+            .field("title", &self.to_string())
+            .field("level", &self.0.isolation_level())
+            .finish()
     }
 }
 
 /// Prints the name used in sentences, such as `read committed`.
 impl fmt::Display for ConsistencyModel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.title)
+        f.write_str(self.0.title(Model::Transactions))
     }
 }
 

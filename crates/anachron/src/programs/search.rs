@@ -1,9 +1,10 @@
 //! Runs a test with many seeds.
 
+use std::env;
 use std::fs;
 use std::num::NonZeroUsize;
 use std::ops::{ControlFlow, Range};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -12,7 +13,9 @@ use anachron_report::Style;
 use super::{Error, Generator, Test, TestRun};
 use crate::artefact::sha256;
 use crate::runs::Status;
-use crate::sweeps::{self, Entry, Options, Results, Row, StopAt, Sweep};
+use crate::sweeps::{
+    self, Entry, FileHashes, Options, Programs, Repeatability, Results, Row, RunIdentity, StopAt, Sweep,
+};
 
 /// The reason why [`Test::search`] has no results.
 #[derive(Debug, thiserror::Error)]
@@ -62,10 +65,16 @@ impl Test {
         }
         let digest = options.storage.path().map(|_| self.digest()).unwrap_or_default();
         let inputs: Vec<&Path> = self.program.files().chain(inputs.iter().copied()).collect();
+        let programs = options.storage.path().map(|_| Programs {
+            directory: working_directory(),
+            scripts: self.scripts(),
+            repeatability: if self.is_live { Repeatability::Impossible } else { Repeatability::Optional },
+        });
         Sweep::with_rows(
             (&format!("test-{}", self.workload), &digest),
             &[self.workload.name()],
             &inputs,
+            programs.as_ref(),
             &options,
         )
     }
@@ -90,12 +99,16 @@ impl Test {
             _ => (0, run.seed()),
         };
         let stops_at_failure = sweep.stops_at_failure();
+        let (scripts, interpreter) = (OnceLock::new(), self.interpreter(&sweep));
         let work = |_, seed| {
             if stops_at_failure && lock().as_ref().is_some_and(|run| rank(run) < (0, seed)) {
                 return None;
             }
             let run = self.run(seed, interrupt).map_err(|reason| error.set(reason)).ok()?;
-            let entry = Entry::new(seed, run.fingerprint(), &run.assessment);
+            let mut entry = Entry::new(seed, run.fingerprint(), &run.assessment);
+            entry.binaries.clone_from(&interpreter);
+            entry.identity = (entry.cause.is_some() && !self.is_live)
+                .then(|| RunIdentity::new(scripts.get_or_init(|| self.scripts()), run.fingerprint()));
             progress();
             let mut kept = lock();
             *kept = kept.take().into_iter().chain([run]).min_by_key(rank);
@@ -107,16 +120,28 @@ impl Test {
         }
         error.into_inner().filter(|_| !results.is_complete()).map_or(Ok(()), Err)?;
         let mut run = lock().take();
-        // The seed to report may have been loaded from the file. Running it also tests the program as it is today, which may
-        // have changed in a file that the digest does not cover.
+        // The seed to report may have been loaded from the file.
         let first_failure = results.rows().flat_map(Row::causes).next().map(|(.., seed)| seed);
         let last = results.runs().checked_sub(1).map(|index| results.seeds().start + index);
-        if let Some(seed) = first_failure.or(last.filter(|_| run.is_none()))
+        if let Some(seed) =
+            first_failure.or(last.filter(|&last| run.as_ref().is_none_or(|run| run.seed() < last)))
             && run.as_ref().is_none_or(|run| run.seed() != seed)
         {
             run = Some(self.run(seed, interrupt)?);
         }
         Ok((results, run))
+    }
+
+    /// Returns the hashes of the program's files, and of the scripts that they name.
+    fn scripts(&self) -> FileHashes {
+        FileHashes::of_scripts(&working_directory(), self.program.files().map(Path::to_owned), "")
+    }
+
+    /// Returns the hash of a program that is a command in `PATH`, such as an interpreter, if the sweep is saved.
+    fn interpreter(&self, sweep: &Sweep) -> FileHashes {
+        let (path, name) = (env::var_os("PATH").unwrap_or_default(), &self.program.name);
+        let found = env::split_paths(&path).map(|directory| directory.join(name)).find(|file| file.is_file());
+        FileHashes::new(&working_directory(), found.filter(|_| sweep.is_saved() && !name.exists()))
     }
 
     /// Returns a hash of the program's files and of the settings that affect a run.
@@ -131,4 +156,15 @@ impl Test {
         );
         sha256(format!("{settings:?}").as_bytes())
     }
+}
+
+impl TestRun<'_> {
+    /// Returns what identifies the run: the versions of the simulator, the program's files and the fingerprint.
+    pub fn identity(&self) -> RunIdentity {
+        RunIdentity::new(&self.test.scripts(), self.fingerprint())
+    }
+}
+
+fn working_directory() -> PathBuf {
+    env::current_dir().unwrap_or_default()
 }

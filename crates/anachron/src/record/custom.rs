@@ -143,6 +143,7 @@ fn check_keys<S: Specification<State: Debug, Operation: Debug, Reply: Debug>>(
     let explanation = verdict.first_violation(history).map(|(_, counterexample)| {
         explanation::explain(specification, &Recorded(event), history, counterexample)
             .expect("a counterexample has no linearization if `step` is a pure function")
+            .explanation
     });
     (verdict, explanation)
 }

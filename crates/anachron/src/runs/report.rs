@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
-use anachron_experiment::assess::{Assessment, Checked, Finding, Kind, LINEARIZABILITY, Severity};
+use anachron_experiment::assess::{Assessment, Checked, Expectation, Finding, Severity};
 use anachron_experiment::run_failure::{RunFailure, Unanswered};
 use anachron_experiment::{Experiment, RunResult};
 use anachron_history::write_json_lines;
@@ -48,6 +48,18 @@ impl Status {
             Severity::Undecided => Self::Undecided,
             Severity::Failure => Self::Failure,
             Severity::Violation => Self::Violation,
+        }
+    }
+
+    /// Returns the status in a form that can be aggregated.
+    #[doc(hidden)]
+    pub fn severity(self) -> Severity {
+        match self {
+            Self::Pass => Severity::Pass,
+            Self::Empty => Severity::Empty,
+            Self::Undecided => Severity::Undecided,
+            Self::Failure => Severity::Failure,
+            Self::Violation => Severity::Violation,
         }
     }
 }
@@ -154,25 +166,8 @@ impl<'a> Report<'a> {
 
     /// Returns the overall result for a history that should have this verdict and, if given, this anomaly.
     pub fn status_expecting(&self, verdict: VerdictKind, anomaly: Option<AnomalyKind>) -> Status {
-        let (result, actual) = (&self.run.trial, self.run.verdict());
-        let is_expected = actual == verdict && (anomaly.is_none() || anomaly == self.anomaly());
-        let is_vacuous = result.run.history.is_vacuous() && result.invariant_violations().next().is_none();
-        let of_verdict = match actual {
-            _ if is_expected || is_vacuous => Severity::Pass,
-            VerdictKind::Undecided => Severity::Undecided,
-            _ => Severity::Violation,
-        };
-        let counts = |finding: &&Finding| match finding.kind {
-            _ if finding.rule == LINEARIZABILITY => false,
-            Kind::Panic | Kind::Consistency => true,
-            Kind::Empty => is_vacuous,
-            // Outside a campaign, a scenario in which nothing ever succeeds is reported as empty rather than as stuck.
-            _ if is_vacuous => self.experiment().requirements.is_some(),
-            // The bug behind an expected violation may have other symptoms.
-            _ => actual != VerdictKind::NotLinearizable,
-        };
-        let others = self.assessment.findings().iter().filter(counts).map(|finding| finding.kind.severity());
-        Status::new(others.fold(of_verdict, Severity::max))
+        let (expectation, run) = (Expectation { verdict, anomaly }, (&self.run.trial, self.anomaly()));
+        Status::new(self.assessment.severity_expecting(expectation, run, self.experiment()))
     }
 
     /// Returns the kind of anomaly, if the history is not linearizable.

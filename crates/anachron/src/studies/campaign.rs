@@ -6,7 +6,7 @@ use std::ops::{ControlFlow, Range};
 use std::time::{Duration, Instant};
 
 use anachron_experiment::ENGINE;
-use anachron_experiment::assess::Kind;
+use anachron_experiment::assess::{Kind, Severity};
 use anachron_experiment::campaign::{Cause, Coverage, Generator, Runner, SeedReport, SeedResult, Tally};
 use anachron_experiment::shrink::{Settings, ShrinkError, Shrunk, Size};
 use anachron_experiment::strategy::{Mode, StrategyEntry};
@@ -64,6 +64,8 @@ struct ModeResult {
     untested_models: Vec<Model>,
     /// The number of seeds that were loaded from a file. The coverage, the anomalies and the digest omit them.
     resumed: u64,
+    /// The most severe result of any run.
+    severity: Severity,
 }
 
 /// The runs of one mode that did not pass and have the same cause. Undecided runs form a group too.
@@ -186,7 +188,8 @@ impl Evaluator<'_> {
         let names: Vec<&str> = modes.iter().map(|(_, mode)| mode.name).collect();
         let digest =
             options.bug.iter().fold(options.generator.name().to_owned(), |name, bug| format!("{name}+{bug}"));
-        let sweep = Sweep::with_rows(("campaign", &digest), &names, &[], search).map_err(sweep_error)?;
+        let sweep =
+            Sweep::with_rows(("campaign", &digest), &names, &[], None, search).map_err(sweep_error)?;
         sweep.warnings().iter().for_each(|warning| self.emit(Event::Warning(warning)));
         let (seeds, limits) = (sweep.remaining_seeds(), self.limits.per_thread());
         let run = |row: usize, seed: u64| {
@@ -311,6 +314,7 @@ impl ModeResult {
             fallbacks: 0,
             untested_models: Vec::new(),
             resumed: 0,
+            severity: Severity::Pass,
         }
     }
 
@@ -321,6 +325,7 @@ impl ModeResult {
             *count = row.count(name);
         }
         self.tally.undecided = self.tally.undecided.max(row.summary().undecided);
+        self.severity = row.severity();
         self.excused = row.excused().map(|(label, runs)| (label.to_owned(), runs)).collect();
         for (_, runs, seed) in row.causes() {
             self.failures
@@ -349,7 +354,7 @@ impl ModeResult {
 
     /// Returns whether a run failed, as opposed to being merely undecided.
     fn has_failed(&self) -> bool {
-        self.failures.iter().any(|group| group.cause != Cause::Undecided)
+        self.severity >= Severity::Failure
     }
 }
 
@@ -365,19 +370,24 @@ impl FailureGroup {
 }
 
 impl CampaignResults {
-    /// Returns the overall result.
+    /// Returns the overall result. Any failed run gives [`Status::Violation`], even if its history is consistent.
     pub fn status(&self) -> Status {
-        if !self.is_complete {
-            Status::Interrupted
-        } else if self.modes.iter().any(ModeResult::has_failed) {
-            Status::Violation
-        } else if self.undecided() > 0 {
-            Status::Undecided
-        } else if self.runs() == 0 || self.untested_mode().is_some() {
-            Status::Empty
-        } else {
-            Status::Pass
+        match self.severity() {
+            _ if !self.is_complete => Status::Interrupted,
+            Severity::Violation | Severity::Failure => Status::Violation,
+            Severity::Undecided => Status::Undecided,
+            Severity::Empty => Status::Empty,
+            Severity::Pass => Status::Pass,
         }
+    }
+
+    /// Returns the most severe result of the runs so far.
+    #[doc(hidden)]
+    pub fn severity(&self) -> Severity {
+        let is_empty = self.runs() == 0 || self.untested_mode().is_some();
+        let undecided = (self.undecided() > 0).then_some(Severity::Undecided);
+        let severities = self.modes.iter().map(|mode| mode.severity).chain(undecided);
+        severities.fold(if is_empty { Severity::Empty } else { Severity::Pass }, Ord::max)
     }
 
     /// Returns whether a shard has run all its seeds, or `None` if the campaign is not sharded.

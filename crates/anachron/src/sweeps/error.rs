@@ -139,6 +139,12 @@ impl Error {
 pub enum Mismatch {
     #[error("it was created by engine version {found}, not {expected}")]
     Engine { found: u32, expected: u32 },
+    #[error("it was created by {}, not {}", host_simulation(*found), host_simulation(*expected))]
+    HostSimulation { found: Option<u32>, expected: Option<u32> },
+    #[error("it was created with a different version of `{}`", display_path(.0.as_ref()))]
+    Program(String),
+    #[error("seed {0} gives a different run or result, so a program has changed or is not deterministic")]
+    Run(u64),
     #[error("it was created from a different scenario (`{id}`, hash {hash})")]
     Scenario { id: String, hash: String },
     #[error("it has different variants or parameter values")]
@@ -159,6 +165,11 @@ pub enum Mismatch {
     EveryRun,
     #[error("it covers seeds {0:?}")]
     Seeds(Range<u64>),
+}
+
+fn host_simulation(version: Option<u32>) -> String {
+    version
+        .map_or("an unversioned host simulation".to_owned(), |version| format!("host simulation {version}"))
 }
 
 /// The reason why a file cannot be merged.

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 
 use super::options::change;
+use super::provenance::FileHashes;
 use super::{Error, Mismatch, Options, Shard, StopAt, identity};
 use crate::scenarios::{Change, Source};
 
@@ -17,6 +18,12 @@ use crate::scenarios::{Change, Source};
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Header {
     pub engine: u32,
+    /// The version of the host simulation. Absent unless the sweep runs programs, and from the files of earlier builds.
+    #[serde(rename = "host_simulation", default, skip_serializing_if = "Option::is_none")]
+    pub host: Option<u32>,
+    /// The scripts of those programs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scripts: Option<FileHashes>,
     pub scenario: String,
     #[serde(rename = "digest")]
     pub text_hash: String,
@@ -164,6 +171,8 @@ impl Header {
         Ok(Self {
             titles: BTreeMap::new(),
             engine: ENGINE,
+            host: None,
+            scripts: None,
             scenario: name.to_owned(),
             text_hash: digest.to_owned(),
             behavior_hash: None,
@@ -243,8 +252,15 @@ impl Header {
         let same_behavior = self.behavior_hash.is_some() && self.behavior_hash == other.behavior_hash;
         let same_scenario =
             self.scenario == other.scenario && (same_behavior || self.text_hash == other.text_hash);
+        let scripts = self.scripts.as_ref().zip(other.scripts.as_ref());
+        let changed = scripts.and_then(|(own, other)| own.conflict(other));
         let checks = [
             (self.engine == other.engine, Mismatch::Engine { found: other.engine, expected: self.engine }),
+            (
+                self.host.zip(other.host).is_none_or(|(own, other)| own == other),
+                Mismatch::HostSimulation { found: other.host, expected: self.host },
+            ),
+            (changed.is_none(), Mismatch::Program(changed.unwrap_or_default())),
             (same_scenario, Mismatch::Scenario { id: other.scenario.clone(), hash: other.text_hash.clone() }),
             (self.cases == other.cases, Mismatch::Rows),
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),

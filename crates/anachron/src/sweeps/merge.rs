@@ -85,6 +85,10 @@ fn merge_totals(shards: &[StoredSweep]) -> Result<Results, Error> {
         if shard.header.first_seed > total.next_seed {
             return Err(Error::MissingSeeds(total.next_seed..shard.header.first_seed));
         }
+        let mut tallies = progress.tallies.iter().zip(&total.tallies);
+        if let Some(file) = tallies.find_map(|(tally, sum)| tally.binaries.conflict(&sum.binaries)) {
+            return Err(error(MergeProblem::Mismatch(Mismatch::Program(file))));
+        }
         total.next_seed = shard.header.end_seed;
         total.tallies.iter_mut().zip(&progress.tallies).for_each(|(sum, tally)| sum.merge(tally));
     }
@@ -102,6 +106,12 @@ fn validate<'a>(shard: &'a StoredSweep, first: &StoredSweep) -> Result<&'a Progr
     }
     if let Some(mismatch) = first.header.mismatch(&shard.header) {
         return Err(MergeProblem::Mismatch(mismatch));
+    }
+    // Unlike resuming, merging cannot run a seed to confirm a file from an earlier build.
+    if let (found, expected) = (shard.header.host, first.header.host)
+        && found != expected
+    {
+        return Err(MergeProblem::Mismatch(Mismatch::HostSimulation { found, expected }));
     }
     if shard.format != first.format {
         return Err(MergeProblem::Format(first.path.clone()));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::path::Path;
 
-use anachron_experiment::assess::Severity;
+use anachron_experiment::assess::{DETERMINISM, Severity};
 use anachron_trace::Fingerprint;
 use serde_json::{Map, Value as Json};
 
@@ -11,7 +11,7 @@ use super::file::StoredSweep;
 use super::header::{Case, Header};
 use super::metrics::{Estimate, Statistic};
 use super::tally::Tally;
-use super::{Error, Summary, records};
+use super::{Error, RunIdentity, Summary, records};
 use crate::runs::Status;
 
 /// The progress and running totals of a sweep.
@@ -32,7 +32,6 @@ pub struct Results {
     pub(super) baselines: Vec<usize>,
     pub(super) replay_commands: Vec<String>,
     pub(super) is_out_of_time: bool,
-    pub(super) nondeterministic_seed: Option<u64>,
 }
 
 impl Results {
@@ -48,7 +47,6 @@ impl Results {
             progress,
             replay_commands: Vec::new(),
             is_out_of_time: false,
-            nondeterministic_seed: None,
         })
     }
 
@@ -89,25 +87,33 @@ impl Results {
         !self.is_complete() && !self.is_out_of_time
     }
 
-    /// Returns a seed that gave two different runs. The sweep of a cluster repeats its first seed if none fails.
+    /// Returns the first seed that gave two different runs. The sweep of a cluster repeats its first seed and each failing one.
     pub fn nondeterministic_seed(&self) -> Option<u64> {
-        self.nondeterministic_seed
+        self.rows().filter_map(|row| Some(row.summary().troubles.get(DETERMINISM)?.1)).min()
     }
 
     /// Returns the most severe result of any run. An interrupted sweep is at best undecided.
     pub fn status(&self) -> Status {
-        let any = |count: fn(&Tally) -> u64| self.progress.tallies.iter().any(|tally| count(tally) > 0);
-        let (has_violation, is_undecided) = match self.header.expect {
-            Some(_) => (any(|tally| tally.unexpected), any(|tally| tally.unconfirmed)),
-            None => (any(|tally| tally.summary.violations), any(|tally| tally.summary.undecided)),
+        Status::new(self.severity())
+    }
+
+    /// Like [`status`](Self::status), in a form that can be aggregated.
+    #[doc(hidden)]
+    pub fn severity(&self) -> Severity {
+        let least = match self.runs() {
+            _ if self.is_interrupted() => Severity::Undecided,
+            0 => Severity::Empty,
+            _ => Severity::Pass,
         };
-        let severities = [
-            has_violation.then_some(Severity::Violation),
-            any(|tally| tally.summary.unsound).then_some(Severity::Failure),
-            (is_undecided || self.is_interrupted()).then_some(Severity::Undecided),
-            (self.runs() == 0 || any(|tally| tally.summary.nothing_observed)).then_some(Severity::Empty),
-        ];
-        Status::new(severities.into_iter().flatten().fold(Severity::Pass, Severity::max))
+        self.rows().map(Row::severity).fold(least, Ord::max)
+    }
+
+    /// Returns the identity of a run of a node program or a cluster, if its seed is the first with its cause.
+    pub fn identity(&self, seed: u64) -> Option<RunIdentity> {
+        self.progress.tallies.iter().find_map(|tally| {
+            let (cause, _) = tally.causes.iter().find(|(_, (_, first))| *first == seed)?;
+            tally.identities.get(cause)?.parse().ok()
+        })
     }
 
     /// Returns whether this is one shard of a larger sweep.
@@ -172,6 +178,11 @@ impl<'a> Row<'a> {
 
     pub(super) fn header(self) -> &'a Header {
         &self.results.header
+    }
+
+    /// Returns the most severe result of any run.
+    pub(crate) fn severity(self) -> Severity {
+        self.tally().severity(self.header().expect.is_some())
     }
 
     /// Returns the name of the variant.

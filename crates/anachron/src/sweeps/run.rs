@@ -7,20 +7,30 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_experiment::Experiment;
-use anachron_experiment::assess::SeedSearch;
+use anachron_experiment::assess::{Expectation, SeedSearch};
 use anachron_experiment::metrics::{Metrics, statistic_names};
 use anachron_experiment::sweep::{Outcome, run_seed};
 
 use super::file::{StoredSweep, SweepFile};
 use super::header::{Case, Header};
 use super::metrics::{self, CustomMetric};
-use super::tally::{Entry, Expectation};
-use super::{Error, Limits, Mismatch, Options, Results, RunRecord, StopAt, Storage};
+use super::saved::{Loaded, Programs};
+use super::tally::{Entry, parse_expectation};
+use super::{Error, HOST_SIMULATION, Limits, Mismatch, Options, Results, RunRecord, StopAt, Storage};
 use crate::output::{Outputs, display_path};
 use crate::scenarios::{Source, ensure_memory, strategy_warning};
 
-/// A function that runs one seed of an input that is not a scenario, such as a cluster file. It returns `None` if interrupted.
-pub(crate) type Runner = Arc<dyn Fn(u64, &AtomicBool) -> Option<Entry> + Send + Sync>;
+/// A function that runs one seed of an input that is not a scenario, such as a cluster file. Its second argument says
+/// which runs to repeat. It returns `None` if interrupted.
+pub(crate) type Runner = Arc<dyn Fn(u64, Repeat, &AtomicBool) -> Option<Entry> + Send + Sync>;
+
+/// The results after which a seed must run a second time, to test that it is deterministic.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "clusters"), allow(dead_code))]
+pub(crate) struct Repeat {
+    pub after_pass: bool,
+    pub after_failure: bool,
+}
 
 /// A function that runs one seed of one row, and returns its entry with a value for the observer. `None` ends the sweep.
 type Work<'a, T> = &'a (dyn Fn(usize, u64) -> Option<(Entry, T)> + Sync);
@@ -39,6 +49,8 @@ pub struct Sweep {
     file: Option<SweepFile>,
     /// The part of the sweep that `file` already holds.
     stored: Option<StoredSweep>,
+    /// The stored results, if they are those of programs.
+    loaded: Option<Loaded>,
     warnings: Vec<String>,
 }
 
@@ -69,19 +81,31 @@ impl Sweep {
     }
 
     /// Plans a sweep of something other than a scenario, which `name` and `digest` identify. Its file must not overwrite
-    /// any of `inputs`.
+    /// any of `inputs`. If it tests `programs`, any results in its file are confirmed before they are used.
     pub(crate) fn with_rows(
         (name, digest): (&str, &str),
         rows: &[&str],
         inputs: &[&Path],
+        programs: Option<&Programs>,
         options: &Options,
     ) -> Result<Self, Error> {
         let resumed = read_resumed(options)?;
         let header = Header {
+            host: programs.map(|_| HOST_SIMULATION),
+            scripts: programs.map(|programs| programs.scripts.clone()),
             cases: rows.iter().copied().map(Case::new).collect(),
             ..Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
         };
-        Self::from_header(header, Outputs::new(inputs), options.limits)?.with_storage(options, resumed)
+        let mut sweep = Self::from_header(header, Outputs::new(inputs), options.limits)?
+            .with_storage(options, resumed)?;
+        if let Some((stored, programs)) = sweep.stored.as_ref().zip(programs) {
+            sweep.loaded = Loaded::new(stored, programs)?;
+            sweep.warnings.extend(sweep.loaded.as_ref().map(|loaded| loaded.note.clone()));
+            // A file from an earlier build must not come to claim an origin that it did not record.
+            let header = &mut sweep.results.header;
+            (header.host, header.scripts) = (stored.header.host, stored.header.scripts.clone());
+        }
+        Ok(sweep)
     }
 
     /// Sets the function that [`run_with`](Self::run_with) calls for each seed.
@@ -94,6 +118,12 @@ impl Sweep {
     #[cfg(feature = "programs")]
     pub(crate) fn stops_at_failure(&self) -> bool {
         self.results.header.stop_at == Some(StopAt::Failure)
+    }
+
+    /// Returns whether the sweep has a file.
+    #[cfg(feature = "programs")]
+    pub(crate) fn is_saved(&self) -> bool {
+        self.file.is_some()
     }
 
     /// Opens the sweep's file, and loads the results that it holds.
@@ -131,7 +161,7 @@ impl Sweep {
     }
 
     fn from_header(header: Header, outputs: Outputs, limits: Limits) -> Result<Self, Error> {
-        let expectation = header.expect.as_deref().map(Expectation::parse).transpose()?;
+        let expectation = header.expect.as_deref().map(parse_expectation).transpose()?;
         let results = Results::new(header, None)?;
         Ok(Self {
             results,
@@ -143,6 +173,7 @@ impl Sweep {
             outputs,
             file: None,
             stored: None,
+            loaded: None,
             warnings: Vec::new(),
         })
     }
@@ -176,7 +207,7 @@ impl Sweep {
     }
 
     /// Returns warnings about questionable strategy options, and about corrupted lines whose seeds will be
-    /// run again.
+    /// run again. For a node program or a cluster, also says what was loaded from the sweep file.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
     }
@@ -199,28 +230,19 @@ impl Sweep {
     /// If `interrupted` is set or `observer` breaks, the results are incomplete and the file can be resumed.
     ///
     /// # Errors
-    /// Fails if the file cannot be written.
+    /// Fails if the file cannot be written, or if a seed of a cluster does not give the run that the file records.
     pub fn run_with(
         mut self,
         interrupted: &AtomicBool,
         mut observer: impl FnMut(&[RunRecord<'_>]) -> ControlFlow<()> + Send,
     ) -> Result<Results, Error> {
         if let Some(runner) = self.runner.take() {
-            let mut first = None;
-            let work = |_, seed| Some((runner(seed, interrupted)?, ()));
-            let mut results = self.drive(true, interrupted, &work, |records, _| {
-                first.get_or_insert((records[0].outcome.seed, records[0].outcome.fingerprint));
-                observer(records)
-            })?;
-            // Reporting a failure repeats its seed anyway.
-            if let Some((seed, fingerprint)) = first
-                && !results.is_interrupted()
-                && results.rows().all(|row| row.first_failure().is_none())
-                && runner(seed, interrupted).is_some_and(|second| second.outcome.fingerprint != fingerprint)
-            {
-                results.nondeterministic_seed = Some(seed);
-            }
-            return Ok(results);
+            let (first, keeps_going) =
+                (self.results.header.first_seed, self.results.header.stop_at.is_none());
+            // The failure that ends a sweep is repeated when it is reported.
+            let repeat = |seed| Repeat { after_pass: seed == first, after_failure: keeps_going };
+            let work = |_, seed| Some((runner(seed, repeat(seed), interrupted)?, ()));
+            return self.drive(true, interrupted, &work, |records, _| observer(records));
         }
         let (experiments, limits) = (std::mem::take(&mut self.experiments), self.limits.per_thread());
         let (names, has_expectation) = (self.results.header.metrics.clone(), self.expectation.is_some());
@@ -241,10 +263,7 @@ impl Sweep {
                 metrics = Metrics::with_groups(experiment, &result, &names);
                 metrics.retain(&names);
             }
-            Some((
-                Entry { outcome, metrics, cause: None, excused: assessment.excused(), counts: Vec::new() },
-                (),
-            ))
+            Some((Entry { metrics, excused: assessment.excused(), ..Entry::of_outcome(outcome) }, ()))
         };
         let mut results = self.drive(false, interrupted, &work, |records, _| observer(records))?;
         results.replay_commands = replay_commands(&results, &experiments)?;
@@ -259,6 +278,11 @@ impl Sweep {
         work: Work<'_, T>,
         mut observer: impl FnMut(&[RunRecord<'_>], Vec<T>) -> ControlFlow<()> + Send,
     ) -> Result<Results, Error> {
+        if let Some(loaded) = self.loaded.take()
+            && !loaded.confirm(|seed| Some(work(0, seed)?.0))?
+        {
+            return Results::new(self.results.header, None);
+        }
         let file = self.file.take().filter(|_| !self.stored.as_ref().is_some_and(StoredSweep::is_final));
         let mut appender =
             file.map(|file| file.append(&self.results.header, self.stored.as_ref())).transpose()?;

@@ -5,36 +5,25 @@ use std::sync::{Mutex, PoisonError};
 
 use anachron_checker::VerdictKind;
 use anachron_checker::explain::AnomalyKind;
-use anachron_experiment::assess::{Assessment, Finding};
+use anachron_experiment::assess::{Assessment, Expectation, Finding, Severity};
 use anachron_experiment::metrics::{Metrics, Pairs, Sums};
 use anachron_experiment::sweep::{Outcome, SameRun, Summary};
 use anachron_trace::Fingerprint;
 use serde::{Deserialize, Serialize};
 
 use super::Error;
+use super::provenance::{FileHashes, RunIdentity};
 
-/// The verdict that counts as a pass.
-#[derive(Clone, Copy)]
-pub(super) struct Expectation {
-    verdict: VerdictKind,
-    anomaly: Option<AnomalyKind>,
-}
-
-impl Expectation {
-    pub(super) fn parse(text: &str) -> Result<Self, Error> {
-        let verdicts = [VerdictKind::Linearizable, VerdictKind::NotLinearizable, VerdictKind::Undecided];
-        let anomaly = text.strip_prefix("not-linearizable:").and_then(AnomalyKind::from_name);
-        let verdict = verdicts.into_iter().find(|verdict| verdict.name() == text);
-        let verdict = verdict.or(anomaly.map(|_| VerdictKind::NotLinearizable));
-        Ok(Self {
-            verdict: verdict.ok_or_else(|| Error::Syntax(format!("unknown verdict `{text}`")))?,
-            anomaly,
-        })
-    }
-
-    fn is_met(self, outcome: &Outcome) -> bool {
-        self.verdict == outcome.decision && (self.anomaly.is_none() || self.anomaly == outcome.kind)
-    }
+/// Parses the verdict that counts as a pass.
+pub(super) fn parse_expectation(text: &str) -> Result<Expectation, Error> {
+    let verdicts = [VerdictKind::Linearizable, VerdictKind::NotLinearizable, VerdictKind::Undecided];
+    let anomaly = text.strip_prefix("not-linearizable:").and_then(AnomalyKind::from_name);
+    let verdict = verdicts.into_iter().find(|verdict| verdict.name() == text);
+    let verdict = verdict.or(anomaly.map(|_| VerdictKind::NotLinearizable));
+    Ok(Expectation {
+        verdict: verdict.ok_or_else(|| Error::Syntax(format!("unknown verdict `{text}`")))?,
+        anomaly,
+    })
 }
 
 /// What one run contributes to a [`Tally`].
@@ -47,16 +36,30 @@ pub(crate) struct Entry {
     pub excused: Vec<String>,
     /// Further numbers to add up, by name.
     pub counts: Vec<(&'static str, u64)>,
+    /// The binaries that a run of programs has loaded.
+    pub binaries: FileHashes,
+    /// The identity of a run of programs that has a cause and can be replayed.
+    pub identity: Option<RunIdentity>,
 }
 
 impl Entry {
     pub(crate) fn new(seed: u64, fingerprint: Fingerprint, assessment: &Assessment) -> Self {
         Self {
-            outcome: Outcome::from_assessment(seed, fingerprint, assessment),
-            metrics: Metrics::default(),
             cause: assessment.cause().map(Finding::label),
             excused: assessment.excused(),
+            ..Self::of_outcome(Outcome::from_assessment(seed, fingerprint, assessment))
+        }
+    }
+
+    pub(super) fn of_outcome(outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            metrics: Metrics::default(),
+            cause: None,
+            excused: Vec::new(),
             counts: Vec::new(),
+            binaries: FileHashes::default(),
+            identity: None,
         }
     }
 }
@@ -80,14 +83,38 @@ pub(crate) struct Tally {
     pub excused: BTreeMap<String, u64>,
     /// The sums of [`Entry::counts`].
     pub counts: BTreeMap<String, u64>,
+    /// The union of [`Entry::binaries`].
+    pub binaries: FileHashes,
+    /// The [`Entry::identity`] of the first seed of each cause, by cause.
+    pub identities: BTreeMap<String, String>,
 }
 
 impl Tally {
+    /// Returns the most severe result of any run.
+    pub(super) fn severity(&self, has_expectation: bool) -> Severity {
+        let Summary { violations, undecided, unsound, nothing_observed, .. } = self.summary;
+        let counts = [
+            (Severity::Violation, if has_expectation { self.unexpected } else { violations }),
+            (Severity::Failure, unsound),
+            (Severity::Undecided, if has_expectation { self.unconfirmed } else { undecided }),
+            (Severity::Empty, nothing_observed),
+        ];
+        counts
+            .into_iter()
+            .filter(|&(_, runs)| runs > 0)
+            .map(|(severity, _)| severity)
+            .fold(Severity::Pass, Ord::max)
+    }
+
     /// Counts a run and returns whether it passed.
     pub(super) fn add(&mut self, entry: &Entry, expectation: Option<Expectation>) -> bool {
-        let Entry { outcome, metrics, cause, excused, counts } = entry;
+        let Entry { outcome, metrics, cause, excused, counts, binaries, identity } = entry;
+        self.binaries.extend(binaries);
         self.metrics.add(metrics);
         if let Some(cause) = cause {
+            if let Some(identity) = identity.as_ref().filter(|_| !self.causes.contains_key(cause)) {
+                self.identities.insert(cause.clone(), identity.to_string());
+            }
             self.causes.entry(cause.clone()).or_insert((0, outcome.seed)).0 += 1;
         }
         for label in excused {
@@ -97,7 +124,8 @@ impl Tally {
             *self.counts.entry(name.to_owned()).or_default() += count;
         }
         self.summary.add(outcome);
-        let is_unexpected = expectation.is_some_and(|expectation| !expectation.is_met(outcome));
+        let of_verdict = expectation.unwrap_or_default().severity(outcome.decision, outcome.kind);
+        let is_unexpected = expectation.is_some() && of_verdict != Severity::Pass;
         let is_undecided = outcome.decision == VerdictKind::Undecided;
         self.unexpected += u64::from(is_unexpected && !is_undecided);
         self.unconfirmed += u64::from(is_unexpected && is_undecided);
@@ -112,12 +140,7 @@ impl Tally {
         for (example, _) in self.examples.iter_mut().zip(problems).filter(|(_, occurred)| *occurred) {
             example.get_or_insert((outcome.seed, outcome.fingerprint));
         }
-        let verdict_passes = if expectation.is_some() {
-            !is_unexpected
-        } else {
-            outcome.decision == VerdictKind::Linearizable
-        };
-        verdict_passes && !outcome.has_run_failure() && cause.is_none()
+        of_verdict == Severity::Pass && !outcome.has_run_failure() && cause.is_none()
     }
 
     /// Adds the totals of `later`, whose seeds follow those of this tally.
@@ -127,6 +150,9 @@ impl Tally {
         self.unconfirmed += later.unconfirmed;
         self.metrics.merge(&later.metrics);
         self.pairs.merge(&later.pairs);
+        self.binaries.extend(&later.binaries);
+        let identities = later.identities.iter().filter(|(cause, _)| !self.causes.contains_key(*cause));
+        self.identities.extend(identities.map(|(cause, identity)| (cause.clone(), identity.clone())));
         for (cause, &(runs, first_seed)) in &later.causes {
             self.causes.entry(cause.clone()).or_insert((0, first_seed)).0 += runs;
         }
@@ -194,6 +220,10 @@ pub(super) struct StoredTally {
     excused: BTreeMap<String, u64>,
     #[serde(default, skip_serializing_if = "is_default")]
     counts: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    binaries: FileHashes,
+    #[serde(default, skip_serializing_if = "is_default")]
+    identities: BTreeMap<String, String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -241,6 +271,8 @@ impl From<&Tally> for StoredTally {
             causes: tally.causes.clone(),
             excused: tally.excused.clone(),
             counts: tally.counts.clone(),
+            binaries: tally.binaries.clone(),
+            identities: tally.identities.clone(),
         }
     }
 }
@@ -290,8 +322,31 @@ impl TryFrom<StoredTally> for Tally {
             },
             interrupted: false,
         };
-        let StoredTally { unexpected, unconfirmed, metrics, pairs, causes, excused, counts, .. } = stored;
-        Ok(Self { summary, unexpected, unconfirmed, examples, metrics, pairs, causes, excused, counts })
+        let StoredTally {
+            unexpected,
+            unconfirmed,
+            metrics,
+            pairs,
+            causes,
+            excused,
+            counts,
+            binaries,
+            identities,
+            ..
+        } = stored;
+        Ok(Self {
+            summary,
+            unexpected,
+            unconfirmed,
+            examples,
+            metrics,
+            pairs,
+            causes,
+            excused,
+            counts,
+            binaries,
+            identities,
+        })
     }
 }
 

@@ -43,8 +43,8 @@ pub(crate) struct CheckArgs {
     /// Reports whether each consistency or isolation level holds, and shows the evidence.
     #[arg(long)]
     pub levels: bool,
-    /// Exit with 0 only if every file has this verdict or meets this isolation level
-    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected_or_level, long_help = EXPECT_HELP)]
+    /// Exit with 0 only if every file has this verdict or meets this guarantee
+    #[arg(long, alias = "consistency-models", value_name = "VERDICT[:KIND]", value_parser = parse_expected_or_level, long_help = EXPECT_HELP)]
     pub expect: Option<Expected>,
     /// Input options.
     #[command(flatten)]
@@ -93,11 +93,11 @@ fn model_help() -> String {
 }
 
 const EXPECT_HELP: &str = "\
-Exit with 0 only if every file has this verdict or meets this isolation level
+Exit with 0 only if every file has this verdict or meets this guarantee
 
 The verdict is `linearizable`, `not-linearizable` or `undecided`. To require a specific anomaly, append its name, as in \
-`not-linearizable:stale-read`. For transactions, pass an isolation level instead, such as `snapshot-isolation`; \
-docs/guides/check-transactions.md lists the levels.";
+`not-linearizable:stale-read`. A guarantee is an isolation level such as `snapshot-isolation`, a consistency level such as \
+`sequential` or `causal`, or `at-least-once`; docs/reference/models.md lists them.";
 
 /// The text that follows the options in `check -h`.
 pub(super) const CHECK_HELP: &str = "\
@@ -134,7 +134,7 @@ their verdict is undecided if they have too many possible states.
 Without `--model`, the model is inferred from the first 1,000 lines or from the lines received before the input first pauses.
 
 The command reads the entire stream before checking it if it contains transactions or is not JSON Lines, if you use `--levels`, \
-`--verify`, `--certificate` or `--report`, or if `--expect` specifies an isolation level.";
+`--verify`, `--certificate` or `--report`, or if `--expect` specifies a guarantee.";
 
 pub(super) fn check_long_help() -> String {
     format!("{STREAM_HELP}\n\n{CHECK_HELP}")

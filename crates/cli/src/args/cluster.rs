@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anachron::check::Guarantee;
 use clap::Args;
 
 use super::Budget;
-use super::search::{SEARCH_IDS, SearchArgs};
+use super::search::{ReplayArgs, SEARCH_IDS, SearchArgs};
 use super::test::parse_seeds_or_count;
-use super::values::{Seeds, parse_integer, parse_time};
+use super::values::{Seeds, parse_guarantee, parse_integer, parse_time};
 
 pub(super) const HELP: &str = "\
 Examples:
@@ -19,8 +20,8 @@ Examples:
   anachron cluster etcd.toml --seed 17 --attach etcd2@8s
 
 Exit codes: 0 passed, 1 violation, 2 invalid input or setup error, 3 undecided,
-4 the binaries differ or a failing seed passes when rerun, 5 no successful
-operations, 6 a server exited or the cluster did not recover";
+4 the seed does not replay or the run is not that of `--expect-run`, 5 no
+successful operations, 6 a server exited or the cluster did not recover";
 
 /// Arguments of `cluster`.
 #[derive(Args, Debug)]
@@ -33,17 +34,20 @@ pub(crate) struct ClusterArgs {
     /// May be repeated.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = parse_variable)]
     pub variables: Vec<(String, String)>,
+    /// Guarantee to require, such as `causal` or `serializable` [default: the file's `expect`]
+    #[arg(long, visible_alias = "consistency-models", value_name = "GUARANTEE", value_parser = parse_guarantee)]
+    pub expect: Option<Guarantee>,
     /// Random seed [default: the file's seed, or 0 if it has none]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,
     /// Seeds to run: A..B, or N for 0..N
     #[arg(long, value_name = "RANGE", value_parser = parse_seeds_or_count, help_heading = "Search")]
     pub seeds: Option<Seeds>,
-    /// Expected hash of the binaries that the run loads
-    ///
-    /// The replay commands that Anachron prints include this option. If a server, an interpreter or a library has changed since
-    /// the original run, the command exits with code 4.
-    #[arg(long, value_name = "HASH", conflicts_with_all = SEARCH_IDS)]
+    /// The option that confirms a replay.
+    #[command(flatten)]
+    pub replay: ReplayArgs,
+    /// Expected hash of the binaries that the run loads, as in the replay commands of earlier builds
+    #[arg(long, value_name = "HASH", conflicts_with_all = SEARCH_IDS, hide = true)]
     pub binaries: Option<String>,
 
     /// Write an HTML report with the faults, operations and logs
@@ -55,6 +59,9 @@ pub(crate) struct ClusterArgs {
     /// Write all host logs and fault events, ordered by virtual time
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub log: Option<PathBuf>,
+    /// Write each host's log to DIR/HOST.log
+    #[arg(long, value_name = "DIR", help_heading = "Inspect a run")]
+    pub logs: Option<PathBuf>,
     /// Write the system calls of all hosts, ordered by virtual time
     #[arg(long, value_name = "FILE", help_heading = "Inspect a run")]
     pub strace: Option<PathBuf>,

@@ -5,11 +5,11 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anachron::sweeps::{self, Options, StopAt, Storage};
+use anachron::sweeps::{self, Options, RunIdentity, StopAt, Storage};
 use clap::Args;
 
 use super::values::{Seeds, Shard, parse_count, parse_seeds, parse_shard, parse_time};
-use crate::exit::CliError;
+use crate::exit::{CliError, Exit};
 use crate::output::note;
 
 /// The seeds of a command for which `--seeds N` selects one seed.
@@ -39,6 +39,29 @@ impl SeedArgs {
             ));
         }
         self.seeds.map(|(seeds, _)| seeds).or(self.seed)
+    }
+}
+
+/// The option with which `test` and `cluster` confirm a replay.
+#[derive(Args, Debug)]
+pub(crate) struct ReplayArgs {
+    /// Exit with code 4 unless the run has this identity or fingerprint
+    ///
+    /// An identity consists of the versions of the engine and the host simulation, a hash of the scripts and binaries, and the
+    /// run's fingerprint. The replay command of each failing run includes it.
+    #[arg(long, value_name = "IDENTITY", conflicts_with_all = SEARCH_IDS)]
+    pub expect_run: Option<RunIdentity>,
+}
+
+impl ReplayArgs {
+    /// Fails if a run is not the expected one. `identity` is called only if a run is expected.
+    pub(crate) fn confirm(&self, identity: impl FnOnce() -> RunIdentity) -> Result<(), CliError> {
+        let Some(reason) = self.expect_run.as_ref().and_then(|expected| identity().difference(expected))
+        else {
+            return Ok(());
+        };
+        Err(CliError::Message(Exit::Diverged, format!("this is not the original run: {reason}"))
+            .with_hint("to test this seed as it is today, for example after a fix, remove `--expect-run`"))
     }
 }
 

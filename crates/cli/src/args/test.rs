@@ -3,15 +3,16 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use anachron::check::{Guarantee, Model};
 use anachron::programs::{ConsistencyModel, Generator, Nemesis, Ratio, Topology, Workload};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgAction, Args};
 
 use super::Budget;
-use super::search::{SEARCH_IDS, SearchArgs};
+use super::search::{ReplayArgs, SEARCH_IDS, SearchArgs};
 use super::values::{
-    Seeds, parse_count, parse_generator, parse_integer, parse_level, parse_seeds, parse_time,
+    Seeds, parse_count, parse_generator, parse_integer, parse_seeds, parse_time, unknown_guarantee,
 };
 
 pub(super) const HELP: &str = "\
@@ -22,7 +23,8 @@ Examples:
   anachron test -w echo --bin python3 -- node.py
 
 Exit codes: 0 passed, 1 violation, 2 invalid input, 3 undecided,
-5 no successful operations, 6 node error, liveness failure or low availability";
+4 the run is not that of `--expect-run`, 5 no successful operations,
+6 node error, liveness failure or low availability";
 
 /// The options that describe a generated test, which `--scenario` replaces.
 const GENERATED_TEST_OPTIONS: [&str; 17] = [
@@ -83,6 +85,9 @@ pub(crate) struct TestArgs {
     /// Random seed [default: the scenario's seed with `--scenario`, otherwise 0]
     #[arg(long, value_name = "N", value_parser = parse_integer, conflicts_with_all = SEARCH_IDS)]
     pub seed: Option<u64>,
+    /// The option that confirms a replay.
+    #[command(flatten)]
+    pub replay: ReplayArgs,
     /// Seeds to run: A..B, or N for 0..N
     ///
     /// Maelstrom's `--test-count` is also accepted.
@@ -129,7 +134,7 @@ pub(crate) struct TestArgs {
     /// Consistency models that transactions must satisfy, separated by commas
     ///
     /// Accepts the names used by Jepsen's Elle checker and by `anachron check`.
-    #[arg(long, value_name = "MODELS", default_value = "strict-serializable", action = ArgAction::Set, value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
+    #[arg(long, visible_alias = "expect", value_name = "MODELS", default_value = "strict-serializable", action = ArgAction::Set, value_delimiter = ',', value_parser = parse_model, help_heading = "Workload")]
     pub consistency_models: Vec<ConsistencyModel>,
     /// Fraction of operations that must succeed: 0 to 1, or `total` for all
     #[arg(long, value_name = "FRACTION", value_parser = parse_availability, help_heading = "Workload")]
@@ -191,6 +196,9 @@ pub(crate) struct TestArgs {
     /// Write each node's standard error to DIR/NODE.log
     #[arg(long, value_name = "DIR", help_heading = "Debugging")]
     pub logs: Option<PathBuf>,
+    /// Write the standard error of all nodes to one file, ordered by virtual time
+    #[arg(long, value_name = "FILE", help_heading = "Debugging")]
+    pub log: Option<PathBuf>,
     /// Start each line of a saved log with its virtual time
     #[arg(long, help_heading = "Debugging")]
     pub log_times: bool,
@@ -320,7 +328,11 @@ fn parse_node(text: &str) -> Result<String, String> {
 
 fn parse_model(text: &str) -> Result<ConsistencyModel, String> {
     let text = text.trim();
-    ConsistencyModel::from_name(text).map_or_else(|| parse_level(text).map(Into::into), Ok)
+    let choices = Guarantee::standard().filter(|guarantee| guarantee.applies_to(Model::Transactions));
+    ConsistencyModel::from_name(text).ok_or_else(|| match Guarantee::from_name(text) {
+        Some(guarantee) => format!("`{guarantee}` does not apply to transactions"),
+        None => unknown_guarantee(text, choices),
+    })
 }
 
 /// Parses a decimal number, or a ratio such as `9/10`, which Maelstrom also accepts.

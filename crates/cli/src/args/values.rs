@@ -5,7 +5,7 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use anachron::check::{AnomalyKind, IsolationLevel, Keys, Value, VerdictKind};
+use anachron::check::{AnomalyKind, Guarantee, Keys, Value, VerdictKind};
 use anachron::scenarios::{Change, did_you_mean, parse_duration};
 use anachron::studies::Generator;
 use anachron_report::plot::Axis;
@@ -18,15 +18,15 @@ pub(crate) struct Expected {
     pub verdict: VerdictKind,
     /// The expected anomaly, or `None` to accept any.
     pub kind: Option<AnomalyKind>,
-    /// For transactions, the isolation level that must hold. If set, it is checked instead of `verdict`.
-    pub level: Option<IsolationLevel>,
+    /// The guarantee that must hold. If set, it is checked instead of `verdict`.
+    pub level: Option<Guarantee>,
 }
 
 impl Expected {
     /// Returns the command-line form, such as `not-linearizable:stale-read`.
     pub(crate) fn name(self) -> String {
         if let Some(level) = self.level {
-            return level.name().to_owned();
+            return level.to_string();
         }
         let kind = self.kind.map_or(String::new(), |kind| format!(":{}", kind.name()));
         format!("{}{kind}", self.verdict.name())
@@ -94,25 +94,24 @@ pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
     Ok(Expected { verdict, kind: Some(anomaly), level: None })
 }
 
-/// Parses an expected verdict or a required isolation level.
+/// Parses an expected verdict or a required guarantee.
 pub(super) fn parse_expected_or_level(text: &str) -> Result<Expected, String> {
-    let expect_level =
-        |level| Expected { verdict: VerdictKind::Linearizable, kind: None, level: Some(level) };
-    parse_expected(text).or_else(|error| match parse_level(text) {
-        Ok(level) => Ok(expect_level(level)),
+    parse_expected(text).or_else(|error| match parse_guarantee(text) {
+        Ok(level) => Ok(Expected { verdict: VerdictKind::Linearizable, kind: None, level: Some(level) }),
         Err(_) if text.contains(':') => Err(error),
-        Err(_) => Err(format!("{error}\nhint: for transactions, pass an isolation level: {}", level_names())),
+        Err(unknown) => Err(format!("{unknown}\nhint: for a verdict, {error}")),
     })
 }
 
-/// Parses an isolation level, given by its Anachron, SQL, Elle or Maelstrom name.
-pub(super) fn parse_level(text: &str) -> Result<IsolationLevel, String> {
-    IsolationLevel::from_name(text)
-        .ok_or_else(|| format!("unknown isolation level\nhint: the levels are {}", level_names()))
+/// Parses a guarantee, given by its Anachron, SQL, Elle or Maelstrom name.
+pub(super) fn parse_guarantee(text: &str) -> Result<Guarantee, String> {
+    Guarantee::from_name(text.trim()).ok_or_else(|| unknown_guarantee(text, Guarantee::standard()))
 }
 
-fn level_names() -> String {
-    IsolationLevel::STANDARD.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
+/// Returns the error for a name that is not that of one of `choices`.
+pub(super) fn unknown_guarantee(text: &str, choices: impl Iterator<Item = Guarantee>) -> String {
+    let names: Vec<String> = choices.map(|guarantee| guarantee.to_string()).collect();
+    format!("unknown guarantee{}\nhint: the guarantees are {}", did_you_mean(text, &names), names.join(", "))
 }
 
 /// Parses `VARIANT=N`.

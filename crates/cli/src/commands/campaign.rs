@@ -6,7 +6,7 @@ use std::time::Instant;
 use anachron::studies::{CampaignOptions, Status};
 
 use crate::args::CampaignArgs;
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::output::{Output, note};
 use crate::output_target::{OutputTarget, check_directory, display_path};
 use crate::study;
@@ -45,9 +45,6 @@ pub(crate) fn campaign(args: &CampaignArgs, output: &mut Output) -> Result<Exit,
         return Err(study::interrupted_error());
     }
     study::save(report, || results.markdown())?;
-    Ok(match (results.is_complete_shard(), results.status()) {
-        (Some(true), _) => Exit::Success,
-        (Some(false), Status::Pass) => Exit::Undecided,
-        (_, status) => status.into(),
-    })
+    let shard = results.is_complete_shard().map(Context::shard);
+    Ok(Exit::of(results.severity(), &[Some(Context::Campaign), shard]))
 }

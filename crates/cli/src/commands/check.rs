@@ -8,13 +8,16 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anachron::check::analysis::{Verification, Wording};
-use anachron::check::{Checker, Detail, Error, Input, Model, Phase, Report, Setting, Syntax, Verdict};
+use anachron::check::{
+    Checker, Detail, Error, Guarantee, Input, Model, Phase, Report, Setting, Syntax, Verdict,
+};
 use anachron::stream::Summary;
+use anachron::studies::Severity;
 use anachron_report::number::{count, format_elapsed, thousands};
 use anachron_report::{Style, jsonl, text, verdict};
 use serde_json::json;
 
-use super::{ExpectationResult, VerdictCounts, stream};
+use super::{VerdictCounts, stream};
 use crate::args::{self, CheckArgs, Initial};
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
@@ -108,7 +111,7 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliEr
     } else if tally.unreadable > 0 {
         Exit::Usage
     } else {
-        tally.verdicts.exit_code(args.expect)
+        tally.verdicts.exit_code()
     })
 }
 
@@ -154,7 +157,7 @@ fn checker(args: &CheckArgs, format: args::Format) -> Checker {
         checker = checker.model_file(path);
     }
     if let Some(level) = args.expect.and_then(|expected| expected.level) {
-        checker = checker.level(level);
+        checker = checker.expect(level);
     }
     match &args.initial {
         Some(Initial::Value(value)) => checker.initial(value.clone()),
@@ -170,20 +173,19 @@ impl Tally {
         let expects_level = args.expect.is_some_and(|expected| expected.level.is_some());
         let expects_kind = args.expect.is_some_and(|expected| expected.kind.is_some());
         match report.verdict() {
-            Verdict::Empty => self.verdicts.vacuous += 1,
+            Verdict::Empty => self.verdicts.record_empty(),
             verdict if expects_level => {
-                self.verdicts.record_result(verdict_kind, level_expectation_result(verdict));
+                self.verdicts.record_result(verdict_kind, guarantee_severity(verdict), args.expect);
             }
             Verdict::Violation if expects_kind && report.anomaly().is_none() => {
-                self.verdicts.record_result(verdict_kind, ExpectationResult::Undecided);
+                self.verdicts.record_result(verdict_kind, Severity::Undecided, args.expect);
             }
             _ => self.verdicts.record(verdict_kind, report.anomaly(), args.expect),
         }
     }
 
     fn summary(&self, files: u64) -> Vec<String> {
-        let VerdictCounts { linearizable, violations, undecided, vacuous, unexpected, unconfirmed } =
-            self.verdicts;
+        let VerdictCounts { linearizable, violations, undecided, vacuous, unexpected, .. } = self.verdicts;
         let unless_zero = |number: u64, label: &str| {
             if number > 0 { format!("{} {label}", thousands(number)) } else { String::new() }
         };
@@ -196,18 +198,18 @@ impl Tally {
             unless_zero(vacuous, "with no successful operations"),
             unless_zero(self.unreadable, "unreadable"),
             unless_zero(files - finished, "skipped"),
-            unless_zero(unexpected + unconfirmed, "not as expected"),
+            unless_zero(unexpected, "not as expected"),
             format!("checking took {}", format_elapsed(self.check_time)),
         ]
     }
 }
 
-/// Converts the verdict for the isolation level in `--expect` to an expectation result.
-fn level_expectation_result(verdict: Verdict) -> ExpectationResult {
+/// Converts the verdict on the guarantee in `--expect`.
+fn guarantee_severity(verdict: Verdict) -> Severity {
     match verdict {
-        Verdict::Pass => ExpectationResult::Met,
-        Verdict::Violation => ExpectationResult::Unmet,
-        _ => ExpectationResult::Undecided,
+        Verdict::Pass => Severity::Pass,
+        Verdict::Violation => Severity::Violation,
+        _ => Severity::Undecided,
     }
 }
 
@@ -223,10 +225,10 @@ fn print_stream(
     match (summary.report, summary.verdict) {
         _ if summary.interrupted => return Ok(Exit::Interrupted),
         (Some(report), _) => tally_and_print(path, report, args, &mut tally, output)?,
-        (None, Verdict::Empty) => tally.verdicts.vacuous += 1,
+        (None, Verdict::Empty) => tally.verdicts.record_empty(),
         (None, verdict) => tally.verdicts.record(stream::verdict_kind(verdict), None, args.expect),
     }
-    Ok(tally.verdicts.exit_code(args.expect))
+    Ok(tally.verdicts.exit_code())
 }
 
 /// Adds the report on a stream or a large file to the tally, prints it, and writes the HTML report if requested.
@@ -319,9 +321,10 @@ fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input)
     Err(match error {
         Error::InvalidCertificate { .. } => CliError::internal(message),
         Error::NotTransactions { level, model } => CliError::usage(format!(
-            "{name}: `--expect {level}` requires transactions, but the model is `{model}`"
+            "{name}: {} requires transactions, but the model is `{model}`",
+            level.title()
         ))
-        .with_hint("use `--expect linearizable`, or `--levels` to check weaker levels"),
+        .with_hint(format_args!("for this model, `--expect` accepts {}", guarantees_of(model).join(", "))),
         Error::Unsupported(error) => {
             output.json_line(|| jsonl::error(&file, None, &error.to_string()))?;
             CliError::usage(message).with_hint(match args.model {
@@ -334,6 +337,12 @@ fn run_checker(path: &Path, args: &CheckArgs, output: &mut Output, input: Input)
             CliError::usage(message)
         }
     })
+}
+
+/// Returns the names of the guarantees that apply to a model.
+fn guarantees_of(model: Model) -> Vec<String> {
+    let guarantees = Guarantee::standard().filter(|guarantee| guarantee.applies_to(model));
+    guarantees.map(|guarantee| guarantee.to_string()).collect()
 }
 
 /// Prints a report, except for the first `printed_notes` of its notes.
@@ -394,6 +403,9 @@ fn save(
             (None, Some(model)) => format!("anachron check {name} --model {model}"),
             (None, None) => format!("anachron check {name}"),
         };
+        let expect =
+            args.expect.and_then(|expected| expected.level).map(|level| format!(" --expect {level}"));
+        let command = command + &expect.unwrap_or_default();
         target.write(|file| report.write_html_with(path, &command, !args.small, file))
     });
     if let (Some(()), Some(certificate)) = (certificate_result.transpose()?, &args.certificate) {

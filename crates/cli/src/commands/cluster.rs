@@ -1,25 +1,26 @@
 //! `anachron cluster`: tests unmodified servers under faults, in virtual time.
 
+use std::fs;
 use std::io::Write as _;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, RunOptions};
-use anachron::runs::Status;
+use anachron::cluster::{Cluster, ClusterRun, Coverage, Error, RunOptions, check_support};
+use anachron::runs::{Fingerprint, Status};
 use anachron::scenarios::quote;
-use anachron::sweeps::{Options, Row, Storage};
+use anachron::sweeps::{Options, Results, Row, RunIdentity, Storage};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::{Style, verdict};
 
-use super::sweep::{ensure_distinct, exit_code, print_causes, print_results, show_progress};
+use super::sweep::{ensure_distinct, print_causes, print_results, show_progress};
 use crate::args::ClusterArgs;
 use crate::diagnostic::scenario_errors;
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted, request_stop};
 use crate::output::{Output, note};
-use crate::output_target::{OutputTarget, Outputs, display_path};
+use crate::output_target::{OutputTarget, Outputs, check_directory, display_path};
 use crate::progress::Progress;
 use crate::source;
 
@@ -30,25 +31,27 @@ const DEFAULT_DEBUGGER: &str = "gdb -p $PID";
 
 /// Runs one seed and reports on it. With `--seeds`, runs a sweep and then reports on its first failing seed, if any.
 pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, CliError> {
+    check_support()?;
     let cluster = load(args)?;
     let mut outputs = Outputs::new(&[&args.file]);
     let mut open = |path: &Option<PathBuf>| path.as_deref().map(|path| outputs.open(path)).transpose();
     let (history, log, html, shrunk) =
         (open(&args.history)?, open(&args.log)?, open(&args.report)?, open(&args.shrink)?);
     let (calls, capture) = (open(&args.strace)?, open(&args.pcap)?);
-    let writes_files =
-        [&history, &log, &html, &shrunk, &calls, &capture].iter().any(|target| target.is_some());
+    args.logs.as_deref().map(check_directory).transpose()?;
+    let writes_files = args.logs.is_some()
+        || [&history, &log, &html, &shrunk, &calls, &capture].iter().any(|target| target.is_some());
 
     let search = args.search.options_if_requested(args.seeds)?;
-    let sweep_result = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
-    let (seed, sweep_fingerprint) = match &sweep_result {
+    let totals = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
+    let (seed, earlier) = match totals.as_ref().map(|totals| (totals, first_failure(totals))) {
         None => (args.seed.unwrap_or(cluster.default_seed()), None),
-        Some((_, Some((seed, fingerprint)))) => (*seed, Some(fingerprint.clone())),
-        Some((exit, None)) => {
+        Some((_, Some((seed, fingerprint)))) => (seed, Some(fingerprint)),
+        Some((totals, None)) => {
             if writes_files {
                 note("warning: there is no failing run to write files for\nhint: select a run with `--seed`");
             }
-            return Ok(*exit);
+            return Ok(Exit::of_search(totals));
         }
     };
     if let Some((host, time)) = &args.attach {
@@ -59,7 +62,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let progress = Progress::start(&format!("running seed {seed}"), style);
     let result = cluster.run(seed, &options, &INTERRUPTED);
     drop(progress);
-    let run = match result {
+    let mut run = match result {
         Ok(run) => run,
         Err(error) => {
             if let (Error::BrokenTest { log: text, .. }, Some(target)) = (&error, log) {
@@ -69,20 +72,18 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
         }
     };
     let elapsed = start.elapsed();
-    let has_failed = run.status() != Status::Pass || sweep_fingerprint.is_some();
-
-    // Run a failing seed again to check that it is deterministic, unless this run already matches the sweep's run.
-    let is_confirmed = sweep_fingerprint == Some(run.fingerprint().to_string());
-    let second = if has_failed && !is_confirmed {
+    let has_failed = run.status() != Status::Pass || earlier.is_some();
+    if has_failed {
         let _progress = Progress::start(&format!("running seed {seed} again"), style);
-        run.differing_rerun(&INTERRUPTED)?
-    } else {
-        None
-    };
-    let is_deterministic =
-        has_failed.then_some(is_confirmed || second.is_none() && sweep_fingerprint.is_none());
-    let binaries = (has_failed || html.is_some() || args.binaries.is_some()).then(|| run.binaries_hash());
-    let replay = |style| binaries.as_ref().map(|hash| replay_command(args, seed, Some(hash), style));
+        run.repeat(earlier, &INTERRUPTED)?;
+    }
+    let is_deterministic = run.is_deterministic();
+    let is_replayed =
+        has_failed || html.is_some() || args.binaries.is_some() || args.replay.expect_run.is_some();
+    // A run that stops early has another fingerprint, and may load fewer binaries.
+    let is_whole = args.until.is_none();
+    let identity = (is_replayed && is_whole && is_deterministic != Some(false)).then(|| run.identity());
+    let replay = |style| is_replayed.then(|| replay_command(args, seed, identity.clone(), style));
 
     output.text(&run.text(style))?;
     output.text(&verdict::footer(&[format!("finished in {}", format_elapsed(elapsed))], style))?;
@@ -101,15 +102,13 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
             "hint: to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
         );
     }
-    if is_deterministic == Some(false) {
-        warn_about_nondeterminism(seed, second.and_then(|second| run.first_difference(&second)));
-    }
     if let Some(data) = options.data {
         note(&format!("The hosts' disks are in {}", display_path(&data)));
     }
 
     history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
     log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
+    args.logs.as_deref().map(|directory| write_logs(&run, directory)).transpose()?;
     calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
     capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
     let command = command.unwrap_or_default();
@@ -118,22 +117,51 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     if let Some((path, target)) = args.shrink.as_deref().zip(shrunk) {
         shrink(&run, path, target, output)?;
     }
-    // Skip the comparison with `--until`, because a run that stops early may load fewer binaries.
-    if args.until.is_none() && args.binaries.is_some() && args.binaries != binaries {
-        let message =
-            "the binaries differ from those of the original run, so this may be a different run".to_owned();
-        return Err(CliError::Message(Exit::Diverged, message)
-            .with_hint("install the original versions, or omit `--binaries`"));
+    if is_whole {
+        confirm_replay(&run, args)?;
     }
-    match (sweep_result.map_or(run.status().into(), |(exit, _)| exit), run.test_error()) {
-        _ if interrupted() => Ok(Exit::Interrupted),
-        // The seed failed in the sweep but passed when rerun, which must not be reported as a success.
-        _ if has_failed && run.status() == Status::Pass => Ok(Exit::Diverged),
-        (exit, Some(error)) if exit != Exit::Violation && run.status() != Status::Violation => {
-            Err(error.into())
-        }
+    exit_code(&run, totals.as_ref())
+}
+
+/// Returns the exit code of the reported run, and of the search that has found it.
+fn exit_code(run: &ClusterRun, totals: Option<&Results>) -> Result<Exit, CliError> {
+    if interrupted() {
+        return Ok(Exit::Interrupted);
+    }
+    let error = run.test_error();
+    let [shard, nondeterministic] = totals.map(Context::of_search).unwrap_or_default();
+    let differs = (run.is_deterministic() == Some(false)).then_some(Context::Nondeterministic);
+    let contexts = [shard, nondeterministic, differs, error.as_ref().map(|_| Context::BrokenTest)];
+    let severity = run.status().severity().max(totals.map(Results::severity).unwrap_or_default());
+    match (Exit::of(severity, &contexts), error) {
+        (Exit::Usage, Some(error)) => Err(error.into()),
         (exit, _) => Ok(exit),
     }
+}
+
+/// Fails if the run is not the one that a replay command expects.
+fn confirm_replay(run: &ClusterRun, args: &ClusterArgs) -> Result<(), CliError> {
+    match &args.binaries {
+        Some(hash) if *hash != run.binaries_hash() => {
+            let message =
+                "the binaries differ from those of the original run, so this may be a different run";
+            return Err(CliError::Message(Exit::Diverged, message.to_owned())
+                .with_hint("install the original versions, or omit `--binaries`"));
+        }
+        Some(_) if args.replay.expect_run.is_none() => note(
+            "warning: this replay command is from an earlier build, whose run of the seed may have been different",
+        ),
+        _ => {}
+    }
+    args.replay.confirm(|| run.identity())
+}
+
+fn write_logs(run: &ClusterRun, directory: &Path) -> Result<(), CliError> {
+    fs::create_dir_all(directory)?;
+    run.logs().try_for_each(|(host, lines)| {
+        let target = OutputTarget::open(&directory.join(format!("{host}.log")), &[])?;
+        target.write(|file| lines.iter().try_for_each(|line| writeln!(file, "{line}")))
+    })
 }
 
 /// Loads the cluster file, and applies the variables and limits of the command line.
@@ -144,6 +172,7 @@ fn load(args: &ClusterArgs) -> Result<Cluster, CliError> {
         error => error.into(),
     })?;
     args.variables.iter().try_for_each(|(name, value)| cluster.set_variable(name, value))?;
+    args.expect.map(|guarantee| cluster.set_guarantee(guarantee)).transpose()?;
     cluster.set_limits(args.budget.limits());
     Ok(cluster)
 }
@@ -178,14 +207,18 @@ fn attach(
     }
 }
 
-/// Runs many seeds. Returns the exit code and, if the sweep completed and found a failure, the seed and fingerprint of
-/// the first one.
+/// Returns the seed and fingerprint of the first failure, unless the search was interrupted.
+fn first_failure(results: &Results) -> Option<(u64, Fingerprint)> {
+    results.rows().find_map(Row::first_failure).filter(|_| !results.is_interrupted())
+}
+
+/// Runs many seeds, and prints their totals unless the first failure says everything.
 fn sweep(
     cluster: &Cluster,
     mut options: Options,
     args: &ClusterArgs,
     output: &mut Output,
-) -> Result<(Exit, Option<(u64, String)>), CliError> {
+) -> Result<Results, CliError> {
     ensure_distinct(
         args.search.file(),
         [&args.history, &args.log, &args.report, &args.shrink, &args.strace, &args.pcap],
@@ -215,7 +248,7 @@ fn sweep(
     drop(progress);
     printed?;
     let summary = format!("{} in {}", count(results.runs(), "run"), format_elapsed(start.elapsed()));
-    let failure = results.rows().find_map(Row::first_failure).filter(|_| !results.is_interrupted());
+    let failure = first_failure(&results);
     let coverage = Coverage::of_sweep(&results);
     output.json_line(|| coverage.json_line())?;
     if failure.is_none() {
@@ -223,31 +256,31 @@ fn sweep(
         output.text(&format!("\n{}", coverage.text(output.style)))?;
     } else if options.stop_at.is_none() {
         let style = output.style;
-        print_causes(&results, &|seed| Some(replay_command(args, seed, None, style)), output)?;
+        print_causes(
+            &results,
+            &|seed| Some(replay_command(args, seed, results.identity(seed), style)),
+            output,
+        )?;
     }
     output.flush()?;
     if let Some(seed) = results.nondeterministic_seed() {
-        warn_about_nondeterminism(seed, None);
+        note(&format!("Two runs of seed {seed} differed"));
     }
     note(
         &failure.map_or(summary.clone(), |(seed, _)| {
             format!("Seed {seed} is the first that failed ({summary})\n")
         }),
     );
-    Ok((exit_code(&results), failure.map(|(seed, fingerprint)| (seed, fingerprint.to_string()))))
-}
-
-fn warn_about_nondeterminism(seed: u64, difference: Option<String>) {
-    let difference = difference.map(|lines| format!("; the first difference is:\n{lines}"));
-    note(&format!(
-        "warning: two runs of seed {seed} differed{}hint: look for state that a program keeps outside `$DATA`",
-        difference.unwrap_or("\n".to_owned())
-    ));
+    Ok(results)
 }
 
 fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Output) -> Result<(), CliError> {
     if !matches!(run.status(), Status::Violation | Status::Failure) {
         note("warning: the run did not fail, so there is nothing to shrink");
+        return Ok(());
+    }
+    if run.is_deterministic() == Some(false) {
+        note("warning: the seed does not replay, so it cannot be shrunk");
         return Ok(());
     }
     let progress = Progress::start("shrinking", output.style);
@@ -264,7 +297,7 @@ fn shrink(run: &ClusterRun, path: &Path, target: OutputTarget, output: &mut Outp
 }
 
 /// Returns the command that runs one seed again.
-fn replay_command(args: &ClusterArgs, seed: u64, binaries: Option<&str>, style: Style) -> String {
+fn replay_command(args: &ClusterArgs, seed: u64, identity: Option<RunIdentity>, style: Style) -> String {
     let mut words =
         vec![source::executable(style), "cluster".to_owned(), quote(args.file.as_os_str(), style)];
     words.extend(
@@ -272,8 +305,9 @@ fn replay_command(args: &ClusterArgs, seed: u64, binaries: Option<&str>, style: 
             .iter()
             .map(|(name, value)| format!("--env {}", quote(format!("{name}={value}").as_ref(), style))),
     );
+    words.extend(args.expect.map(|guarantee| format!("--expect {guarantee}")));
     words.push(format!("--seed {seed}"));
-    words.extend(binaries.filter(|_| args.until.is_none()).map(|binaries| format!("--binaries {binaries}")));
+    words.extend(identity.map(|identity| format!("--expect-run {identity}")));
     words.join(" ")
 }
 

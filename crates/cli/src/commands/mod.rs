@@ -29,6 +29,7 @@ pub(crate) mod verify;
 use std::time::Duration;
 
 use anachron::check::{AnomalyKind, VerdictKind};
+use anachron::studies::{Expectation, Severity};
 use anachron_report::jsonl;
 use anachron_report::number::{count, format_elapsed, thousands};
 use clap::CommandFactory;
@@ -48,6 +49,8 @@ distributed systems.
 Get started:
   anachron run lost-acked-write-on-failover   See a failover lose a write
   anachron list                               List the built-in scenarios
+  anachron list course                        List the course's scenarios
+  anachron site course                        Build the course as a website
   anachron check history.jsonl                Check a history from your system
 
 Run `anachron --help` to see all commands.
@@ -69,32 +72,7 @@ fn format_throughput(runs: u64, elapsed: Duration) -> String {
     format!("{} in {}, {} per second", count(runs, "run"), format_elapsed(elapsed), thousands(rate))
 }
 
-/// Whether a verdict matches `--expect`.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum ExpectationResult {
-    /// The verdict is the expected one.
-    Met,
-    /// The verdict or the anomaly differs from the expected one.
-    Unmet,
-    /// The check is undecided or the anomaly is unknown, so the expectation is neither confirmed nor refuted.
-    Undecided,
-}
-
-fn check_expectation(
-    expected: Expected,
-    verdict: VerdictKind,
-    kind: Option<AnomalyKind>,
-) -> ExpectationResult {
-    if expected.verdict == verdict && (expected.kind.is_none() || expected.kind == kind) {
-        ExpectationResult::Met
-    } else if verdict == VerdictKind::Undecided {
-        ExpectationResult::Undecided
-    } else {
-        ExpectationResult::Unmet
-    }
-}
-
-/// Counts of verdicts, which determine the exit code.
+/// Counts of verdicts, and their overall result.
 #[derive(Clone, Copy, Default)]
 struct VerdictCounts {
     linearizable: u64,
@@ -102,48 +80,36 @@ struct VerdictCounts {
     undecided: u64,
     /// Histories with no successful operations, which are neither passes nor violations.
     vacuous: u64,
-    /// Verdicts that contradict `--expect`.
+    /// Results that do not confirm `--expect`.
     unexpected: u64,
-    /// Results that neither confirm nor contradict `--expect`: undecided checks, and violations whose anomaly is unknown.
-    unconfirmed: u64,
+    severity: Severity,
 }
 
 impl VerdictCounts {
     /// Compares a verdict with the expectation and counts it.
     fn record(&mut self, verdict: VerdictKind, kind: Option<AnomalyKind>, expected: Option<Expected>) {
-        self.record_result(
-            verdict,
-            expected.map_or(ExpectationResult::Met, |expected| check_expectation(expected, verdict, kind)),
-        );
+        let expectation =
+            expected.map(|expected| Expectation { verdict: expected.verdict, anomaly: expected.kind });
+        self.record_result(verdict, expectation.unwrap_or_default().severity(verdict, kind), expected);
     }
 
     /// Counts a verdict that has already been compared with the expectation.
-    fn record_result(&mut self, verdict: VerdictKind, result: ExpectationResult) {
+    fn record_result(&mut self, verdict: VerdictKind, severity: Severity, expected: Option<Expected>) {
         match verdict {
             VerdictKind::Linearizable => self.linearizable += 1,
             VerdictKind::NotLinearizable => self.violations += 1,
             VerdictKind::Undecided => self.undecided += 1,
         }
-        self.unexpected += u64::from(result == ExpectationResult::Unmet);
-        self.unconfirmed += u64::from(result == ExpectationResult::Undecided);
+        self.unexpected += u64::from(expected.is_some() && severity != Severity::Pass);
+        self.severity = self.severity.max(severity);
     }
 
-    /// Returns the exit code. A failure (an unmet expectation, or a violation if there is no `--expect`)
-    /// takes precedence over an undecided result, which takes precedence over a history with no successful
-    /// operations. An undecided verdict is a pass only with `--expect undecided`.
-    fn exit_code(self, expected: Option<Expected>) -> Exit {
-        let (failed, undecided) = match expected {
-            Some(_) => (self.unexpected, self.unconfirmed),
-            None => (self.violations, self.undecided),
-        };
-        if failed > 0 {
-            Exit::Violation
-        } else if undecided > 0 {
-            Exit::Undecided
-        } else if self.vacuous > 0 {
-            Exit::Empty
-        } else {
-            Exit::Success
-        }
+    fn record_empty(&mut self) {
+        self.vacuous += 1;
+        self.severity = self.severity.max(Severity::Empty);
+    }
+
+    fn exit_code(self) -> Exit {
+        Exit::of(self.severity, &[])
     }
 }

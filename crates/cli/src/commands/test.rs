@@ -1,15 +1,17 @@
 //! `anachron test`: tests a node program under faults.
 
 use std::fs;
+use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use anachron::check::IsolationLevel;
 use anachron::programs::{
     Error, Generator, Latency, Program, SearchError, Test, TestRun, Topology, Workload,
 };
 use anachron::runs::Status;
 use anachron::scenarios::quote;
-use anachron::sweeps::{Options, Results};
+use anachron::sweeps::{Options, Results, RunIdentity};
 use anachron_report::number::{count, format_elapsed};
 use anachron_report::text::{paragraph, sanitize};
 use anachron_report::{Style, verdict};
@@ -18,7 +20,7 @@ use super::check::wording;
 use super::shrink::ShrinkJob;
 use super::sweep;
 use crate::args::{Concurrency, TestArgs};
-use crate::exit::{CliError, Exit};
+use crate::exit::{CliError, Context, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal, interrupted};
 use crate::output::{Output, note};
 use crate::output_target::{OutputTarget, Outputs, check_directory, display_path};
@@ -27,13 +29,15 @@ use crate::source;
 
 /// The options that a replay command omits: the search options, which are replaced by a single `--seed`; the output
 /// files, so that a replay does not overwrite them; and the password, which must not end up in a report.
-const NOT_REPLAYED: [&str; 14] = [
+const NOT_REPLAYED: [&str; 16] = [
     "--seeds",
     "--test-count",
     "--seed",
     "--report",
     "--history",
     "--logs",
+    "--log",
+    "--expect-run",
     "--shrink",
     "--password",
     "--seed-count",
@@ -59,6 +63,8 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let (history, html, shrink_target) =
         (open(args.history.as_deref())?, open(args.report.as_deref())?, open(args.shrink.as_deref())?);
 
+    let log = open(args.log.as_deref())?;
+
     warn_about_ignored_options(args);
 
     let start = Instant::now();
@@ -70,7 +76,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
     let (totals, run) = if let Some(options) = args.search.options_if_requested(args.seeds)? {
         match search(&test, &options, &inputs, args, output)? {
             (totals, Some(run)) => (Some(totals), run),
-            (totals, None) => return Ok(sweep::exit_code(&totals)),
+            (totals, None) => return Ok(Exit::of_search(&totals)),
         }
     } else {
         let _progress = show_progress("testing");
@@ -85,7 +91,7 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
         run.repeat();
     }
     let printed = print_result(&test, &run, runs, start.elapsed(), args, output);
-    let replay = replay_command(&test, run.seed(), Style::default());
+    let replay = replay_run(&test, &run, args, Style::default());
     let report_command = replay.clone() + replay_comment(&run, args);
     // Save the run even if standard output was closed early, for example by `head`.
     let saved = (!args.no_store).then(|| save(&run, &args.store, report_command.clone(), style)).flatten();
@@ -97,6 +103,11 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
 
     history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
     args.logs.as_deref().map(|directory| run.write_logs(directory)).transpose()?;
+    if let Some(target) = log {
+        target.write(|file| {
+            run.timed_logs().into_iter().try_for_each(|(node, line)| writeln!(file, "{node}  {line}"))
+        })?;
+    }
     if let Some(target) = html {
         let _progress = show_progress("saving the report");
         target.write(|file| run.write_html(report_command, file))?;
@@ -108,11 +119,11 @@ pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliErro
             return Ok(Exit::Interrupted);
         }
     }
+    args.replay.confirm(|| run.identity())?;
+    let severity = run.status().severity();
     Ok(match totals {
-        Some(totals) if totals.status() != Status::Pass || run.status() == Status::Pass => {
-            sweep::exit_code(&totals)
-        }
-        _ => run.status().into(),
+        Some(totals) => Exit::of(totals.severity().max(severity), &Context::of_search(&totals)),
+        None => Exit::of(severity, &[]),
     })
 }
 
@@ -136,14 +147,8 @@ fn search<'a>(
     args: &TestArgs,
     output: &mut Output,
 ) -> Result<(Results, Option<TestRun<'a>>), CliError> {
-    sweep::ensure_distinct(args.search.file(), [&args.history, &args.report, &args.shrink])?;
+    sweep::ensure_distinct(args.search.file(), [&args.history, &args.report, &args.shrink, &args.log])?;
     let plan = exit_on_signal(|| test.plan(options, inputs))?;
-    if let runs @ 1.. = plan.results().runs() {
-        let runs = count(runs, "run");
-        note(&format!(
-            "Loaded {runs} from the file\nhint: if the program has changed, start over with `--out` and `--replace`"
-        ));
-    }
     plan.warnings().iter().for_each(|warning| note(warning));
     let (progress, style) = (sweep::show_progress("testing", &plan, output), output.style);
     progress.set_live_message(test.progress());
@@ -161,7 +166,7 @@ fn search<'a>(
     {
         sweep::print_causes(
             &totals,
-            &|seed| (!args.live).then(|| replay_command(test, seed, style)),
+            &|seed| (!args.live).then(|| replay_command(test, seed, totals.identity(seed), style)),
             output,
         )?;
     }
@@ -241,6 +246,13 @@ fn warn_about_ignored_options(args: &TestArgs) {
     if args.ignored.leave_db_running {
         note("warning: `--leave-db-running` has no effect: nodes stop when the simulation ends");
     }
+    let has_transactions = matches!(args.workload, Workload::TxnListAppend | Workload::TxnRwRegister);
+    if !has_transactions && args.consistency_models != [IsolationLevel::STRICT_SERIALIZABLE.into()] {
+        note(&format!(
+            "warning: `--expect` and `--consistency-models` apply only to transactions; the `{}` workload has its own check",
+            args.workload
+        ));
+    }
     if args.ignored.logging_json {
         note("warning: `--logging-json` has no effect\nhint: use `--output jsonl` for JSON");
     }
@@ -277,7 +289,7 @@ fn print_result(
             style,
         ))?;
     } else if run.status() != Status::Pass {
-        let command = replay_command(test, run.seed(), style);
+        let command = replay_run(test, run, args, style);
         output.verbatim(&format!("Replay: {command}{}\n", replay_comment(run, args)))?;
     }
     Ok(output.flush()?)
@@ -352,8 +364,14 @@ fn shrink(
     }
 }
 
+/// Returns the replay command of a run. It expects the same run unless that is known not to recur.
+fn replay_run(test: &Test, run: &TestRun<'_>, args: &TestArgs, style: Style) -> String {
+    let identity = replay_comment(run, args).is_empty().then(|| run.identity());
+    replay_command(test, run.seed(), identity, style)
+}
+
 /// Returns the current command line, changed to run only `seed` and to overwrite no files.
-fn replay_command(test: &Test, seed: u64, style: Style) -> String {
+fn replay_command(test: &Test, seed: u64, identity: Option<RunIdentity>, style: Style) -> String {
     let mut words = vec![source::executable(style)];
     let mut arguments = std::env::args_os().skip(1).peekable();
     while let Some(word) = arguments.next_if(|word| word != "--") {
@@ -369,6 +387,7 @@ fn replay_command(test: &Test, seed: u64, style: Style) -> String {
     }
     words.extend(test.implicit_generator().map(|generator| format!("--generator {}", generator.name())));
     words.push(format!("--seed {seed}"));
+    words.extend(identity.map(|identity| format!("--expect-run {identity}")));
     words.extend(arguments.map(|word| quote(&word, style)));
     words.join(" ")
 }

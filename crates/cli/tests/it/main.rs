@@ -19,6 +19,7 @@ mod equal_timestamps;
 mod explore;
 mod first_scenario;
 mod formats;
+mod guarantees;
 mod harness;
 mod help;
 mod hostile_input;

@@ -1,18 +1,17 @@
 //! Assesses a run of a built-in or custom strategy, for `run`, `sweep`, `campaign` and `shrink` alike.
 
-use std::cell::Cell;
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use anachron_checker::explain::AnomalyKind;
-use anachron_checker::levels::{Level, State, classify_with_verdict};
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, VerdictKind};
+use anachron_checker::levels::{Level, State};
+use anachron_checker::{Budget, CheckOptions, Guarantee, HistoryVerdict, VerdictKind};
 use anachron_history::History;
 use anachron_sim::{Environment, FinalState};
 use anachron_vocabulary::{Key, Value, VirtualTime};
 
-use super::{Assessment, Finding, Kind, LINEARIZABILITY, Retry, Subject, judge};
+use super::{Assessment, Expectation, Finding, Kind, LINEARIZABILITY, Retry, Severity, Subject, judge};
 use crate::campaign::incomplete_after_healing;
 use crate::check::Limits;
 use crate::run_failure::{RunFailure, summary_lines};
@@ -111,6 +110,34 @@ impl RunResult {
                 Some(Finding::not_linearizable(&self.run.history, self.verdict(), anomaly))
             }
         }
+    }
+}
+
+impl Assessment {
+    /// Returns the result of an assessed run whose history should have an expected verdict, instead of being linearizable.
+    pub fn severity_expecting(
+        &self,
+        expectation: Expectation,
+        (result, anomaly): (&RunResult, Option<AnomalyKind>),
+        experiment: &Experiment,
+    ) -> Severity {
+        let verdict = result.verdict_kind();
+        let is_vacuous = result.run.history.is_vacuous() && result.invariant_violations().next().is_none();
+        let counts = |finding: &&Finding| match finding.kind {
+            _ if finding.rule == LINEARIZABILITY => false,
+            Kind::Panic | Kind::Consistency => true,
+            Kind::Empty => is_vacuous,
+            // Outside a campaign, a scenario in which nothing ever succeeds is reported as empty rather than as stuck.
+            _ if is_vacuous => experiment.requirements.is_some(),
+            // The bug behind an expected violation may have other symptoms.
+            _ => verdict != VerdictKind::NotLinearizable,
+        };
+        let of_verdict = if is_vacuous { Severity::Pass } else { expectation.severity(verdict, anomaly) };
+        self.findings()
+            .iter()
+            .filter(counts)
+            .map(|finding| finding.kind.severity())
+            .fold(of_verdict, Ord::max)
     }
 }
 
@@ -231,8 +258,7 @@ impl Subject for Simulation<'_> {
     }
 }
 
-/// Checks a history against one level weaker than linearizability. The checks of all other levels are stopped
-/// as soon as they start.
+/// Checks a history against one level weaker than linearizability.
 fn check_level(
     level: Level,
     history: &History,
@@ -241,19 +267,12 @@ fn check_level(
     limits: Limits,
     interrupted: &AtomicBool,
 ) -> State {
-    // The causal levels are computed together, in a phase that the checker reports as `CausalMemory`.
-    let target_phase = if level == Level::Sequential { level } else { Level::CausalMemory };
-    let in_target_phase = Cell::new(false);
     let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-    let mut stop = || {
-        let timed_out = deadline.is_some_and(|deadline| Instant::now() >= deadline);
-        !in_target_phase.get() || timed_out || interrupted.load(Ordering::Relaxed)
-    };
+    let mut stop =
+        || deadline.is_some_and(|deadline| Instant::now() >= deadline) || interrupted.load(Ordering::Relaxed);
     let mut budget = Budget::with_stop(&mut stop).memory(limits.memory);
-    let mut on_phase = |phase| in_target_phase.set(phase == target_phase);
-    classify_with_verdict(history, options, verdict.clone(), &mut budget, &mut on_phase)
-        .expect("a scenario's operations match its model")
-        .state(level)
+    let result = Guarantee::from(level).check(history, options, Some(verdict), &mut budget);
+    result.expect("a scenario's operations match its model").state
 }
 
 /// Returns whether the replicas converged as guaranteed after healing.

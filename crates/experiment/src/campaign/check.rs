@@ -66,11 +66,7 @@ impl SeedReport {
             && let Some(difference) =
                 determinism::check(experiment, self.result.seed, fingerprint, interrupted)
         {
-            self.assessment.extend([Finding::new(
-                Kind::Nondeterminism,
-                "determinism",
-                difference.to_string(),
-            )]);
+            self.assessment.extend([Finding::nondeterminism(difference.to_string())]);
             self.cause = Cause::of(&self.assessment);
         }
     }

@@ -28,7 +28,7 @@ impl Report {
     /// Returns the isolation levels that the check decided. The requested level comes first if it is not one of
     /// [`LISTED_LEVELS`].
     fn coverage(&self) -> Coverage {
-        let requested = self.task.checker.level.filter(|level| !LISTED_LEVELS.contains(level));
+        let requested = self.task.isolation_level().filter(|level| !LISTED_LEVELS.contains(level));
         let settled = requested.into_iter().chain(LISTED_LEVELS).filter_map(|level| {
             let verdict = self.isolation_level(level);
             matches!(verdict, Verdict::Pass | Verdict::Violation)
@@ -76,11 +76,15 @@ impl Report {
                 name: name.clone(),
                 title: name.clone(),
                 summary: format!("Recorded history: {operations} from {clients}."),
-                telling: input,
+                // A counterexample to linearizability does not explain a verdict on another guarantee.
+                telling: ReportInput {
+                    explanation: input.explanation.filter(|_| self.guarantee().is_none()),
+                    ..input
+                },
                 unanswered: Vec::new(),
                 command: command.to_owned(),
                 run: None,
-                ruling: None,
+                ruling: self.guarantee_ruling(),
             };
             Page { title: name.clone(), views: vec![view], open: 0, source }.write_with(&[coverage], &mut out)
         };
@@ -95,7 +99,9 @@ impl Report {
         let verdict = verdict.ok_or_else(|| io::Error::other("the history has no verdict to show"))?;
         // Checking an edited excerpt would say nothing about the entire input.
         let is_editable = editable && !self.task.is_excerpt && history.records.len() <= MAX_EDITABLE;
-        let source = is_editable.then_some(Source::History { history, options });
+        // The embedded checker decides only linearizability.
+        let source =
+            (is_editable && self.guarantee().is_none()).then_some(Source::History { history, options });
         let size = (history.records.len() as u64, history.clients.len());
         self.with_report_input(verdict, shown_operations, |input| write(input, size, self.coverage(), source))
     }

@@ -47,7 +47,7 @@ impl Report {
             });
         }
         records.extend(self.hints().iter().map(|hint| message("hint", hint)));
-        let wants_levels = checker.all_levels || checker.level.is_some();
+        let wants_levels = checker.all_levels || self.task.isolation_level().is_some();
         match (&self.findings.isolation, self.levels()) {
             (Some(isolation), _) if wants_levels || self.findings.explanation.is_some() => {
                 records.extend(isolation.json_lines(file, wording));
@@ -58,6 +58,7 @@ impl Report {
             }
             _ => {}
         }
+        records.extend(self.guarantee_json(file));
         records.push(jsonl::file_verdict(&jsonl::FileVerdict {
             file,
             model: if self.is_empty && checker.model.is_none() { "" } else { self.model_name() },

@@ -39,7 +39,10 @@ impl Report {
             let transactions = count(history.records.len() as u64, "transaction");
             return out + "\n" + &footer(&[self.name.clone(), transactions, clients, format, time], style);
         };
-        out += &self.evidence(verdict, isolation.is_none(), cause, style);
+        match self.guarantee_text(style) {
+            Some(text) => out = text + "\n",
+            None => out += &self.evidence(verdict, isolation.is_none(), cause, style),
+        }
         if let Some(assumption) = self.assumed_initial_values(verdict, style) {
             out += &(paragraph("", &assumption, style) + "\n");
         }
@@ -115,7 +118,9 @@ impl Report {
             }
             _ => {}
         }
-        let wants_levels = self.task.checker.all_levels || self.task.checker.level.is_some();
+        let guarantee = self.guarantee_text(Style { width: style.width.saturating_sub(4), ..style });
+        out.extend(guarantee.iter().flat_map(|text| text.lines()).map(|line| ["    ", line, "\n"].concat()));
+        let wants_levels = self.task.checker.all_levels || self.task.isolation_level().is_some();
         let levels = self
             .levels_table(style)
             .or_else(|| self.findings.isolation.as_ref()?.format_expected_level(wording));
@@ -189,7 +194,8 @@ impl Report {
 
     /// Describes the initial values that the checker assumed, if it was free to choose them (`any_initial`).
     fn assumed_initial_values(&self, verdict: &HistoryVerdict, style: Style) -> Option<String> {
-        if !self.task.options.any_initial || self.model() == Model::Transactions {
+        if !self.task.options.any_initial || self.model() == Model::Transactions || self.guarantee().is_some()
+        {
             return None;
         }
         let describe = |subhistory: &SubhistoryVerdict| {
@@ -242,8 +248,8 @@ impl Report {
                 .all_levels
                 .then(|| format!("The weaker levels are undecided: {}.", stopped()));
         }
-        let is_requested =
-            task.checker.all_levels || task.checker.level.is_some() && self.verdict() == Verdict::Undecided;
+        let is_requested = task.checker.all_levels
+            || task.isolation_level().is_some() && self.verdict() == Verdict::Undecided;
         let reason = match &findings.isolation_undefined {
             Some(reason) if is_requested || self.linearizability() != VerdictKind::Linearizable => {
                 reason.clone()

@@ -31,6 +31,12 @@ const MAX_BLOCKED: usize = 4;
 /// Operations, replies and states are truncated to this many columns.
 const MAX_COLUMNS: usize = 120;
 
+/// An explanation, and the [`caveat`](Anomaly::caveat) of its anomaly.
+pub(crate) struct Explained {
+    pub explanation: Explanation,
+    pub caveat: Option<&'static str>,
+}
+
 /// A valid order of some of a counterexample's operations.
 struct Prefix<'a, S: Specification> {
     specification: &'a S,
@@ -96,7 +102,7 @@ pub(crate) fn explain<S: Specification>(
     details: &impl Diagnose<S>,
     history: &History,
     counterexample: &Counterexample,
-) -> Option<Explanation> {
+) -> Option<Explained> {
     let events: BTreeMap<_, _> = counterexample
         .operations
         .iter()
@@ -203,23 +209,24 @@ pub(crate) fn explain<S: Specification>(
 }
 
 /// Explains a violation that its operations show by themselves.
-pub(crate) fn explain_contradiction(history: &History, anomaly: &Anomaly) -> Explanation {
+pub(crate) fn explain_contradiction(history: &History, anomaly: &Anomaly) -> Explained {
     let labels = Labels { history, shows_keys: true };
     let calls = anomaly.operations.iter().zip(1..).map(|(&id, number)| labels.called(number, id));
     build(anomaly, calls.chain([sentence(&anomaly.text)]).collect(), anomaly.operations.clone())
 }
 
-fn build(anomaly: &Anomaly, lines: Vec<String>, numbered: Vec<OperationId>) -> Explanation {
+fn build(anomaly: &Anomaly, lines: Vec<String>, numbered: Vec<OperationId>) -> Explained {
     // The report would take a leading "a" for the name of a key, and not capitalize it.
     let summary = text::sanitize(&anomaly.text, Style::default());
     let summary = summary.strip_prefix("a ").map_or_else(|| summary.clone(), |rest| format!("A {rest}"));
-    Explanation {
+    let explanation = Explanation {
         kind: anomaly.kind,
         headline: format!("{}: {}", anomaly.title, summary),
         sentences: lines.into_iter().map(|text| Sentence { facts: Vec::new(), text }).collect(),
         numbered,
         extent: None,
-    }
+    };
+    Explained { explanation, caveat: anomaly.caveat }
 }
 
 /// Describes custom operations by their labels in a history.

@@ -10,6 +10,7 @@ use super::{CHECKSUM_FIELD, Format, LineWriter, Prefix, StoredPrefix};
 use crate::output::sweep_state_path;
 use crate::sweeps::header::Header;
 use crate::sweeps::results::Progress;
+use crate::sweeps::saved::SavedRun;
 use crate::sweeps::tally::{StoredTally, Tally};
 use crate::sweeps::{Error, records};
 
@@ -138,6 +139,25 @@ impl StoredSweep {
         self.corruption.is_none()
             && self.has_end
             && self.progress.as_ref().is_some_and(|progress| progress.is_complete)
+    }
+
+    /// Returns the first intact run record, if there is one.
+    pub(in crate::sweeps) fn first_run(&self) -> io::Result<Option<SavedRun>> {
+        let mut out = LineWriter { out: Vec::new(), written: Prefix::default() };
+        self.copy_runs(&mut out)?;
+        let line = out.out.split(|&byte| byte == b'\n').next().unwrap_or_default();
+        let record = match self.format {
+            Format::JsonLines => serde_json::from_slice(line).unwrap_or_default(),
+            Format::Csv => {
+                let cells = |row: &[u8]| {
+                    let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(row);
+                    reader.records().next().and_then(Result::ok).unwrap_or_default()
+                };
+                let names = cells(records::csv_header_row(&self.header).as_bytes());
+                names.iter().zip(&cells(line)).collect()
+            }
+        };
+        Ok(SavedRun::from_record(&record))
     }
 
     /// Copies the intact run records.

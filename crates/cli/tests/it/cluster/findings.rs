@@ -79,7 +79,7 @@ fn a_server_that_fails_to_restart_is_a_failure() {
     let Some(output) = run(&dir, "") else { return };
     let output = output.assert_code(6).assert_stdout_has("a exited with code 3 at 2.");
     let output = output.assert_stdout_has("stale lock file").assert_stdout_has("a loses power");
-    assert!(output.find_line("Replay: ").contains("cluster test.toml --seed 0 --binaries "));
+    assert!(output.find_line("Replay: ").contains("cluster test.toml --seed 0 --expect-run "));
     assert_replays(&dir, &run(&dir, "--output jsonl").unwrap());
 }
 
@@ -172,13 +172,24 @@ fn nondeterministic_cluster(exit: &str) -> TestDir {
 #[test]
 fn a_nondeterministic_program_is_reported() {
     let Some(output) = run(&nondeterministic_cluster("exit 1"), "") else { return };
-    let output = output.assert_code(6).assert_stdout_has("not deterministic");
-    let output = output.assert_stderr_has("two runs of seed 0 differed").assert_stderr_has("  run 2\n");
+    let output = output.assert_code(4).assert_stdout_has("not deterministic");
+    let output = output.assert_stdout_has("two runs of seed 0 differed").assert_stdout_has("  run 2\n");
     output.assert_stderr_has("hosts' disks").assert_stderr_has("/runs`");
 
     let dir = nondeterministic_cluster(&format!("[ $n = 1 ] && exit 1; {IDLE}"));
-    let output = run(&dir, "--seeds 1").unwrap().assert_stderr_has("two runs of seed 0 differed");
-    assert_ne!(output.code, 0);
+    run(&dir, "--seeds 1").unwrap().assert_code(4).assert_stdout_has("two runs of seed 0 differed");
+}
+
+#[test]
+fn keep_going_runs_every_failure_twice() {
+    // Only the second seed depends on the number of runs.
+    let dir = TestDir::new();
+    let script = r#"[ $ANACHRON_SEED = 1 ] && echo >> "$RUNS" && n=$(wc -l < "$RUNS")
+        printf '{"process":0,"type":"%s","f":"read","value":1%s}\n' invoke "$n" ok "$n""#;
+    let variables = format!("duration = '1s'\nenv.RUNS = '{}/runs'", dir.path().display());
+    write_cluster(&dir, &[&variables, &servers("a", "", IDLE), &client(script)]);
+    let Some(output) = run(&dir, "--seeds 2 --keep-going") else { return };
+    output.assert_code(4).assert_stdout_has("nondeterminism (1 run, starting with seed 1)");
 }
 
 #[test]
@@ -220,14 +231,14 @@ fn the_history_of_a_client_that_exits_with_an_error_is_saved_and_checked() {
 }
 
 #[test]
-fn a_passing_sweep_warns_about_nondeterminism() {
+fn a_sweep_without_violations_fails_if_it_does_not_replay() {
     let dir = TestDir::new();
     let variables = format!("env.RUNS = '{}/runs'", dir.path().display());
     let script = r#"echo >> "$RUNS"; n=$(wc -l < "$RUNS")
         printf '{"process":0,"type":"%s","f":"write","value":%s}\n' invoke $n ok $n"#;
     write_cluster(&dir, &[&variables, &servers("a", "", IDLE), &client(script)]);
     let Some(output) = run(&dir, "--seed-count 2") else { return };
-    output.assert_code(0).assert_stderr_has("two runs of seed 0 differed");
+    output.assert_code(4).assert_stdout_has("two runs of seed 0 differed");
     let output = run(&dir, "--seed-count 2 --env RUNS=runs").unwrap().assert_code(0);
     assert!(!output.stderr.contains("differed"), "{}", output.stderr);
 }

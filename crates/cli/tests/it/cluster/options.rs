@@ -117,10 +117,11 @@ fn a_replay_detects_a_changed_binary() {
     };
     shell("cp /bin/sleep pause");
     let Some(output) = run(&dir, "") else { return };
-    let flag = format!("--binaries {}", output.find_line("Replay: ").rsplit(' ').next().unwrap());
+    let flag = format!("--expect-run {}", output.find_line("Replay: ").rsplit(' ').next().unwrap());
     run(&dir, &flag).unwrap().assert_code(6);
     shell("echo >> pause");
-    run(&dir, &flag).unwrap().assert_code(4).assert_stderr_has("the binaries differ");
+    run(&dir, &flag).unwrap().assert_code(4).assert_stderr_has("a binary has changed");
+    run(&dir, "--binaries 0123456789ab").unwrap().assert_code(4).assert_stderr_has("the binaries differ");
 }
 
 #[test]
@@ -132,4 +133,16 @@ fn programs_see_only_the_variables_of_the_file() {
     let command = super::command(&dir, "cluster test.toml --log log --env").arg("MODE=a b=c");
     command.env("OUTSIDE", "visible").run().assert_code(0);
     assert!(dir.read("log").contains("  a2 2 [a b=c] []\n"), "{}", dir.read("log"));
+}
+
+#[test]
+fn an_unsupported_machine_is_refused_before_anything_else() {
+    // A supervisor cannot start under another one.
+    let nested =
+        format!("'{}' cluster missing.toml >&2; echo \"code $?\" >&2", env!("CARGO_BIN_EXE_anachron"));
+    let dir = cluster(&["duration = '1s'", &servers("a", "", IDLE), &client(&nested)]);
+    let Some(output) = run(&dir, "--log log") else { return };
+    let log = dir.read("log");
+    assert!(log.contains("virtual time here") && log.contains("hint: "), "{log}{}", output.stderr);
+    assert!(log.contains("code 2") && !log.contains("missing.toml"), "{log}");
 }

@@ -65,10 +65,14 @@ fn queues_are_drained_and_must_recover() {
 #[test]
 fn an_at_least_once_queue_may_repeat_and_delay_messages_but_not_lose_one() {
     let dir = in_memory("Redelivering", "expect = 'at-least-once'");
-    assert_results(
-        &dir,
-        &[("none", 0, "HOLDS: at-least-once"), ("lost", 1, "never received 1 acknowledged")],
-    );
+    for (bug, code, text) in
+        [("none", 0, "HOLDS: at-least-once"), ("lost", 1, "never received 1 acknowledged")]
+    {
+        let Some(output) = run(&dir, &format!("--env BUG={bug} --history history.jsonl")) else { return };
+        for output in [output, dir.anachron("check history.jsonl --expect at-least-once").run()] {
+            output.assert_code(code).assert_stdout_has(text);
+        }
+    }
 }
 
 #[test]
