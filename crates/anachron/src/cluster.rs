@@ -21,6 +21,7 @@ mod aim;
 mod assertions;
 mod coverage;
 mod debug;
+mod diagnostics;
 mod faults;
 mod file;
 mod history;

@@ -15,21 +15,13 @@ use anachron_trace::EventKind;
 use anachron_vocabulary::{NodeId, VirtualTime};
 use serde_json::json;
 
-use super::assertions::{FailedAssertion, is_sdk_record};
+use super::assertions::FailedAssertion;
+use super::diagnostics::{EXCERPT_COLUMNS, EXCERPT_LINES, SanitizerReport, log_excerpt, printable};
 use super::run::{Finding, StartedFault, log_lines};
 use super::{ClusterRun, history};
 use crate::check::{Model, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
-
-/// The maximum number of lines in an excerpt of a log.
-const EXCERPT_LINES: usize = 10;
-/// The width to which the lines of an excerpt are truncated.
-const EXCERPT_COLUMNS: usize = 200;
-
-/// The words that mark a log line as an error, the most serious first.
-const ERROR_WORDS: [&[&str]; 2] =
-    [&["fatal", "panic", "sigsegv", "sigabrt", "assertion"], &["error", "exception"]];
 
 /// The explanation for a run in which no write was acknowledged.
 const NO_WRITES: &str = "no write succeeded, so the reads prove nothing";
@@ -39,36 +31,6 @@ const MAX_LISTED_FAULTS: usize = 12;
 
 /// The maximum number of lost changes listed for each power loss in the text output.
 const MAX_LISTED_CHANGES: usize = 3;
-
-/// Escapes the control characters in a log line, except that tabs, which indent stack traces, become spaces.
-fn printable(line: &str) -> String {
-    sanitize(&line.replace('\t', "  "), Style::default())
-}
-
-/// Returns the last lines that a host has logged, under a heading.
-pub(super) fn log_excerpt(outcome: &Outcome, host: NodeId, name: &str) -> String {
-    let lines: Vec<&str> = log_lines(outcome)
-        .filter(|(_, node, line)| *node == host && !is_sdk_record(line))
-        .map(|(.., line)| line)
-        .collect();
-    if lines.is_empty() {
-        return format!("{name} logged nothing.\n");
-    }
-    let (earlier, last) = lines.split_at(lines.len().saturating_sub(EXCERPT_LINES));
-    let quote = |line: &str| format!("  {}\n", truncate(&printable(line), EXCERPT_COLUMNS, Style::default()));
-    // A stack trace or the messages of a shutdown often push the cause out of the last lines.
-    let find = |words: &&[&str]| {
-        earlier.iter().find(|line| words.iter().any(|word| line.to_lowercase().contains(word)))
-    };
-    let cause = ERROR_WORDS
-        .iter()
-        .find_map(find)
-        .map(|line| format!("An earlier error that {name} logged:\n{}", quote(line)));
-    last.iter()
-        .fold(format!("{}The last lines that {name} logged:\n", cause.unwrap_or_default()), |text, line| {
-            text + &quote(line)
-        })
-}
 
 /// Returns a note on the features that programs tried to use and that are not simulated, if there are any.
 pub(super) fn unsupported_note(outcome: &Outcome) -> Option<String> {
@@ -147,11 +109,16 @@ impl ClusterRun {
         truncate(&text, 2 * EXCERPT_COLUMNS, Style::default())
     }
 
+    pub(super) fn sanitizer_headline(&self, report: &SanitizerReport) -> String {
+        report.headline(self.host(report.node), &self.format_time(report.time))
+    }
+
     /// Describes the failures that the history does not show.
     pub(super) fn finding_headline(&self) -> Option<String> {
         let assertions =
             self.assertions.failed.iter().take(EXCERPT_LINES).map(|failed| self.assertion_headline(failed));
-        assertions.chain(self.ending_headline()).reduce(|text, next| format!("{text}; {next}"))
+        let reports = self.sanitizer_reports.iter().map(|report| self.sanitizer_headline(report));
+        reports.chain(assertions).chain(self.ending_headline()).reduce(|text, next| format!("{text}; {next}"))
     }
 
     fn ending_headline(&self) -> Option<String> {
@@ -170,8 +137,15 @@ impl ClusterRun {
         })
     }
 
-    /// Returns the last log lines of the hosts involved in the finding.
+    /// Returns the sanitizers' reports or, if there are none, the last log lines of the hosts involved in the finding.
     fn finding_logs(&self) -> String {
+        if !self.sanitizer_reports.is_empty() {
+            return self
+                .sanitizer_reports
+                .iter()
+                .map(|report| report.excerpt(self.host(report.node)))
+                .collect();
+        }
         let nodes = match &self.finding {
             Some(Finding::Exit(exit)) => vec![exit.node],
             Some(Finding::NoRecovery) => self.scenario.node_ids().collect(),
@@ -305,6 +279,7 @@ impl ClusterRun {
         let mut remarks: Vec<String> =
             self.report.notes().iter().map(|note| format!("note: {note}")).collect();
         remarks.extend(unsupported_note(&self.outcome));
+        remarks.extend(self.assertions.warning(&self.scenario));
         remarks.extend(self.ineffective_faults());
         if !self.outcome.outside_writes.is_empty() {
             let paths: Vec<String> = self

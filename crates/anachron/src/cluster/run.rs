@@ -16,8 +16,9 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Environment;
 
 use super::assertions::Assertions;
+use super::diagnostics::{SanitizerReport, log_excerpt};
 use super::identity::Repetition;
-use super::output::{log_excerpt, merged_log, unsupported_note};
+use super::output::{merged_log, unsupported_note};
 use super::plan::Plan;
 use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
@@ -73,6 +74,7 @@ pub struct ClusterRun {
     pub(super) start: VirtualTime,
     pub(super) report: Report,
     pub(super) assertions: Assertions,
+    pub(super) sanitizer_reports: Vec<SanitizerReport>,
     pub(super) finding: Option<Finding>,
     /// The time after `start` at which the caller asked for the run to be stopped, if any.
     pub(super) until: Option<VirtualDuration>,
@@ -150,9 +152,10 @@ impl ClusterRun {
         }
         let (start, mut finding) = classify(&scenario, &outcome, until.is_some())
             .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
-        let assertions = Assertions::find(&outcome);
-        let has_failed_assertion = !assertions.failed.is_empty();
-        // A program may stop at a failed assertion, which does not make the test a broken one.
+        let (assertions, sanitizer_reports) = (Assertions::find(&outcome), SanitizerReport::find(&outcome));
+        finding = finding.or_else(|| assertions.breakage(&scenario).map(Finding::Broken));
+        let has_failed_assertion = !assertions.failed.is_empty() || !sanitizer_reports.is_empty();
+        // A program may stop at a failed assertion or a sanitizer's check, which does not make the test a broken one.
         finding.take_if(|finding| has_failed_assertion && matches!(finding, Finding::Broken(_)));
         let check = |text| history::check(&cluster.file, text, start, cluster.limits);
         let mut checked = check(&outcome.history);
@@ -177,6 +180,7 @@ impl ClusterRun {
             start,
             report,
             assertions,
+            sanitizer_reports,
             finding,
             until,
             repetition: None,
@@ -257,7 +261,8 @@ impl ClusterRun {
     /// Returns whether the test relies on assertions alone, or one has failed before any operation succeeded.
     pub(super) fn needs_no_history(&self) -> bool {
         !self.cluster.file.workload.has_history
-            || self.report.verdict() == Verdict::Empty && !self.assertions.failed.is_empty()
+            || self.report.verdict() == Verdict::Empty
+                && !(self.assertions.failed.is_empty() && self.sanitizer_reports.is_empty())
             || self.outcome.history.trim().is_empty()
                 && self.assertions.reached.values().any(|&reached| reached)
     }
@@ -269,9 +274,17 @@ impl ClusterRun {
             let at = VirtualTime(failed.time.0.saturating_sub(self.start.0));
             RunFailure::Other(assess::Finding { detail: failed.name.clone(), at, ..finding }.into())
         });
+        let reports = self.sanitizer_reports.iter().map(|report| {
+            RunFailure::Broken(InvariantViolation {
+                invariant: report.rule(),
+                at: VirtualTime(report.time.0.saturating_sub(self.start.0)),
+                text: self.sanitizer_headline(report),
+                times: 1,
+            })
+        });
         let nondeterminism =
             self.nondeterminism().map(|text| RunFailure::Other(assess::Finding::nondeterminism(text).into()));
-        nondeterminism.into_iter().chain(assertions).chain(self.run_failure()).collect()
+        nondeterminism.into_iter().chain(reports).chain(assertions).chain(self.run_failure()).collect()
     }
 
     fn run_failure(&self) -> Option<RunFailure> {

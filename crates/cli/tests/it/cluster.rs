@@ -13,6 +13,7 @@ mod network;
 mod options;
 mod replay;
 mod report;
+mod sanitizers;
 mod saved;
 mod system_calls;
 mod workloads;
