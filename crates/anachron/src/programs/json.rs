@@ -61,6 +61,7 @@ impl TestRun<'_> {
             "net": { "all": counts(net.all), "clients": counts(net.clients), "servers": counts(net.servers) },
             "latencies_ns": self.latencies().and_then(|latencies| quantiles(latencies.iter().map(|latency| latency.0))),
             "stable_latencies_ms": stable_latencies,
+            "lockstep": self.test.is_lockstep(),
             "deterministic": self.is_deterministic(), "divergence": divergence,
             "store": store.map(Path::to_string_lossy),
         });

@@ -101,6 +101,12 @@ pub(crate) struct TestArgs {
     /// Use this if the program or platform does not support virtual time. A run in real time cannot be replayed.
     #[arg(long, conflicts_with = "shrink")]
     pub live: bool,
+    /// Run in virtual time without the supervisor, as on macOS, Windows and Arm
+    ///
+    /// The program must take its time from Anachron's lockstep protocol, as the assignments' runtime does. This is the default
+    /// where the supervisor is unavailable.
+    #[arg(long, conflicts_with = "live")]
+    pub lockstep: bool,
 
     /// Number of clients; add `n` for a number per node, as in `2n`
     #[arg(long, value_name = "N", default_value = "1n", value_parser = parse_concurrency, help_heading = "Workload")]

@@ -48,12 +48,13 @@ const NOT_REPLAYED: [&str; 16] = [
     "--resume",
 ];
 /// Like [`NOT_REPLAYED`], for options without a value.
-const FLAGS_NOT_REPLAYED: [&str; 3] = ["--keep-going", "--fail-fast", "--replace"];
+const FLAGS_NOT_REPLAYED: [&str; 4] = ["--lockstep", "--keep-going", "--fail-fast", "--replace"];
 
 /// Runs one seed, or searches many. Prints and saves the result, and writes the requested files.
 pub(crate) fn test(args: &TestArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
-    let program = Program::new(&args.bin)?.args(&args.arguments);
+    let program = Program::new(&args.bin)?.args(&args.arguments).lockstep(args.lockstep);
+    program.lockstep_notice().filter(|_| !args.live).inspect(|notice| note(notice));
     let test = configure(program.clone(), args, style)?;
     let inputs: Vec<&Path> =
         args.scenario.iter().map(Path::new).chain([&*args.bin]).chain(args.nodes_file.as_deref()).collect();
@@ -385,6 +386,7 @@ fn replay_command(test: &Test, seed: u64, identity: Option<RunIdentity>, style: 
             words.push(quote(&word, style));
         }
     }
+    words.extend(test.is_lockstep().then(|| "--lockstep".to_owned()));
     words.extend(test.implicit_generator().map(|generator| format!("--generator {}", generator.name())));
     words.push(format!("--seed {seed}"));
     words.extend(identity.map(|identity| format!("--expect-run {identity}")));
