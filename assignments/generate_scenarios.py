@@ -41,6 +41,8 @@ class Schedule:
         self.now, self.trials, self.key = 100, 0, "x"
         self.roles = dict(zip(self.letters, self.nodes, strict=True))
         self.clients: dict[str, list[Json]] = {}
+        # The clients whose requests must all succeed.
+        self.required: list[str] = []
         # A node's monotonic clock has a random value after a restart. No process has started yet.
         self.faults: list[Json] = [{"at": "0ms", "crash": {"nodes": self.nodes, "restart": "1ms"}}]
         self.faults[0]["label"] = "the clocks are set"
@@ -116,7 +118,9 @@ class Schedule:
             + "\n    ]}"
             for index, name in enumerate(sorted(self.clients, key=lambda name: (len(name), name)))
         ]
-        expect = {"verdict": "linearizable", "available": [{"clients": f"c{len(clients)}", **interval}]}
+        available: list[Json] = [{"clients": f"c{len(clients)}", **interval}]
+        available += [{"clients": self.required, **interval, "from": "0ms"}] if self.required else []
+        expect = {"verdict": "linearizable", "available": available}
         fields = {
             "title": json.dumps(self.title),
             "setup": json.dumps(self.setup),
@@ -157,10 +161,10 @@ def partial_writes(size: int) -> str:
     )
     minority = s.letters[: size // 2]
     majority = s.others(minority)
-    situations = ["old value", "repeated value", "no value", "second write"]
+    situations = ["old value", "repeated value", "no value", "second write", "second attempt"]
     for index, (holders, coordinator, quorum) in enumerate(partial_write_arrangements(size)):
-        # Five nodes have many arrangements, so those take turns with the last two situations.
-        for situation in situations if size == 3 else [*situations[:2], situations[2 + index % 2]]:
+        # Five nodes have many arrangements, so those take turns with the last three situations.
+        for situation in situations if size == 3 else [*situations[:2], situations[2 + index % 3]]:
             s.trial()
             if situation != "no value":
                 s.request("c", s.letters, 1)
@@ -171,9 +175,10 @@ def partial_writes(size: int) -> str:
             s.call("c3", "a", value)
             s.connect(s.letters, QUERY)
             s.connect(holders, UPDATE_SENT - QUERY)
-            s.call("c4", coordinator, value if situation == "second write" else None)
-            s.connect(quorum, QUERY)
-            s.connect("".join(sorted({coordinator, *minority})), REQUEST - QUERY)
+            for client in ["c4", "c5"] if situation == "second attempt" else ["c4"]:
+                s.call(client, coordinator, value if situation == "second write" else None)
+                s.connect(quorum, QUERY)
+                s.connect("".join(sorted({coordinator, *minority})), REQUEST - QUERY)
             s.probe(majority[::-1])
     for reader in minority:
         # The write reaches the reader between the reader's two phases.
@@ -184,6 +189,17 @@ def partial_writes(size: int) -> str:
         s.links("cut", "a", majority, (31, REQUEST))
         s.connect(s.letters, REQUEST)
         s.probe(majority)
+    for value in (2, None) if size > 3 else ():
+        # A request waits in its update phase, and its node receives a later write that reaches no other.
+        s.trial()
+        s.request("c", s.letters, 1)
+        s.call("c4", "b", value)
+        s.connect(s.letters, QUERY)
+        s.connect("b", UPDATE_SENT - QUERY)
+        s.call("c3", "a", 3)
+        s.connect("abc", QUERY)
+        s.connect(minority, REQUEST - QUERY)
+        s.probe(majority)
     return s.render()
 
 
@@ -193,17 +209,18 @@ def overlapping_quorums(size: int) -> str:
         size,
         "Successive requests use quorums with one node in common",
         "In each trial, a bare majority completes writes. The next request follows at once, and its quorum has only one "
-        "of those nodes. The trials vary which nodes coordinate, and whose clock is ahead.",
+        "of those nodes. The trials vary which nodes coordinate, what they did before, and whose clock is ahead.",
     )
     first, second = s.letters[: size // 2 + 1], s.letters[size // 2 :]
     common = first[-1]
     for writer, coordinator, value in itertools.product([first[0], common], [second[-1], common], [None, 0]):
-        for _ in range(1 if value is None else 2):
+        # After several requests, the coordinator may believe that it knows or owns the key.
+        for earlier in [[1, None]] if value is None else [[1], [1, 2, 3]]:
             s.trial()
-            s.request(coordinator, s.letters, 1)
-            s.request(writer, first, 2)
-            if value is not None:
-                s.request(writer, first, 3)
+            for earlier_value in earlier:
+                s.request(coordinator, s.letters, earlier_value)
+            for missed in [4] if value is None else [4, 5]:
+                s.request(writer, first, missed)
             s.request(coordinator, second, value)
             s.probe(first)
     return s.render()
@@ -258,7 +275,8 @@ def delayed_phases() -> str:
         3,
         "Messages arrive between and after the phases of a request",
         "In the first trials, a node cannot send during one phase of a request, and receives copies of the responses to an "
-        "earlier request. In the others, a request is slow, and its node receives another after a write has completed elsewhere.",
+        "earlier request. In the others, a request is slow, and its node receives another after a write has completed elsewhere "
+        "or overtakes it with another.",
     )
     for earlier, value, start in itertools.product([None, 1], [None, 3], [0, QUERY]):
         s.trial()
@@ -274,37 +292,67 @@ def delayed_phases() -> str:
         s.trial()
         s.request("b", "abc", 0)
         s.call("c3", "a", earlier)
-        s.links("slow-link", "bc", "a", (start, start + 2 * REQUEST), extra="100ms")
+        s.links("slow-link", "bc", "a", (start, start + 3 * REQUEST), extra="120ms")
         s.connect("abc", start + 12)
         s.request("b", "abc", 2)
         s.request("b", "abc", 4)
         s.call("c4", "a", value)
-        s.connect("abc", 2 * REQUEST + 20)
+        s.connect("abc", 3 * REQUEST)
+        s.probe("bc")
+    for start in (0, QUERY):
+        # One phase of a write is lost, and is retransmitted only after the node has completed a request for another key.
+        s.trial()
+        s.call("c3", "a", 1)
+        s.links("cut", "a", "bc", (start, start + 12))
+        s.call("c4", "a", 1, delay=13, key=f"{s.key}-other")
+        s.connect("abc", RECOVERY)
         s.probe("bc")
     return s.render()
 
 
 def long_outage() -> str:
-    """Clients wait at an unreachable node for longer than any plausible timeout."""
+    """Clients wait on the minority side for longer than any plausible timeout."""
     s = Schedule(
-        3,
-        "Requests wait for 15 s at an unreachable node",
-        "n1 becomes unreachable while it coordinates two writes and a read, and later receives more requests. Its clients "
+        5,
+        "Requests wait for 15 s on the minority side",
+        "n1 and n2 are cut off while n1 coordinates two writes and a read, and later receives more requests. Its clients "
         "keep waiting. Meanwhile, other clients write and read at the majority.",
         timeout=20_000,
     )
     s.call("c3", "a", 1, key="stored")
-    s.connect("abc", 10)
+    s.connect(s.letters, 10)
     s.call("c4", "a", 1, key="unsent")
-    s.connect("abc", QUERY)
-    s.call("c1", "b", 2, delay=100)
+    s.connect(s.letters, QUERY)
+    s.call("c1", "c", 2, delay=100)
     for client, delay in (("c5", 200), ("c6", 6000)):
         s.call(client, "a", delay=delay)
     s.call("c7", "a", 1, delay=6000, key="late")
     for key in ("stored", "unsent", "late"):
         s.call("c2", "c", delay=14_000, key=key)
-    s.connect("bc", 15_000)
+    s.links("cut", "ab", "cde", (0, 15_000))
+    s.links("cut", "cde", "ab", (0, 15_000))
+    s.now += 15_000
     return s.render()
+
+
+def one_way_links() -> str:
+    """A coordinator has exactly one quorum, and misleading signs of life from the other nodes."""
+    s = Schedule(
+        5,
+        "Links fail in one direction",
+        "In each trial, the coordinator can exchange messages with two nodes, which cannot reach each other. Its links to "
+        "the other two work in only one direction. A write and a read must succeed.",
+    )
+    for _, (deaf, mute) in itertools.product(range(2), [("de", ""), ("d", "e"), ("", "de")]):
+        s.trial()
+        for sources, targets in (("a", deaf), (mute, "a"), ("b", "c"), ("c", "b")):
+            if sources and targets:
+                s.links("cut", sources, targets, (0, 1500))
+        s.call("c1", "a", 1)
+        s.call("c2", "a", delay=500)
+        s.now += 1500
+    s.required = ["c1", "c2"]
+    return s.render(wait=0)
 
 
 # Primary-backup replication.
@@ -344,10 +392,69 @@ def last_requests(size: int, survivor: str) -> str:
         for node, value, lead in calls:
             s.call(next(clients), node, value, delay=-lead, key=key)
     lose_last_messages(s, survivor, 39, s.others(survivor))
-    s.now += 2000
+    s.now += 2010
     for key in requests:
         s.call("c2", survivor, key=key)
-    return s.render(survivor, wait=200)
+    return s.render(survivor, wait=0)
+
+
+def orphaned_updates(receiver: str) -> str:
+    """The last updates of a crashed primary reach one backup, and the next primary crashes too."""
+    s = Schedule(
+        3,
+        "The last updates of a primary reach only one backup",
+        "After some writes with the longest possible delays, n1 crashes, and its last `cas` requests reach only one backup. "
+        "Clients read from that backup before the failover. Later they use n2, which then crashes, and finally read from n3.",
+        latency="10ms",
+    )
+    keys = ["x", "y", "z"]
+    s.links("slow-link", "abc", "abc", (0, 1000), extra="39ms")
+    for value, key in itertools.product([0, 1], keys):
+        s.call("c1", "a", value, key=key)
+    s.now = 2000
+    for index, key in enumerate(keys):
+        s.call(f"c{index + 3}", "a", [1, 2], delay=index - 35, key=key)
+    lose_last_messages(s, s.others("a" + receiver), 39, "a")
+    for index, delay in enumerate((20, 150, 300, 450)):
+        s.call(f"c{index + 6}", receiver, delay=delay, key=keys[index % 2])
+    s.now += 2010
+    for key in keys:
+        s.call("c1", "b", key=key)
+    if receiver != "b":
+        # The update that n2 lacks cannot be ordered after these.
+        s.call("c1", "b", 3, key="x")
+        s.call("c1", "b", [1, 4], key="z")
+    s.now += 1000
+    s.faults.append({"at": ms(s.now), "crash": s.names("b")})
+    s.now += 2010
+    for key in keys:
+        s.call("c2", "c", key=key)
+    return s.render("c", wait=0)
+
+
+def busy_takeover() -> str:
+    """Writes arrive at every moment of a takeover, and their updates overtake each other."""
+    s = Schedule(
+        3,
+        "A new primary receives writes while it takes over",
+        "n1 crashes. Clients keep writing to n2, each to its own key, while messages take either 1 ms or 49 ms. Then n2 "
+        "crashes, and a client reads the keys from n3.",
+        latency={"mixture": [{"weight": 1, "latency": "1ms"}, {"weight": 2, "latency": "49ms"}]},
+        timeout=2000,
+    )
+    s.call("c1", "a", 1)
+    s.now = 700
+    s.faults.append({"at": ms(s.now), "crash": s.names("a")})
+    # The writes are densest around the failure timeout that the handout suggests.
+    delays = [*range(240, 420, 45), *range(420, 700, 12), *range(700, 1100, 45)]
+    for index, delay in enumerate(delays):
+        s.call(f"c{index + 3}", "b", 1, delay=delay, key=f"k{index}")
+    s.now += 1500
+    s.faults.append({"at": ms(s.now), "crash": s.names("b")})
+    s.now += 2010
+    for index in range(len(delays)):
+        s.call("c2", "c", key=f"k{index}")
+    return s.render("c", wait=0)
 
 
 def forwarded_requests() -> str:
@@ -387,11 +494,15 @@ def main() -> None:
             "minority-of-five": partial_writes(5),
             "delayed-phases": delayed_phases(),
             "long-outage": long_outage(),
+            "one-way-links": one_way_links(),
         },
         "primary-backup": {
             "burst-of-three": last_requests(3, "b"),
             "burst-of-four": last_requests(4, "d"),
             "forwarded-requests": forwarded_requests(),
+            "orphans-at-successor": orphaned_updates("b"),
+            "orphans-at-backup": orphaned_updates("c"),
+            "busy-takeover": busy_takeover(),
         },
     }
     for assignment, scenarios in files.items():
