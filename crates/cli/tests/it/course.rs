@@ -18,6 +18,8 @@
 //! `ANACHRON_PAGE=TEXT` selects the pages whose path contains `TEXT`. `UPDATE_EXPECT=1` rewrites the output and the plots. For an excerpt
 //! between two `…` it picks the most similar lines, so review the diff together with the text around it.
 
+mod claims;
+
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -319,7 +321,7 @@ fn documented_output_is_current() {
 /// Returns the targets of the links and images on a page.
 fn links(page: &str) -> impl Iterator<Item = &str> {
     let prose = page.split("\n```").step_by(2);
-    prose.flat_map(|text| text.split("](").skip(1)).filter_map(|rest| rest.split(')').next())
+    prose.flat_map(|text| text.split("](").skip(1)).filter_map(|rest| rest.split([')', ' ']).next())
 }
 
 /// Returns the anchors of a page: its headings, as GitHub spells them, and its explicit `<a id>` tags.
