@@ -46,9 +46,20 @@ pub(super) fn visible_objects(input: &TimelineInput<'_>, marked: &Marked) -> Sor
 }
 
 /// The text that describes a change in a node's state, and the time of that change.
+#[derive(Clone)]
 pub(super) struct Label {
     at: i64,
     text: String,
+}
+
+impl Label {
+    /// Shortens `x=5` to `5`, if both this label and the previous one show only that key.
+    fn without_key(&self, previous: &Self) -> Option<Self> {
+        let ((key, value), (previous_key, rest)) =
+            (self.text.split_once('=')?, previous.text.split_once('=')?);
+        (key == previous_key && !value.contains('=') && !rest.contains('='))
+            .then(|| Self { at: self.at, text: value.to_owned() })
+    }
 }
 
 /// Returns the changes to a node's values for `objects`, in chronological order. Unchanged values are not
@@ -178,9 +189,16 @@ pub(super) fn write_labels(row: &mut Row, labels: &[Label], scale: Scale, style:
     let glyphs = style.glyphs();
     let is_bar = |glyph: char| glyph == glyphs.leader || glyph == glyphs.role || glyph == glyphs.paused;
     let before = labels.partition_point(|label| label.at < scale.start);
-    let visible: Vec<&Label> =
-        labels[before.saturating_sub(1)..].iter().filter(|label| label.at <= scale.end).collect();
     let earliest = |label: &Label| scale.column(label.at);
+    let fits = |label: &Label| earliest(label) + width(&label.text) < scale.columns;
+    let shown = &labels[before.saturating_sub(1)..labels.partition_point(|label| label.at <= scale.end)];
+    let visible: Vec<Label> = (0..shown.len())
+        .map(|index| {
+            let label = &shown[index];
+            let short = shown[..index].last().and_then(|previous| label.without_key(previous));
+            short.filter(|short| !fits(label) && fits(short)).unwrap_or_else(|| label.clone())
+        })
+        .collect();
     // Working backwards, find the last column at which each label can start and still leave room for all
     // later ones.
     let mut next = scale.columns;
@@ -194,7 +212,7 @@ pub(super) fn write_labels(row: &mut Row, labels: &[Label], scale: Scale, style:
     }
     let mut next_free = 0;
     let mut overflow = Vec::new();
-    for (label, latest) in visible.into_iter().zip(latest.into_iter().rev()) {
+    for (label, latest) in visible.iter().zip(latest.into_iter().rev()) {
         let (at, label_width) = (label.at.max(scale.start), width(&label.text));
         let column = latest.and_then(|latest| {
             let mut columns = earliest(label).max(next_free)..=latest;
@@ -206,7 +224,7 @@ pub(super) fn write_labels(row: &mut Row, labels: &[Label], scale: Scale, style:
                 next_free = first + label_width + 1;
             }
             // At the right edge, the label precedes its tick, so its position would suggest an earlier time.
-            None if earliest(label) + label_width >= scale.columns => {
+            None if !fits(label) => {
                 let time = format_virtual_time(VirtualTime(round_time(at.unsigned_abs())), style);
                 overflow.push(Band { from: at, to: at, label: format!("from {time}: {}", label.text) });
             }

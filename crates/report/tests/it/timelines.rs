@@ -307,6 +307,20 @@ fn node_value_is_never_drawn_before_its_time() {
 }
 
 #[test]
+fn node_value_at_the_right_edge_omits_a_repeated_key() {
+    let mut run = Run::new();
+    run.write("c1", 1, 0.0, 100.0);
+    run.role(0.0, 0, "leader", 1);
+    for (millisecond, value) in [(50.0, 1000), (93.0, 2000)] {
+        let changed = vec![(Property::Value(Key(0)), Some(Datum::Value(Value::Integer(value))))];
+        run.at(millisecond, EventKind::Facts { node: NodeId(0), changed });
+    }
+    run.sort_events();
+    let text = draw(&run, &[], &NodeName::numbered(1), Window::Between(0, 100 * MS), UNICODE);
+    assert!(text.contains("━x=1000━") && text.contains("━2000━\n"), "{text}");
+}
+
+#[test]
 fn huge_counterexample_has_bounded_timeline() {
     let mut run = Run::new();
     let write = |n: i32| run.write(&format!("c{}", n % 50), i64::from(n), f64::from(n), f64::from(n) + 0.5);
