@@ -78,7 +78,7 @@ fn named_nodes(input: &ReportInput<'_>, text: &str) -> Vec<NodeId> {
     named.into_iter().map(|(_, index)| NodeId::from_index(index)).collect()
 }
 
-impl Selector<'_> {
+impl<'a> Selector<'a> {
     fn push(&mut self, line: Line) {
         if self.selection.lines.len() < MAX_LINES {
             self.selection.lines.push(line);
@@ -90,7 +90,7 @@ impl Selector<'_> {
     }
 
     /// Returns the index of a node's last matching step before the step at index `before`.
-    fn last(&self, node: NodeId, before: usize, is_match: impl Fn(&Step<'_>) -> bool) -> Option<usize> {
+    fn last(&self, node: NodeId, before: usize, is_match: impl Fn(&Step<'a>) -> bool) -> Option<usize> {
         let mut steps = self.trace.steps_back(node, |_| true);
         steps.find(|&(index, step)| index < before && is_match(step)).map(|(index, _)| index)
     }
@@ -279,8 +279,7 @@ impl Selector<'_> {
         let crash = self.last(node, end, |step| !step.before.down && step.after.down);
         self.add(crash);
         self.add(
-            self.last(node, end, |step| step.is_boot())
-                .filter(|&boot| crash.is_some_and(|crash| crash <= boot)),
+            self.last(node, end, Step::is_boot).filter(|&boot| crash.is_some_and(|crash| crash <= boot)),
         );
     }
 

@@ -188,12 +188,15 @@ impl Phrases<'_> {
                 _ => "ok".to_owned(),
             };
         }
+        if message.summary.kind == "Rejected" {
+            return "rejected".to_owned();
+        }
         let token = message
             .summary
             .carries
             .iter()
             .find(|(property, _)| matches!(property, Property::Own("token") | Property::Fence(_)));
-        if let Some((_, token)) = token.filter(|_| message.summary.kind != "Rejected") {
+        if let Some((_, token)) = token {
             return self.shorten(&format!("{}, token {token}", message.summary.kind.to_lowercase()));
         }
         if let Some(entry) = carried().rfind(|datum| matches!(datum, Datum::Entry(_))) {

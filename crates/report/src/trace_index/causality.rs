@@ -19,13 +19,13 @@ impl<'a> TraceIndex<'a> {
 
     /// Returns the index of the message that caused a node's step, looking back across disk syncs.
     pub(crate) fn cause(&self, node: NodeId, number: u64) -> Option<usize> {
-        let earlier = self.steps_back(node, |step| step.number <= number).map(|(_, step)| step);
-        let mut candidates = earlier.filter(|step| {
-            step.number == number || step.has(|event| matches!(event, EventKind::Appended { .. }))
-        });
-        let step = candidates.find(|step| {
-            !matches!(step.input, None | Some(EventKind::Synced { .. } | EventKind::Crashed { .. }))
-        })?;
+        // A crash can interrupt a step.
+        let steps = self.steps_back(node, |step| step.number <= number).map(|(_, step)| step);
+        let mut steps = steps.filter(|step| !step.after.down);
+        let mut step = steps.next()?;
+        while let Some(EventKind::Synced { .. }) = step.input {
+            step = steps.find(|step| step.has(|event| matches!(event, EventKind::Appended { .. })))?;
+        }
         self.messages.index_of(step.delivered()?)
     }
 

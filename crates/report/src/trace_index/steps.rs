@@ -143,7 +143,9 @@ impl<'a> TraceIndex<'a> {
             // A node program reads a message in a later step than the one that delivers it.
             let unhandled = previous.filter(|step| !is_input && step.delivered().is_some() && step.is_idle());
             let input = unhandled.map_or(is_input.then_some(&event.what), |step| step.input.take());
-            node.iter_mut().for_each(|node| node.steps.push(index));
+            if let Some(node) = &mut node {
+                node.steps.push(index);
+            }
             self.steps.push(Step {
                 at: event.time,
                 number: event.step,
