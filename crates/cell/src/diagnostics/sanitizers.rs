@@ -8,7 +8,7 @@ use super::{Match, ReportKind, find_near, is_indented, skip_while};
 const MAX_LENGTH: usize = 1_000;
 
 /// Parts of UndefinedBehaviorSanitizer's messages that other runtimes do not put after `runtime error:`.
-const UNDEFINED_BEHAVIOUR: [&str; 22] = [
+const UNDEFINED_BEHAVIOUR: [&str; 23] = [
     "signed integer overflow",
     "cannot be represented in type",
     "outside the range of representable values",
@@ -19,6 +19,7 @@ const UNDEFINED_BEHAVIOUR: [&str; 22] = [
     "null pointer passed as argument",
     "null pointer returned from function",
     "misaligned address",
+    "byte alignment for pointer of type",
     "with insufficient space for an object",
     "does not point to an object of type",
     "out of bounds for type",
@@ -77,11 +78,12 @@ fn go_race(lines: &[&str]) -> Option<Match> {
 fn undefined_behaviour(lines: &[&str]) -> Option<Match> {
     let (location, message) = lines[0].rsplit_once(": runtime error: ")?;
     let (file, numbers) = strip_position(location);
-    // Without debug information, the location is `<unknown>` or `(node+0x1f)`. A time of day is not a location.
-    let is_location = numbers > 0 && !file.ends_with(|c: char| c.is_ascii_digit())
-        || file.ends_with("<unknown>")
-        || file.ends_with(')') && file.contains("+0x");
     let extension = file.rsplit_once('.').map_or("", |(_, extension)| extension);
+    let is_time = file.ends_with(|c: char| c.is_ascii_digit())
+        && !(extension.starts_with(char::is_alphabetic) && extension.chars().all(char::is_alphanumeric));
+    // Without debug information, the location is `<unknown>` or `(node+0x1f)`.
+    let is_location =
+        numbers > 0 && !is_time || file.ends_with("<unknown>") || file.ends_with(')') && file.contains("+0x");
     let is_in_c = numbers == 2 && matches!(extension, "c" | "cc" | "cpp" | "cxx" | "h" | "hh" | "hpp");
     let is_report = UNDEFINED_BEHAVIOUR.iter().any(|phrase| message.contains(phrase))
         || is_in_c && (message == "division by zero" || !file.contains(' '));

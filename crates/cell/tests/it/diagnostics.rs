@@ -71,9 +71,14 @@ fn a_sanitizer_is_found_in_a_log_with_prefixes_or_inside_a_stack() {
 
 #[test]
 fn undefined_behaviour_may_have_any_location() {
-    for location in
-        ["my lab/a.c:1:2", "C:\\a b\\a.cu:1", "/usr/include/c++/12/optional:4:5", "<unknown>", "(node+0x1f)"]
-    {
+    for location in [
+        "my lab/a.c:1:2",
+        "C:\\a b\\a.cu:1",
+        "/usr/include/c++/12/optional:4:5",
+        "a.f90:1:2",
+        "<unknown>",
+        "(node+0x1f)",
+    ] {
         let line = format!("{location}: runtime error: shift exponent 32 is too large for 32-bit type 'int'");
         assert_eq!(find(&line), [(Sanitizer, line)]);
     }
