@@ -85,3 +85,27 @@ fn a_child_may_abort_after_a_disk_error() {
     output.assert_code(0);
     assert!(dir.read("log").contains("SIGABRT"));
 }
+
+#[test]
+fn the_sdk_file_has_many_names() {
+    let record = record("always", "a", "null").replace("$ANTITHESIS_SDK_LOCAL_OUTPUT", "$FILE");
+    let server = format!("cd $ANTITHESIS_OUTPUT_DIR; {record}; {IDLE}");
+    let dir = cluster(&["duration = '1s'\nenv.FILE = ''", &servers("a", "", &server), SILENT_CLIENT]);
+    for name in ["sdk.jsonl", "/dev/../dev/shm/./sdk.jsonl"] {
+        let Some(output) = run(&dir, &format!("--env FILE={name}")) else { return };
+        output.assert_code(6).assert_stdout_has("`a` failed on a");
+    }
+}
+
+#[test]
+fn an_unreadable_record_breaks_the_test_unless_a_kill_has_cut_it_off() {
+    let run_with = |end: &str| {
+        let server = format!(
+            r#"printf '{{"antithesis_assert":{{"hit":{end}' >> $ANTITHESIS_SDK_LOCAL_OUTPUT; {IDLE}"#
+        );
+        run(&cluster(&["duration = '1s'", &servers("a", "", &server), SILENT_CLIENT, "history = false"]), "")
+    };
+    let Some(output) = run_with(r"\n") else { return };
+    output.assert_code(2).assert_stderr_has("a wrote an assertion record that cannot be read");
+    run_with("").unwrap().assert_code(0).assert_stderr_has("could not be read in full");
+}

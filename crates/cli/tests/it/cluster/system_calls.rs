@@ -42,6 +42,34 @@ fn threads_and_interrupted_calls() {
     assert_like_linux(&format!("\"{}\"", program.display()));
 }
 
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn a_machine_that_cannot_supervise_programs_is_told_why() {
+    let dir = super::cluster(&[&client("")]);
+    let wrapper = dir.path().join("unsupervised");
+    let Ok(status) =
+        Command::new("cc").args([&format!("{SCRIPTS}/unsupervised.c"), "-o"]).arg(&wrapper).status()
+    else {
+        return report_skip("cc not found");
+    };
+    assert!(status.success());
+    if super::run(&dir, "").is_none() {
+        return;
+    }
+    for (machine, cause) in [("listener", "networkingMode=NAT"), ("emulator", "under emulation")] {
+        for arguments in ["cluster test.toml", "test --no-store -w echo --nodes 1 --bin /bin/true"] {
+            let mut command = Command::new(&wrapper);
+            command.args([machine, env!("CARGO_BIN_EXE_anachron")]).args(arguments.split(' '));
+            let output = command.current_dir(dir.path()).output().unwrap();
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            assert!(
+                stderr.contains(cause) && !stderr.contains("5.9") && !output.status.success(),
+                "{stderr}"
+            );
+        }
+    }
+}
+
 /// Defines a test for each group of cases.
 macro_rules! cases {
     ($script:literal: $($test:ident: $($case:ident)+;)+) => {$(
