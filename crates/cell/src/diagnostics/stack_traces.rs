@@ -65,7 +65,7 @@ fn python(lines: &[&str]) -> Option<Match> {
             Some(link)
                 if CHAIN_LINKS.contains(&lines[link]) && find_near(lines, link, is_indented).is_some() =>
             {
-                end = link
+                end = link;
             }
             _ => return Some(Match { is_innermost_last: true, ..Match::new(kind, column, end) }),
         }

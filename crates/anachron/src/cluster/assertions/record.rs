@@ -64,7 +64,7 @@ impl<'a> Object<'a> {
                 b'[' | b'{' => depth += 1,
                 b']' | b'}' if depth > 0 => depth -= 1,
                 b':' if depth == 0 => {
-                    (key, start) = (Some(text[start..index].trim().trim_matches('"')), index + 1)
+                    (key, start) = (Some(text[start..index].trim().trim_matches('"')), index + 1);
                 }
                 b',' | b'}' if depth == 0 => {
                     object.fields.extend(key.take().map(|key| (key, text[start..index].trim())));
