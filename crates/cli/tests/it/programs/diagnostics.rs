@@ -5,7 +5,7 @@ use crate::harness::{TestDir, TestOutput};
 
 /// A node that answers echoes and transactions. Its argument makes it misbehave.
 const NODE: &str = r#"
-import json, sys, threading
+import json, os, sys, threading
 def gossip():
     json.dumps({"seen": set()})
 def descend(depth):
@@ -19,6 +19,11 @@ for line in sys.stdin:
     reply = {**body, "type": body["type"] + "_ok", "in_reply_to": body.get("msg_id")}
     if "txn" in body:
         reply["txn"] = [[kind, key, "null" if kind == "r" else value] for kind, key, value in body["txn"]]
+        reply["txn"] = reply["txn"][::-1] if "reversed" in sys.argv else reply["txn"]
+    if "unfinished" in sys.argv:
+        os.write(2, b"about to answer")
+        os.write(1, b'{"src"')
+        continue
     if body["type"] == "init" and "dead-thread" in sys.argv:
         threading.Thread(target=gossip).start()
     if body["type"] == "echo" and "crash" in sys.argv:
@@ -64,6 +69,22 @@ fn headline_names_the_requested_model() {
     let flags = "-w txn-rw-register --nodes 1 --time-limit 2 --consistency-models read-committed";
     let Some(output) = test(&TestDir::new(), flags, "") else { return };
     output.assert_code(1).assert_stdout_has("✗ VIOLATES READ COMMITTED: garbage read");
+}
+
+#[test]
+fn a_transaction_that_differs_from_its_request_is_not_blamed_on_isolation() {
+    let Some(output) = test(&TestDir::new(), "-w txn-rw-register --nodes 1 --time-limit 2", "reversed")
+    else {
+        return;
+    };
+    let stdout = output.stdout.replace("\n  ", " ");
+    assert!(stdout.contains("not those of the request, in order"), "{stdout}");
+}
+
+#[test]
+fn unfinished_lines_are_shown() {
+    let Some(output) = test(&TestDir::new(), ECHO, "unfinished") else { return };
+    output.assert_stdout_has("about to answer").assert_stdout_has("without a newline) {\"src\"");
 }
 
 #[test]
