@@ -172,6 +172,8 @@ pub struct Outcome {
     pub packets: u64,
     /// The executables, libraries and Java archives that the hosts tried to load.
     pub binaries: BTreeSet<PathBuf>,
+    /// The other paths outside the hosts' disks that a program tried to read, such as scripts.
+    pub outside_reads: BTreeSet<PathBuf>,
     /// The features of Linux that a program tried to use and that are not simulated.
     pub unsupported: BTreeSet<&'static str>,
     /// The files outside the hosts' disks that a program tried to change.

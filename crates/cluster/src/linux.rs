@@ -160,11 +160,15 @@ pub(crate) fn simulate(
         termination,
         packets: run.statistics.sent,
         binaries: BTreeSet::new(),
+        outside_reads: BTreeSet::new(),
         unsupported: BTreeSet::new(),
         outside_writes: BTreeSet::new(),
     };
     for usage in cluster.hosts.iter().map(Host::usage) {
         outcome.binaries.extend(usage.binaries.into_iter().filter(|path| !path.starts_with(directory)));
+        outcome
+            .outside_reads
+            .extend(usage.outside_reads.into_iter().filter(|path| !path.starts_with(directory)));
         outcome.unsupported.extend(usage.unsupported);
         outcome.outside_writes.extend(usage.outside_writes);
     }

@@ -110,6 +110,8 @@ pub struct Host {
 pub struct Usage {
     /// The executables, libraries and Java archives that the programs tried to load.
     pub binaries: BTreeSet<PathBuf>,
+    /// The other paths outside the host's disk that the programs tried to read, such as scripts.
+    pub outside_reads: BTreeSet<PathBuf>,
     /// The unsupported features that the programs tried to use. Each attempt failed.
     pub unsupported: BTreeSet<&'static str>,
     /// The files outside the host's disk that the programs tried to change. These files are not simulated, so they are shared
@@ -323,7 +325,7 @@ impl HostState {
         error
     }
 
-    /// Records an access to a path outside the disk, if it writes to an ordinary file or loads a library or Java archive.
+    /// Records an access to a path outside the disk, unless it is a special file.
     fn record_outside_access(&mut self, path: &Path, is_write: bool) {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_special =
@@ -334,6 +336,8 @@ impl HostState {
             || path.extension().is_some_and(|extension| extension == "so" || extension == "jar")
         {
             self.usage.binaries.insert(path.to_owned());
+        } else if !is_special {
+            self.usage.outside_reads.insert(path.to_owned());
         }
     }
 }

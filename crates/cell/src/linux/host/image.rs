@@ -124,6 +124,7 @@ impl Host {
             }
         }
         host.usage.binaries.extend(usage.binaries.iter().cloned());
+        host.usage.outside_reads.extend(usage.outside_reads.iter().cloned());
         host.usage.unsupported.extend(&usage.unsupported);
         host.usage.outside_writes.extend(usage.outside_writes.iter().cloned());
         Ok(())
