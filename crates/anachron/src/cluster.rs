@@ -224,8 +224,7 @@ impl Cluster {
             }
         };
         let (name, directory) = (self.name(), self.file.directory.clone());
-        let programs =
-            Programs { directory, scripts: self.scripts(), repeatability: Repeatability::Required };
+        let programs = Programs { directory, scripts: None, repeatability: Repeatability::Required };
         let sweep =
             Sweep::with_rows((&name, &self.digest()), &[&name], &[&self.path], Some(&programs), options)?;
         Ok(sweep.with_runner(Arc::new(run)))

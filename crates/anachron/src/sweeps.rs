@@ -55,9 +55,9 @@ pub use options::{Options, Parameter, Shard, StopAt, Storage};
 pub use plot::{ImageFile, PlotFiles, PlotStyle};
 #[cfg(any(feature = "programs", feature = "clusters"))]
 pub(crate) use provenance::FileHashes;
-#[cfg(feature = "clusters")]
-pub(crate) use provenance::hash_file;
 pub use provenance::{HOST_SIMULATION, RunIdentity};
+#[cfg(feature = "clusters")]
+pub(crate) use provenance::{hash_file, is_script};
 pub use records::RunRecord;
 pub use results::{Results, Row};
 #[cfg(feature = "clusters")]

@@ -1,14 +1,13 @@
 //! Identifies the run of a cluster, and tests that its seed replays.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use anachron_trace::Fingerprint;
-use toml::Value;
 
-use super::{Cluster, ClusterRun, Error};
+use super::{ClusterRun, Error};
 use crate::artefact::sha256;
-use crate::sweeps::{FileHashes, RunIdentity, hash_file};
+use crate::sweeps::{FileHashes, RunIdentity, hash_file, is_script};
 
 /// The result of running a seed more than once.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -18,47 +17,38 @@ pub(super) enum Repetition {
     Different(Option<String>),
 }
 
-impl Cluster {
-    /// Returns the hashes of the scripts that the file names, and of any other file that it names in `$CLUSTER_DIR`.
-    pub(super) fn scripts(&self) -> FileHashes {
-        let file = &self.file;
-        let mut pending: Vec<&Value> =
-            file.table.iter().filter(|(key, _)| *key != "env").map(|(_, value)| value).collect();
-        let mut lines: Vec<&str> = file.variables.values().map(String::as_str).collect();
-        while let Some(value) = pending.pop() {
-            match value {
-                Value::String(text) => lines.push(text),
-                Value::Array(values) => pending.extend(values),
-                Value::Table(table) => pending.extend(table.values()),
-                _ => {}
-            }
-        }
-        let mut text = lines.join("\n").replace(['"', '\''], "").replace("${CLUSTER_DIR}", "$CLUSTER_DIR");
-        // In reverse order, a name comes before its prefixes.
-        for (name, value) in file.variables.iter().rev() {
-            text = text.replace(&format!("${{{name}}}"), value).replace(&format!("${name}"), value);
-        }
-        let paths = text.split("$CLUSTER_DIR/").skip(1).filter_map(|rest| {
-            rest.split(|c: char| c.is_whitespace() || ";&|<>()`,:".contains(c)).next().map(PathBuf::from)
-        });
-        FileHashes::of_scripts(
-            &file.directory,
-            paths.chain(file.client.python_file().map(PathBuf::from)),
-            &text,
-        )
-    }
+/// Returns the source of a cached Python module, which Python reads in its place, or else `path` itself.
+fn source_file(path: &Path) -> PathBuf {
+    let source = || {
+        let cache = path.parent().filter(|parent| parent.ends_with("__pycache__"))?;
+        let (module, _) = path.file_name()?.to_str()?.split_once('.')?;
+        Some(cache.with_file_name(format!("{module}.py")))
+    };
+    source().unwrap_or_else(|| path.to_owned())
 }
 
 impl ClusterRun {
-    /// Returns what identifies the run: the versions of the simulator, the scripts and binaries, and the fingerprint.
+    /// Returns what identifies the run: the versions of the simulator, the files that it has read, and the fingerprint.
     pub fn identity(&self) -> RunIdentity {
-        let mut files = self.binaries();
-        files.extend(&self.cluster.scripts());
-        RunIdentity::new(&files, self.fingerprint())
+        RunIdentity::new(&self.files(), self.fingerprint())
     }
 
-    pub(super) fn binaries(&self) -> FileHashes {
-        FileHashes::new(&self.cluster.file.directory, &self.outcome.binaries)
+    /// Returns the hashes of the binaries that the run has loaded, and of the test's own files among those that it has read.
+    /// These are the files in the cluster's directory, those that the cluster file names, and any other scripts except Python's
+    /// installed modules.
+    pub(super) fn files(&self) -> FileHashes {
+        let (file, outcome) = (&self.cluster.file, &self.outcome);
+        let (text, real) = (format!("{}{:?}", file.table, file.variables), file.directory.canonicalize());
+        let is_own = |path: &PathBuf| {
+            let is_installed = path.iter().any(|name| name.to_string_lossy().starts_with("python3"));
+            path.starts_with(&file.directory)
+                || real.as_ref().is_ok_and(|real| path.starts_with(real))
+                || path.to_str().is_some_and(|path| text.contains(path))
+                || is_script(path) && !is_installed
+        };
+        // A file that the run changes is not one of its inputs.
+        let reads = outcome.outside_reads.difference(&outcome.outside_writes).map(|path| source_file(path));
+        FileHashes::new(&file.directory, reads.filter(is_own).chain(outcome.binaries.iter().cloned()))
     }
 
     /// Returns a short hash of the executables, libraries and Java archives that the run has loaded. A replay is guaranteed to

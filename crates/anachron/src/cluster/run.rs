@@ -323,7 +323,7 @@ impl ClusterRun {
         out.write_all(self.outcome.history.trim_start().as_bytes())
     }
 
-    /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's binaries.
+    /// Returns the run's entry in a sweep. Only a sweep that is saved needs the hashes of every run's files.
     pub(super) fn sweep_entry(&self, is_saved: bool) -> Entry {
         let mut entry = Entry::new(self.seed, self.fingerprint(), &self.assess());
         entry.outcome.core = self.report.counterexample().map_or(0, |operations| operations.len());
@@ -336,7 +336,7 @@ impl ClusterRun {
         entry.identity =
             (entry.cause.is_some() && self.is_deterministic() != Some(false)).then(|| self.identity());
         if is_saved {
-            entry.binaries = self.binaries();
+            entry.binaries = self.files();
         }
         entry
     }

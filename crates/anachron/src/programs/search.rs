@@ -67,7 +67,7 @@ impl Test {
         let inputs: Vec<&Path> = self.program.files().chain(inputs.iter().copied()).collect();
         let programs = options.storage.path().map(|_| Programs {
             directory: working_directory(),
-            scripts: self.scripts(),
+            scripts: Some(self.scripts()),
             repeatability: if self.is_live { Repeatability::Impossible } else { Repeatability::Optional },
         });
         Sweep::with_rows(
@@ -134,7 +134,7 @@ impl Test {
 
     /// Returns the hashes of the program's files, and of the scripts that they name.
     fn scripts(&self) -> FileHashes {
-        FileHashes::of_scripts(&working_directory(), self.program.files().map(Path::to_owned), "")
+        FileHashes::of_scripts(&working_directory(), self.program.files().map(Path::to_owned))
     }
 
     /// Returns the hash of a program that is a command in `PATH`, such as an interpreter, if the sweep is saved.

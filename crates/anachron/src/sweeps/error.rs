@@ -145,6 +145,8 @@ pub enum Mismatch {
     Program(String),
     #[error("seed {0} gives a different run or result, so a program has changed or is not deterministic")]
     Run(u64),
+    #[error("it was created with different settings, options or programs")]
+    Settings,
     #[error("it was created from a different scenario (`{id}`, hash {hash})")]
     Scenario { id: String, hash: String },
     #[error("it has different variants or parameter values")]

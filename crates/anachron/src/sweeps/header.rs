@@ -21,7 +21,7 @@ pub(crate) struct Header {
     /// The version of the host simulation. Absent unless the sweep runs programs, and from the files of earlier builds.
     #[serde(rename = "host_simulation", default, skip_serializing_if = "Option::is_none")]
     pub host: Option<u32>,
-    /// The scripts of those programs.
+    /// The scripts of a node program.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scripts: Option<FileHashes>,
     pub scenario: String,
@@ -261,6 +261,7 @@ impl Header {
                 Mismatch::HostSimulation { found: other.host, expected: self.host },
             ),
             (changed.is_none(), Mismatch::Program(changed.unwrap_or_default())),
+            (same_scenario || self.host.is_none(), Mismatch::Settings),
             (same_scenario, Mismatch::Scenario { id: other.scenario.clone(), hash: other.text_hash.clone() }),
             (self.cases == other.cases, Mismatch::Rows),
             (self.injected_bugs == other.injected_bugs, Mismatch::InjectedBugs(other.injected_bugs.clone())),

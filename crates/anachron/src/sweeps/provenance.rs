@@ -8,8 +8,8 @@
 //!              └ the engine version
 //! ```
 //!
-//! A sweep file stores the same parts. Its header has the versions and the scripts. The binaries are known only once a run has
-//! loaded them, so they are in its totals.
+//! A sweep file stores the same parts. Its header has the versions and a node program's scripts. The files of a cluster are known
+//! only once a run has read them, so they are in its totals.
 
 #![cfg_attr(not(all(feature = "programs", feature = "clusters")), allow(dead_code))]
 
@@ -38,8 +38,9 @@ const HASH_DIGITS: usize = 12;
 const SCRIPT_EXTENSIONS: [&str; 15] =
     ["py", "sh", "bash", "js", "mjs", "cjs", "ts", "rb", "pl", "lua", "clj", "exs", "php", "sql", "java"];
 
-/// The words that mark a line as one that names modules.
-const IMPORT_WORDS: [&str; 5] = ["import", "from", "require", "require_relative", "use"];
+/// The words that mark a line as one that loads other files.
+const IMPORT_WORDS: [&str; 9] =
+    ["import", "from", "require", "require_relative", "use", "source", ".", "exec", "load"];
 
 /// Identifies one run of a node program or a cluster. `Display` and `FromStr` use the value of `--expect-run`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -132,13 +133,12 @@ impl FileHashes {
         Self(paths.into_iter().filter_map(|path| entry(path.as_ref())).collect())
     }
 
-    /// Hashes `files`, the scripts that `text` names, and the scripts that any of these scripts name in turn.
+    /// Hashes `files`, and the scripts that any of them names, directly or through another script.
     ///
-    /// Searching for names finds most imports in any language. A name that only appears in a comment adds a file, which at worst
-    /// makes a sweep start over.
-    pub(crate) fn of_scripts(directory: &Path, files: impl IntoIterator<Item = PathBuf>, text: &str) -> Self {
+    /// The files that a node program opens are not observed, so this searches for names, which finds most imports in any language.
+    /// A name that only appears in a comment adds a file, which at worst makes a sweep start over.
+    pub(crate) fn of_scripts(directory: &Path, files: impl IntoIterator<Item = PathBuf>) -> Self {
         let mut pending: Vec<PathBuf> = files.into_iter().map(|file| directory.join(file)).collect();
-        pending.extend(named_scripts(text, directory, None));
         let (mut found, mut seen) = (Vec::new(), BTreeSet::new());
         while let Some(path) = pending.pop() {
             let Some(real) = path.canonicalize().ok().filter(|real| seen.insert(real.clone())) else {
@@ -146,18 +146,25 @@ impl FileHashes {
             };
             let is_small = fs::metadata(&real).is_ok_and(|file| file.is_file() && file.len() < 1 << 20);
             let text = is_small.then(|| fs::read_to_string(&real).ok()).flatten();
-            if let Some(text) = text.filter(|text| is_script(&real) || text.starts_with("#!")) {
-                let extension = real.extension().map_or(Some("py"), |extension| extension.to_str());
-                pending.extend(named_scripts(&text, real.parent().unwrap_or(directory), extension));
+            if let Some(text) = text.filter(|_| is_script(&real) || real.extension().is_none()) {
+                let extension = real.extension().and_then(|extension| extension.to_str()).unwrap_or("py");
+                for base in [real.parent().unwrap_or(directory), directory] {
+                    pending.extend(named_scripts(&text, base, extension));
+                }
             }
             found.push(real);
         }
         Self::new(directory, found)
     }
 
-    /// Returns the hashes that the same files have today, omitting the files that are missing.
-    pub(super) fn rehashed(&self, directory: &Path) -> Self {
-        Self::new(directory, self.0.keys())
+    /// Returns a file that has changed since it was hashed. A missing file counts only if it was inside `directory`, because others
+    /// may be installed elsewhere on this machine.
+    pub(super) fn changed_file(&self, directory: &Path) -> Option<String> {
+        let has_changed = |&(path, hash): &(&String, &String)| {
+            hash_file(&directory.join(path))
+                .map_or(Path::new(path).is_relative(), |current| !current.starts_with(hash))
+        };
+        self.0.iter().find(has_changed).map(|(path, _)| path.clone())
     }
 
     /// Adds the files that are not listed yet.
@@ -186,31 +193,36 @@ impl FileHashes {
     }
 }
 
-fn is_script(path: &Path) -> bool {
+pub(crate) fn is_script(path: &Path) -> bool {
     path.extension().is_some_and(|extension| SCRIPT_EXTENSIONS.iter().any(|known| extension == *known))
 }
 
-/// Returns the scripts in `directory` that `text` names by their path or, given their `extension`, as a module.
-fn named_scripts(text: &str, directory: &Path, extension: Option<&str>) -> Vec<PathBuf> {
-    let (mut paths, mut modules) = (BTreeSet::new(), BTreeSet::new());
+/// Returns the files in `directory` that `text` loads, and any other scripts that it names. A module has the given `extension`.
+fn named_scripts(text: &str, directory: &Path, extension: &str) -> BTreeSet<PathBuf> {
+    let mut candidates = BTreeSet::new();
     for line in text.lines() {
-        let words = line.split(|c: char| !c.is_alphanumeric() && !"._-/".contains(c));
-        if words.clone().any(|word| IMPORT_WORDS.contains(&word)) {
-            modules.extend(words.clone());
+        let words =
+            line.split(|c: char| !c.is_alphanumeric() && !"._-/".contains(c)).filter(|word| !word.is_empty());
+        let is_import = words.clone().any(|word| IMPORT_WORDS.contains(&word));
+        // In `from package import module`, the first word that names a directory also applies to the later ones.
+        let mut package = None;
+        for word in words {
+            // A leading slash may follow a variable that holds the directory.
+            let paths = [word, word.trim_start_matches('/')].map(|path| directory.join(path));
+            let is_loaded = |path: &PathBuf| is_script(path) || is_import && path.extension().is_none();
+            candidates.extend(paths.into_iter().filter(is_loaded));
+            let module = word.trim_start_matches(['.', '/']).replace('.', "/");
+            if is_import && !module.is_empty() {
+                let nested = package.as_ref().map(|package| format!("{package}/{module}"));
+                let stems = [word.to_owned(), format!("{module}/__init__"), module.clone()];
+                candidates.extend(
+                    stems.into_iter().chain(nested).map(|stem| directory.join(format!("{stem}.{extension}"))),
+                );
+                package = package.or(directory.join(&module).is_dir().then_some(module));
+            }
         }
-        paths.extend(words);
     }
-    let mut candidates = Vec::new();
-    for path in paths {
-        // A leading slash may follow a variable that holds the directory.
-        candidates.extend([path, path.trim_start_matches('/')].map(|path| directory.join(path)));
-    }
-    for (name, extension) in modules.into_iter().filter_map(|name| Some((name, extension?))) {
-        let module = name.trim_start_matches(['.', '/']).replace('.', "/");
-        let stems = [name.to_owned(), format!("./{module}/__init__"), module];
-        candidates.extend(stems.map(|stem| directory.join(format!("{stem}.{extension}"))));
-    }
-    candidates.retain(|path| is_script(path) && path.is_file());
+    candidates.retain(|path| path.is_file() && (is_script(path) || path.starts_with(directory)));
     candidates
 }
 
@@ -272,17 +284,19 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         fs::create_dir(directory.path().join("lib")).unwrap();
         for (name, text) in [
-            ("start.sh", "exec python3 \"$(dirname $0)\"/client.py > out.jsonl"),
-            ("client.py", "import lib.retry\nfrom helper import x"),
+            ("start.sh", ". ./functions\npython3 \"$(dirname $0)\"/client.py > out.jsonl"),
+            ("client.py", "from lib import retry\nfrom helper import x"),
             ("helper.py", "import client\nunrelated = 1"),
-            ("lib/retry.py", ""),
+            ("lib/retry.py", "import settings"),
+            ("settings.py", ""),
+            ("functions", ""),
             ("unrelated.py", ""),
             ("out.jsonl", ""),
         ] {
             fs::write(directory.path().join(name), text).unwrap();
         }
-        let found = FileHashes::of_scripts(directory.path(), [], "cd there && sh start.sh").0;
+        let found = FileHashes::of_scripts(directory.path(), ["start.sh".into()]).0;
         let names: Vec<String> = found.keys().map(|name| name.replace('\\', "/")).collect();
-        assert_eq!(names, ["client.py", "helper.py", "lib/retry.py", "start.sh"]);
+        assert_eq!(names, ["client.py", "functions", "helper.py", "lib/retry.py", "settings.py", "start.sh"]);
     }
 }

@@ -92,7 +92,7 @@ impl Sweep {
         let resumed = read_resumed(options)?;
         let header = Header {
             host: programs.map(|_| HOST_SIMULATION),
-            scripts: programs.map(|programs| programs.scripts.clone()),
+            scripts: programs.and_then(|programs| programs.scripts.clone()),
             cases: rows.iter().copied().map(Case::new).collect(),
             ..Header::with_one_row(name, digest, options, resumed.as_ref().map(|stored| &stored.header))?
         };

@@ -17,7 +17,8 @@ use crate::output::display_path;
 pub(crate) struct Programs {
     /// The directory to which their paths are relative.
     pub directory: PathBuf,
-    pub scripts: FileHashes,
+    /// The scripts, if they are known before a run has read them.
+    pub scripts: Option<FileHashes>,
     pub repeatability: Repeatability,
 }
 
@@ -73,12 +74,12 @@ pub(super) struct Loaded {
 }
 
 impl Loaded {
-    /// Returns `None` if the file has no results. Fails if a binary that they depend on has changed.
+    /// Returns `None` if the file has no results. Fails if a file that they depend on has changed.
     pub(super) fn new(stored: &StoredSweep, programs: &Programs) -> Result<Option<Self>, Error> {
         let tally = stored.progress.as_ref().map(|progress| &progress.tallies[0]);
         let Some(tally) = tally.filter(|tally| tally.summary.seeds > 0) else { return Ok(None) };
         let (path, repeatability) = (stored.path.clone(), programs.repeatability);
-        if let Some(file) = tally.binaries.rehashed(&programs.directory).conflict(&tally.binaries) {
+        if let Some(file) = tally.binaries.changed_file(&programs.directory) {
             return Err(Error::ResumeMismatch { path, mismatch: Mismatch::Program(file) });
         }
         let run = stored.first_run().map_err(Error::reading(&path))?;

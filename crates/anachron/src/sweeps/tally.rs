@@ -36,7 +36,7 @@ pub(crate) struct Entry {
     pub excused: Vec<String>,
     /// Further numbers to add up, by name.
     pub counts: Vec<(&'static str, u64)>,
-    /// The binaries that a run of programs has loaded.
+    /// The binaries and other files that a run of programs has read.
     pub binaries: FileHashes,
     /// The identity of a run of programs that has a cause and can be replayed.
     pub identity: Option<RunIdentity>,

@@ -44,7 +44,7 @@ pub(crate) struct CheckArgs {
     #[arg(long)]
     pub levels: bool,
     /// Exit with 0 only if every file has this verdict or meets this guarantee
-    #[arg(long, alias = "consistency-models", value_name = "VERDICT[:KIND]", value_parser = parse_expected_or_level, long_help = EXPECT_HELP)]
+    #[arg(long, value_name = "VERDICT[:KIND]", value_parser = parse_expected_or_level, long_help = EXPECT_HELP)]
     pub expect: Option<Expected>,
     /// Input options.
     #[command(flatten)]

@@ -77,7 +77,12 @@ pub(crate) fn parse_expected(text: &str) -> Result<Expected, String> {
     let verdict = verdicts
         .into_iter()
         .find(|verdict| verdict.name() == verdict_name)
-        .ok_or_else(|| "expected `linearizable`, `not-linearizable` or `undecided`".to_owned())?;
+        .ok_or_else(|| {
+        let hint = Guarantee::from_name(text).map(|guarantee| {
+            format!("\nhint: to check a guarantee, save a run with `run --history FILE` and use `check FILE --expect {guarantee}`")
+        });
+        format!("expected `linearizable`, `not-linearizable` or `undecided`{}", hint.unwrap_or_default())
+    })?;
     let Some(kind) = kind else { return Ok(Expected { verdict, kind: None, level: None }) };
     if verdict != VerdictKind::NotLinearizable {
         return Err(format!(
@@ -105,6 +110,9 @@ pub(super) fn parse_expected_or_level(text: &str) -> Result<Expected, String> {
 
 /// Parses a guarantee, given by its Anachron, SQL, Elle or Maelstrom name.
 pub(super) fn parse_guarantee(text: &str) -> Result<Guarantee, String> {
+    if text.contains(',') {
+        return Err("only one guarantee can be required\nhint: run the command once for each".to_owned());
+    }
     Guarantee::from_name(text.trim()).ok_or_else(|| unknown_guarantee(text, Guarantee::standard()))
 }
 

@@ -70,6 +70,12 @@ struct Tally {
 /// Checks every file.
 pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliError> {
     validate(args)?;
+    let guarantee = args.expect.and_then(|expected| expected.level);
+    if let Some(guarantee) = guarantee.filter(|_| args.verify || args.certificate.is_some()) {
+        note(&format!(
+            "note: a certificate proves only the verdict on linearizability, not the one on `{guarantee}`"
+        ));
+    }
     let mut tally = Tally::default();
     let mut buffered_stdin = None;
     if args.files.len() == 1 && is_stdin(&args.files[0]) && args.can_stream() {
@@ -104,7 +110,7 @@ pub(crate) fn check(args: &CheckArgs, output: &mut Output) -> Result<Exit, CliEr
         }
     }
     if args.files.len() > 1 {
-        output.text(&verdict::footer(&tally.summary(args.files.len() as u64), output.style))?;
+        output.text(&verdict::footer(&tally.summary(args.files.len() as u64, guarantee), output.style))?;
     }
     Ok(if interrupted() {
         Exit::Interrupted
@@ -184,7 +190,7 @@ impl Tally {
         }
     }
 
-    fn summary(&self, files: u64) -> Vec<String> {
+    fn summary(&self, files: u64, guarantee: Option<Guarantee>) -> Vec<String> {
         let VerdictCounts { linearizable, violations, undecided, vacuous, unexpected, .. } = self.verdicts;
         let unless_zero = |number: u64, label: &str| {
             if number > 0 { format!("{} {label}", thousands(number)) } else { String::new() }
@@ -192,6 +198,9 @@ impl Tally {
         let finished = linearizable + violations + undecided + vacuous + self.unreadable;
         vec![
             count(files, "file"),
+            guarantee.map_or(String::new(), |guarantee| {
+                format!("{} {guarantee}", thousands(linearizable + violations + undecided - unexpected))
+            }),
             format!("{} linearizable", thousands(linearizable)),
             format!("{} not linearizable", thousands(violations)),
             unless_zero(undecided, "undecided"),

@@ -108,7 +108,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
 
     history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
     log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
-    args.logs.as_deref().map(|directory| write_logs(&run, directory)).transpose()?;
+    args.logs.as_deref().map(|directory| write_logs(&run, directory, &mut outputs)).transpose()?;
     calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
     capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
     let command = command.unwrap_or_default();
@@ -119,6 +119,8 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     }
     if is_whole {
         confirm_replay(&run, args)?;
+    } else if args.replay.expect_run.is_some() {
+        note("note: `--expect-run` was not checked, because `--until` ends the run early");
     }
     exit_code(&run, totals.as_ref())
 }
@@ -156,10 +158,10 @@ fn confirm_replay(run: &ClusterRun, args: &ClusterArgs) -> Result<(), CliError> 
     args.replay.confirm(|| run.identity())
 }
 
-fn write_logs(run: &ClusterRun, directory: &Path) -> Result<(), CliError> {
+fn write_logs(run: &ClusterRun, directory: &Path, outputs: &mut Outputs) -> Result<(), CliError> {
     fs::create_dir_all(directory)?;
     run.logs().try_for_each(|(host, lines)| {
-        let target = OutputTarget::open(&directory.join(format!("{host}.log")), &[])?;
+        let target = outputs.open(&directory.join(format!("{host}.log")))?;
         target.write(|file| lines.iter().try_for_each(|line| writeln!(file, "{line}")))
     })
 }

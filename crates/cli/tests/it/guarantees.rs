@@ -29,6 +29,10 @@ fn a_stale_read_violates_only_the_real_time_guarantees() {
     {
         dir.anachron(&format!("check h.jsonl --expect {name}")).run().assert_code(code);
     }
+    dir.anachron("check h.jsonl --expect 1-atomic")
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("VIOLATED: 1-atomic");
     let own = history(&[("A", "write", "1"), ("A", "write", "2"), ("A", "read", "1")]);
     let output = own.anachron("check h.jsonl --expect read-your-writes").run().assert_code(1);
     output.assert_stdout_has("VIOLATED: read your writes");

@@ -27,8 +27,15 @@ impl Report {
         Some(result.evidence.iter().cloned().chain(stopped).collect())
     }
 
+    /// Like [`guarantee`](Self::guarantee), but the title includes any parameter, such as the k of k-atomicity.
+    fn described_guarantee(&self) -> Option<(String, &GuaranteeResult)> {
+        let (guarantee, (title, result)) = (self.task.guarantee()?, self.guarantee()?);
+        let name = guarantee.to_string();
+        Some((if name == guarantee.name() { title.to_owned() } else { name }, result))
+    }
+
     pub(super) fn guarantee_text(&self, style: Style) -> Option<String> {
-        let (title, result) = self.guarantee()?;
+        let (title, result) = self.described_guarantee()?;
         let heading = match result.state {
             State::Holds => format!("{} HOLDS: {title}", style.verdict(true)),
             State::Violated => format!("{} VIOLATED: {title}", style.verdict(false)),
@@ -44,7 +51,7 @@ impl Report {
     /// Returns the verdict that an HTML report shows in place of the one on linearizability.
     #[cfg(feature = "html")]
     pub(crate) fn guarantee_ruling(&self) -> Option<anachron_page::PropertyVerdict> {
-        let (title, result) = self.guarantee()?;
+        let (title, result) = self.described_guarantee()?;
         let (is_right, word) = match result.state {
             State::Holds => (Some(true), "Holds"),
             State::Violated => (Some(false), "Violated"),

@@ -48,13 +48,27 @@ fn a_saved_pass_is_refused_after_the_client_has_changed() {
 }
 
 #[test]
+fn every_file_that_some_seed_has_read_is_covered() {
+    let dir = directory();
+    let script = "cd \"$CLUSTER_DIR\"; name=end; [ $ANACHRON_SEED = 0 ] || . ./${name}ing\n";
+    dir.write("client.sh", dir.read("client.sh") + script).write("ending", "");
+    let Some(first) = run(&dir, "--seeds 2 --out new.jsonl") else { return };
+    first.assert_code(0);
+    dir.write("ending", "exit 3");
+    run(&dir, "--seeds 2 --out new.jsonl").unwrap().assert_code(2).assert_stderr_has("version of `ending`");
+    fs::remove_file(dir.path().join("ending")).unwrap();
+    run(&dir, "--seeds 2 --out new.jsonl").unwrap().assert_code(2).assert_stderr_has("version of `ending`");
+}
+
+#[test]
 fn a_change_that_no_hash_covers_is_found_by_running_a_saved_seed() {
     let dir = directory();
-    dir.write("client.sh", dir.read("client.sh") + ". \"$CLUSTER_DIR\"/ending\n").write("ending", "");
+    let script = "[ ! -e \"$CLUSTER_DIR\"/flag ] || echo 'anachron: assertion failed: a: b' >&2\n";
+    dir.write("client.sh", dir.read("client.sh") + script);
     let Some(first) = run(&dir, "--seeds 1 --out new.jsonl") else { return };
     first.assert_code(0);
     // This leaves the fingerprint unchanged.
-    dir.write("ending", "echo 'anachron: assertion failed: a: b' >&2");
+    dir.write("flag", "");
     run(&dir, "--seeds 1 --out new.jsonl")
         .unwrap()
         .assert_code(2)
