@@ -7,6 +7,7 @@ use super::fact::Fact;
 use super::kind::AnomalyKind;
 use super::render::Renderer;
 use super::sentences::polls::PollAnomaly;
+use super::sentences::siblings::SiblingRead;
 use super::subject::Subject;
 
 /// An explanation that has not been checked yet.
@@ -32,21 +33,22 @@ impl Candidate {
         });
         numbered.dedup();
         let renderer = Renderer::numbered(subject, &numbered);
-        let poll = match self.sentences.first().map(Vec::as_slice) {
-            Some(&[Fact::Did(read)]) if self.kind == AnomalyKind::Phantom => {
-                PollAnomaly::parse(subject, read)
-            }
+        let garbage_read = match self.sentences.first().map(Vec::as_slice) {
+            Some(&[Fact::Did(read)]) if self.kind == AnomalyKind::Phantom => Some(read),
             _ => None,
         };
-        let (headline, sentences) = if let Some(poll) = poll {
-            (poll.headline(&renderer), poll.sentences(&renderer, self.sentences))
-        } else {
-            let step = |facts: Vec<Fact>| Sentence { text: renderer.describe_step(&facts), facts };
-            (
-                format!("{}: {}", self.kind.title(), self.headline),
-                self.sentences.into_iter().map(step).collect(),
-            )
-        };
+        let (headline, sentences) =
+            if let Some(poll) = garbage_read.and_then(|read| PollAnomaly::parse(subject, read)) {
+                (poll.headline(&renderer), poll.sentences(&renderer, self.sentences))
+            } else if let Some(siblings) = garbage_read.and_then(|read| SiblingRead::parse(subject, read)) {
+                (siblings.headline(&renderer), siblings.sentences(&renderer, self.sentences))
+            } else {
+                let step = |facts: Vec<Fact>| Sentence { text: renderer.describe_step(&facts), facts };
+                (
+                    format!("{}: {}", self.kind.title(), self.headline),
+                    self.sentences.into_iter().map(step).collect(),
+                )
+            };
         Explanation { kind: self.kind, headline, sentences, numbered, extent: None }
     }
 }

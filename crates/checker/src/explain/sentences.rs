@@ -12,6 +12,7 @@
 mod counting;
 mod elements;
 pub(super) mod polls;
+pub(super) mod siblings;
 mod succession;
 mod tokens;
 pub(super) mod transactions;

@@ -175,6 +175,30 @@ fn poll_anomalies_are_not_titled_garbage_reads() {
 }
 
 #[test]
+fn read_of_several_written_values_is_a_sibling_read() {
+    let explain_read = |result: &str| {
+        let lines = format!(
+            r#"{{"client":0,"f":"write","arg":1,"call":0,"return":10}}
+               {{"client":1,"f":"write","arg":2,"call":5,"return":15}}
+               {{"client":2,"f":"read","ret":{result},"call":20,"return":25}}
+               {{"client":0,"f":"write","arg":3,"call":30,"return":35}}"#
+        );
+        let history = parse(lines.as_bytes(), None).expect("a history").history;
+        let options = CheckOptions::new(Model::Register);
+        let verdict = check(&history, &options).expect("supported operations");
+        explain_first(&history, &options, &verdict).expect("a violation")
+    };
+    let siblings = explain_read("[1,2]");
+    assert_eq!((siblings.kind, siblings.title()), (AnomalyKind::Phantom, "Sibling read"));
+    let text = siblings.to_string();
+    assert!(text.contains("2 concurrent versions") && !text.contains("never written"), "{text}");
+    // An invented version, a future one, a repeated one, and too few.
+    for garbage in ["[1,7]", "[1,3]", "[1,1]", "[1]", "[]"] {
+        assert_eq!(explain_read(garbage).title(), "Garbage read", "{garbage}");
+    }
+}
+
+#[test]
 fn group_of_owned_lock_acquires_is_described_as_acquired() {
     // Ten acquires and seven releases are too many to list individually.
     let mut lines = String::new();

@@ -114,14 +114,22 @@ pub(crate) fn describe_scenario(
     let name = bug.map_or(variant.name.clone(), |bug| bug.name.to_owned());
     failing.number = None;
     failing.course = false;
-    failing.title = format!("{}: {name}", failure.title());
     (failing.lesson, failing.why, failing.rule, failing.cure) = (None, None, None, None);
     (failing.question, failing.answer, failing.in_practice) = (None, None, Vec::new());
     failing.source = bug.map_or(String::new(), |bug| format!("{}. ", bug.source.trim_end_matches('.')));
     let title = bug.map_or(variant.title.clone(), |bug| capitalize(bug.summary));
     let failing_run = run(&failing, &variant);
     failing.story = summarize(&failing);
-    failing.notice = notice(&failing, failure, failing_run.as_ref());
+    // An explanation can name a more specific anomaly than its kind, such as a sibling read.
+    let explanation = failing_run.as_ref().and_then(|(experiment, result)| experiment.explain(result));
+    let specific = explanation
+        .filter(|found| failure.anomaly == Some(found.kind) && found.title() != found.kind.title());
+    let (anomaly, description) = specific.map_or_else(
+        || (failure.title(), failure.description()),
+        |found| (found.title().to_owned(), format!("{}.", found.title())),
+    );
+    failing.title = format!("{anomaly}: {name}");
+    failing.notice = notice(&failing, description, failing_run.as_ref());
     let mut expect = match &failing_run {
         Some((experiment, result)) if failure.is_safety_violation() => {
             Expectation { breaks: Vec::new(), ..expectation(experiment, result) }
@@ -315,8 +323,8 @@ fn describe_operation(operation: &Operation) -> String {
 
 /// Describes the failure and the counterexample's reads. Each result is a placeholder such as `{A#2}`, which
 /// stands for the result of client A's second operation.
-fn notice(scenario: &Scenario, failure: Failure, failing_run: Option<&(Experiment, RunResult)>) -> String {
-    let mut sentences = vec![failure.description()];
+fn notice(scenario: &Scenario, description: String, failing_run: Option<&(Experiment, RunResult)>) -> String {
+    let mut sentences = vec![description];
     if let Some((_, result)) = failing_run
         && let Some((_, counterexample)) = result.verdict().first_violation(&result.run.history)
     {
