@@ -17,7 +17,7 @@ pub(crate) struct DurationText(pub(crate) VirtualDuration);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct SignedDurationText(pub(crate) i64);
 
-/// A probability: `"1/100"`, `"0"`, `"1"`.
+/// A probability: `"1/100"`, `"0.01"`, `0.01`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct RatioText(pub(crate) Ratio);
 
@@ -205,37 +205,51 @@ macro_rules! quantity {
     };
 }
 
-quantity!(DurationText, EXPECTED_DURATION);
-quantity!(SignedDurationText, "a signed duration such as \"25ms\" or \"-25ms\"");
-quantity!(Fraction, "a positive number written as a string, such as \"3/2\" or \"1.5\"");
-
-/// Accepts the numbers 0 and 1 as well as strings.
-impl<'de> Deserialize<'de> for RatioText {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct RatioVisitor;
-
-        impl Visitor<'_> for RatioVisitor {
-            type Value = RatioText;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a probability written as a string, such as \"1/100\"")
-            }
-
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<RatioText, E> {
-                text.parse().map_err(E::custom)
-            }
-
-            fn visit_i64<E: de::Error>(self, number: i64) -> Result<RatioText, E> {
-                match number {
-                    0 => Ok(RatioText(Ratio::ZERO)),
-                    1 => Ok(RatioText(Ratio::ONE)),
-                    _ => Err(E::invalid_value(de::Unexpected::Signed(number), &self)),
-                }
+macro_rules! number {
+    ($type:ty, $expected:expr) => {
+        impl<'de> Deserialize<'de> for $type {
+            fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                number_or_string(deserializer, $expected)
             }
         }
+    };
+}
 
-        deserializer.deserialize_any(RatioVisitor)
+quantity!(DurationText, EXPECTED_DURATION);
+quantity!(SignedDurationText, "a signed duration such as \"25ms\" or \"-25ms\"");
+number!(RatioText, "a probability such as 0.01 or \"1/100\"");
+number!(Fraction, "a positive number such as 1.5 or \"3/2\"");
+
+/// Parses a quantity from a string, or from the decimal form of a JSON number.
+pub(crate) fn number_or_string<'de, T: FromStr<Err = String>, D: Deserializer<'de>>(
+    deserializer: D,
+    expected: &'static str,
+) -> Result<T, D::Error> {
+    struct NumberVisitor<T>(QuantityVisitor<T>);
+
+    impl<T: FromStr<Err = String>> Visitor<'_> for NumberVisitor<T> {
+        type Value = T;
+
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            self.0.expecting(f)
+        }
+
+        fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+            self.0.visit_str(text)
+        }
+
+        fn visit_i64<E: de::Error>(self, number: i64) -> Result<T, E> {
+            self.visit_str(&number.to_string())
+        }
+
+        fn visit_f64<E: de::Error>(self, number: f64) -> Result<T, E> {
+            // A computed number, such as 0.1 + 0.2, can have more digits than a fraction holds.
+            let rounded = || format!("{number:.6}").parse().ok().filter(|_| (1e-6..).contains(&number));
+            self.visit_str(&number.to_string()).or_else(|error| rounded().ok_or(error))
+        }
     }
+
+    deserializer.deserialize_any(NumberVisitor(QuantityVisitor { expected, marker: PhantomData }))
 }
 
 #[cfg(test)]

@@ -205,7 +205,9 @@ impl ExpectedLevel {
 impl<'de> Deserialize<'de> for ExpectedLevel {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
-        let known = Self::NAMES.iter().find(|&&name| name == text);
+        let spelled = text.to_ascii_lowercase().replace([' ', '-'], "_");
+        let spelled = if spelled == "causal" { "weak_causal" } else { &spelled };
+        let known = Self::NAMES.iter().find(|&&name| name == spelled);
         known.map(|name| Self(name)).ok_or_else(|| D::Error::unknown_variant(&text, &Self::NAMES))
     }
 }

@@ -44,6 +44,25 @@ impl Ratio {
         Ok(Self { numerator, denominator })
     }
 
+    /// Rounds `value` to billionths and reduces the ratio, so that `0.01` and `1/100` are equal. `text` is for errors.
+    fn from_decimal(value: f64, text: &str) -> Result<Self, RatioError> {
+        const BILLION: u32 = 1_000_000_000;
+        if !(0.0..=1.0).contains(&value) {
+            return Err(RatioError(format!("expected a probability from 0 to 1, found {text}")));
+        }
+        if value > 0.0 && value < 1e-9 {
+            return Err(RatioError(format!("probability {text} is finer than the resolution of 1e-9")));
+        }
+        #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // the product is at most a billion
+        let (mut numerator, mut denominator) = ((value * f64::from(BILLION)).round() as u32, BILLION);
+        for factor in [2, 5] {
+            while numerator.is_multiple_of(factor) && denominator.is_multiple_of(factor) {
+                (numerator, denominator) = (numerator / factor, denominator / factor);
+            }
+        }
+        Self::new(numerator, denominator)
+    }
+
     /// Returns whether the probability is zero.
     pub fn is_zero(self) -> bool {
         self.numerator == 0
@@ -71,10 +90,16 @@ impl fmt::Display for Ratio {
 impl FromStr for Ratio {
     type Err = RatioError;
 
-    /// Parses `N/D`, `0` or `1`.
+    /// Parses a ratio such as `1/100`, or a decimal such as `0.01` or `1e-2`, which is rounded to nine decimal places.
     fn from_str(text: &str) -> Result<Self, RatioError> {
-        let invalid = || RatioError(format!("invalid probability `{text}`\nhint: use a ratio such as 1/100"));
-        let (numerator, denominator) = text.split_once('/').unwrap_or((text, "1"));
+        let invalid = || {
+            RatioError(format!(
+                "invalid probability `{text}`\nhint: use a decimal such as 0.01, or a ratio such as 1/100"
+            ))
+        };
+        let Some((numerator, denominator)) = text.split_once('/') else {
+            return Self::from_decimal(text.trim().parse().map_err(|_| invalid())?, text);
+        };
         let number = |part: &str| part.trim().parse::<u32>().map_err(|_| invalid());
         Self::new(number(numerator)?, number(denominator)?)
     }
@@ -96,8 +121,23 @@ mod tests {
     #[test]
     fn rejects_invalid_probabilities() {
         assert_eq!("1/100".parse::<Ratio>(), Ratio::new(1, 100));
-        for text in ["", "2/1", "1/0", "0.5", "-1/2", "1/2/3"] {
+        for text in ["", "2/1", "1/0", "1.5", "2", "-0.5", "-1/2", "1/2/3", "0.5/2", "NaN", "inf", "1e-10"] {
             assert!(text.parse::<Ratio>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn decimals_equal_their_reduced_ratios() {
+        for (decimal, ratio) in [
+            ("0", "0/1"),
+            ("1.0", "1/1"),
+            ("0.01", "1/100"),
+            ("0.125", "1/8"),
+            ("1e-05", "1/100000"),
+            ("1e-9", "1/1000000000"),
+            ("0.30000000000000004", "3/10"),
+        ] {
+            assert_eq!(decimal.parse::<Ratio>().map(|parsed| parsed.to_string()).as_deref(), Ok(ratio));
         }
     }
 }

@@ -39,6 +39,23 @@ pub struct PlannedFault {
     pub mean_duration: VirtualDuration,
 }
 
+impl PlannedFault {
+    /// Returns the entry that offsets each node's wall clock at the start of a run, by an amount that is drawn
+    /// uniformly from `-max` to `max`. It is a clock step that never recurs, and ignores the plan's time limits.
+    ///
+    /// Put it last in a plan, so that the other kinds keep their random streams.
+    pub fn clock_skew(max: VirtualDuration) -> Self {
+        let (mean_interval, mean_duration) = (VirtualDuration(u64::MAX), VirtualDuration::ZERO);
+        Self { kind: FaultKind::ClockStep(max), mean_interval, mean_duration }
+    }
+
+    /// Returns the largest offset, if this entry is a [`clock_skew`](Self::clock_skew).
+    pub fn as_clock_skew(&self) -> Option<VirtualDuration> {
+        let FaultKind::ClockStep(max) = self.kind else { return None };
+        (*self == Self::clock_skew(max)).then_some(max)
+    }
+}
+
 impl FaultPlan {
     /// Generates the schedule for a seed and cluster size, sorted by start time.
     ///
@@ -93,6 +110,10 @@ impl FaultPlan {
         assert!(nodes > 0, "the cluster must have at least one node");
         let mut schedule = Vec::new();
         for (index, planned) in self.kinds.iter().enumerate() {
+            if let Some(max) = planned.as_clock_skew() {
+                schedule.extend(initial_offsets(seed, nodes, max));
+                continue;
+            }
             let Some(kind) = enabled_kind(&planned.kind, seed, index) else { continue };
             let mut rng = FaultRng::new(seed, index);
             let mut client_rng =
@@ -129,6 +150,16 @@ impl FaultPlan {
         }
         schedule
     }
+}
+
+/// Returns the clock steps that skew the nodes' clocks. For one seed, they are proportional to `max`.
+fn initial_offsets(seed: u64, nodes: u16, max: VirtualDuration) -> impl Iterator<Item = ScheduledFault> {
+    let mut rng = FaultRng::for_clock_skew(seed);
+    (0..nodes).filter_map(move |node| {
+        let by = SampledTargets::sample(1, &mut rng).scale(max);
+        let fault = Fault::ClockStep { node: NodeId(node), by };
+        (by != 0).then(|| ScheduledFault { at: VirtualTime::ZERO, until: None, fault, label: String::new() })
+    })
 }
 
 /// Resolves `Sometimes` for one seed: returns the kind to inject, or `None` if this run omits it.
@@ -263,6 +294,24 @@ mod tests {
                     && fault.until.is_some_and(|until| fault.at < until && until <= plan.until)
             );
         }
+    }
+
+    #[test]
+    fn clock_skew_is_uniform_and_leaves_other_faults_unchanged() {
+        let without = plan(vec![FaultKind::Split]);
+        let mut with = without.clone();
+        with.kinds.push(PlannedFault::clock_skew(VirtualDuration::millis(10)));
+        let mut quarters = [0; 4];
+        for seed in 0..200 {
+            let schedule = with.generate(seed, 5);
+            assert_eq!(schedule[5..], without.generate(seed, 5));
+            for (index, scheduled) in (0..).zip(&schedule[..5]) {
+                let Fault::ClockStep { node, by } = scheduled.fault else { panic!("{scheduled:?}") };
+                assert_eq!((node, scheduled.at), (NodeId(index), VirtualTime::ZERO));
+                quarters[usize::try_from((by + 10_000_000) / 5_000_001).expect("at least -10 ms")] += 1;
+            }
+        }
+        assert!(quarters.iter().all(|count| (200..300).contains(count)), "{quarters:?}");
     }
 
     #[test]

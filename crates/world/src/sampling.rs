@@ -24,6 +24,11 @@ impl FaultRng {
         Self::stream(seed, index, 2)
     }
 
+    /// Returns the stream of the clocks' initial offsets.
+    pub(crate) fn for_clock_skew(seed: u64) -> Self {
+        Self::stream(seed, 0, 3)
+    }
+
     fn stream(seed: u64, kind_index: usize, purpose: u64) -> Self {
         assert!(kind_index < 1 << 24, "the fault index does not fit in a stream number");
         let mut rng = ChaCha8Rng::seed_from_u64(seed);

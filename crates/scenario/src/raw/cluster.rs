@@ -19,6 +19,7 @@ pub(crate) struct Cluster {
     pub(crate) network: Network,
     #[serde(default)]
     pub(crate) clocks: BTreeMap<String, Clock>,
+    pub(crate) clock_skew: Option<DurationText>,
     #[serde(default)]
     pub(crate) disk: Disk,
 }
@@ -107,8 +108,39 @@ pub(crate) struct LinkOverride {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Clock {
-    pub(crate) offset: Option<SignedDurationText>,
+    pub(crate) offset: Option<Offset>,
     pub(crate) drift_ppm: Option<i32>,
+}
+
+/// A clock's fixed offset in nanoseconds.
+#[derive(Clone, Copy)]
+pub(crate) struct Offset(pub(crate) i64);
+
+impl<'de> Deserialize<'de> for Offset {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct OffsetVisitor;
+
+        impl<'de> Visitor<'de> for OffsetVisitor {
+            type Value = Offset;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a signed duration such as \"25ms\" or \"-25ms\"")
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Offset, E> {
+                text.parse().map(|SignedDurationText(offset)| Offset(offset)).map_err(E::custom)
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, _: A) -> Result<Offset, A::Error> {
+                Err(de::Error::custom(
+                    "an offset is a fixed duration, not a distribution\n\
+                     hint: to draw every node's offset from the seed, set `cluster.clock_skew` to the largest offset",
+                ))
+            }
+        }
+
+        deserializer.deserialize_any(OffsetVisitor)
+    }
 }
 
 #[derive(Deserialize, Default)]

@@ -1,13 +1,14 @@
 //! The raw form of variants.
 
 use std::collections::BTreeMap;
+use std::str::FromStr;
 
 use serde::Deserialize;
-use serde::de::{Deserializer, Error as _};
+use serde::de::Deserializer;
 
 use super::{Names, NodeChoice, Scalar};
 use crate::json::excerpt;
-use crate::quantity::{DurationText, RatioText};
+use crate::quantity::{DurationText, RatioText, number_or_string};
 use crate::{Completes, ExpectedLevel, ExpectedVerdict, Fraction, Occurs, Quantity};
 
 #[derive(Deserialize)]
@@ -119,21 +120,28 @@ fn parse_millionths(text: &str) -> Option<u64> {
 
 impl<'de> Deserialize<'de> for QuantityText {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer)?;
+        number_or_string(deserializer, "a duration or a number such as \"20ms\", 3 or \"1/100\"")
+    }
+}
+
+impl FromStr for QuantityText {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
         let quantity = if let Ok(duration) = text.parse::<DurationText>() {
             Some(Quantity::Time(duration.0))
         } else if let Ok(number) = text.parse::<Fraction>() {
             Some(Quantity::Millionths(number.millionths()))
-        } else if let Some(millionths) = parse_millionths(&text) {
+        } else if let Some(millionths) = parse_millionths(text) {
             Some(Quantity::Millionths(millionths))
         } else {
             text.parse::<RatioText>().ok().filter(|ratio| ratio.0.is_zero()).map(|_| Quantity::Millionths(0))
         };
         let invalid = || {
-            D::Error::custom(format!(
+            format!(
                 "expected a duration or a number such as \"20ms\", \"3\" or \"1/100\", found `{}`",
-                excerpt(&text)
-            ))
+                excerpt(text)
+            )
         };
         quantity.map(Self).ok_or_else(invalid)
     }

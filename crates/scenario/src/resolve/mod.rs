@@ -34,7 +34,7 @@ use crate::caption::{Participants, split_caption};
 use crate::json::{self, Node};
 use crate::path::Path;
 use crate::raw::{self, File};
-use crate::{InPractice, Model, Recovery, Scenario, ScenarioError, ScenarioErrors, Variant};
+use crate::{InPractice, Model, PlannedFault, Recovery, Scenario, ScenarioError, ScenarioErrors, Variant};
 
 /// Parses and validates the text of a scenario file. `name` is the file stem, which provides the default ID.
 pub(crate) fn parse(text: &str, name: &str) -> Result<Scenario, ScenarioErrors> {
@@ -153,7 +153,10 @@ fn resolve_scenario(cx: &mut Context<'_>, file: File, name: &str) -> Scenario {
     let clients = client::resolve(cx, &root.field("clients"), &names, &mut keys, duration, clients);
     let (initial, initial_by_key) = resolve_initial(cx, &root.field("initial"), model, &keys, file.initial);
     let faults = fault::resolve(cx, &root.field("faults"), &names, duration);
-    let fault_plan = plan::resolve(cx, &root.field("fault_plan"), &names, duration);
+    let mut fault_plan = plan::resolve(cx, &root.field("fault_plan"), &names, duration);
+    if let Some(max) = file.cluster.clock_skew.filter(|max| max.0 != VirtualDuration::ZERO) {
+        fault_plan.get_or_insert_default().kinds.push(PlannedFault::clock_skew(max.0));
+    }
     let operator = variant::resolve_operator(cx, &root.field("operator"), &names, duration, &file.operator);
     let recovery = resolve_recovery(cx, &root.field("afterwards"), &file.afterwards);
     check_total_duration(cx, &root, duration, &recovery);

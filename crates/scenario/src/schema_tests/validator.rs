@@ -1,6 +1,7 @@
 //! A validator for the subset of JSON Schema (draft 2020-12) that the scenario schema uses. It panics on
 //! unknown keywords, so that no part of the schema is silently ignored.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
@@ -87,12 +88,9 @@ impl<'s> Validator<'s> {
                 "maxLength" => {
                     value.as_str().is_none_or(|text| text.chars().count() as u64 <= as_count(rule))
                 }
-                "minimum" => {
-                    as_integer(value).is_none_or(|value| value >= as_integer(rule).expect("a number"))
-                }
-                "maximum" => {
-                    as_integer(value).is_none_or(|value| value <= as_integer(rule).expect("a number"))
-                }
+                "minimum" => compare(value, rule).is_none_or(Ordering::is_ge),
+                "exclusiveMinimum" => compare(value, rule).is_none_or(Ordering::is_gt),
+                "maximum" => compare(value, rule).is_none_or(Ordering::is_le),
                 "minItems" => value.as_array().is_none_or(|items| items.len() as u64 >= as_count(rule)),
                 "maxItems" => value.as_array().is_none_or(|items| items.len() as u64 <= as_count(rule)),
                 "uniqueItems" => value.as_array().is_none_or(|items| {
@@ -171,6 +169,7 @@ fn is_of_type(value: &Value, name: &str) -> bool {
         "boolean" => value.is_boolean(),
         "string" => value.is_string(),
         "integer" => as_integer(value).is_some(),
+        "number" => value.is_number(),
         "array" => value.is_array(),
         "object" => value.is_object(),
         other => panic!("the schema uses the type `{other}`"),
@@ -184,6 +183,14 @@ fn as_integer(value: &Value) -> Option<i128> {
     value.as_i64().map(i128::from).or_else(|| value.as_u64().map(i128::from)).or(integral)
 }
 
+/// Compares a value with a bound, exactly if both are integers. Returns `None` if the value is not a number.
+fn compare(value: &Value, bound: &Value) -> Option<Ordering> {
+    match as_integer(value).zip(as_integer(bound)) {
+        Some((value, bound)) => Some(value.cmp(&bound)),
+        None => value.as_f64()?.partial_cmp(&bound.as_f64().expect("a number")),
+    }
+}
+
 fn as_count(rule: &Value) -> u64 {
     rule.as_u64().expect("a count")
 }
@@ -191,18 +198,17 @@ fn as_count(rule: &Value) -> u64 {
 /// Emulates each regular expression in the schema, mostly with the corresponding parser. The parsers also
 /// check range and precision, which a pattern cannot, but the test inputs stay within those limits.
 fn matches_pattern(text: &str, pattern: &str) -> bool {
-    let number = || text.split(|c: char| !c.is_ascii_digit()).next().unwrap_or_default();
     match pattern {
         r"^[0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|min|h)$" => text.parse::<DurationText>().is_ok(),
         r"^[+-]?[0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|min|h)$" => text.parse::<SignedDurationText>().is_ok(),
-        r"^(0*[01]|[0-9]+/[0-9]*[1-9][0-9]*)$" => {
+        r"^(0*[01]|0*1\.0+|0*\.[0-9]+|[0-9.]+[eE]-[0-9]+|[0-9]+/[0-9]*[1-9][0-9]*)$" => {
             text.parse::<RatioText>().is_ok() || text.parse::<Fraction>().is_ok_and(|_| text.contains('/'))
         }
         r"^([0-9]*[1-9][0-9]*(/[0-9]*[1-9][0-9]*|\.[0-9]+)?|0+\.[0-9]*[1-9][0-9]*)$" => {
             text.parse::<Fraction>().is_ok()
         }
         "[1-9]" => text.contains(|c| ('1'..='9').contains(&c)),
-        "^0*[1-9]" => number().contains(|c| c != '0'),
+        "^[0.]*[1-9]" => text.trim_start_matches(['0', '.']).starts_with(|c: char| c.is_ascii_digit()),
         r"\S" => !text.trim().is_empty(),
         "^[a-z0-9]+(-[a-z0-9]+)*$" => text.split('-').all(|word| {
             !word.is_empty() && word.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit())

@@ -119,7 +119,8 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
     let text = |text: &Option<String>| text.clone();
     let faults: Vec<Json> =
         scenario.faults.iter().map(|fault| fault::to_json(fault, &names)).collect::<Result<_, _>>()?;
-    let fault_plan = scenario.fault_plan.as_ref().map(|plan| plan::to_json(plan, scenario)).transpose()?;
+    let (fault_plan, clock_skew) = plan::split_clock_skew(scenario.fault_plan.clone());
+    let fault_plan = fault_plan.map(|plan| plan::to_json(&plan, scenario)).transpose()?;
     let variants: Vec<Json> =
         scenario.variants.iter().map(|variant| variant::to_json(variant, scenario, &names)).collect();
     let in_practice: Vec<Json> = scenario
@@ -148,7 +149,7 @@ fn to_json(scenario: &Scenario, with_keys: bool) -> Result<Json, WriteError> {
         .with("model", scenario.model.name())
         .with_some("initial", initial(scenario))
         .with_unless(!with_keys, "keys", scenario.keys.clone())
-        .with("cluster", cluster::to_json(&scenario.cluster, &names))
+        .with("cluster", cluster::to_json(&scenario.cluster, clock_skew, &names))
         .with("clients", client::to_json(scenario, &names))
         .with_unless(faults.is_empty(), "faults", faults)
         .with_some("fault_plan", fault_plan)

@@ -1,6 +1,6 @@
 //! Serializes the fault plan.
 
-use anachron_vocabulary::{Ratio, VirtualTime};
+use anachron_vocabulary::{Ratio, VirtualDuration, VirtualTime};
 use anachron_world::{FaultKind, FaultPlan, PlannedFault};
 use serde_json::Value as Json;
 
@@ -8,6 +8,16 @@ use super::fault::fields;
 use super::quantity::{duration, ratio, time};
 use super::{Object, WriteError};
 use crate::Scenario;
+
+/// Separates a plan from its clock skew, which a file lists under `cluster`.
+pub(crate) fn split_clock_skew(plan: Option<FaultPlan>) -> (Option<FaultPlan>, Option<VirtualDuration>) {
+    let Some(mut plan) = plan else { return (None, None) };
+    let Some(max) = plan.kinds.last().and_then(PlannedFault::as_clock_skew) else {
+        return (Some(plan), None);
+    };
+    plan.kinds.pop();
+    ((!plan.kinds.is_empty()).then_some(plan), Some(max))
+}
 
 pub(crate) fn to_json(plan: &FaultPlan, scenario: &Scenario) -> Result<Json, WriteError> {
     let FaultPlan { kinds, from, until, max_nodes_down, max_nodes_crashed } = plan;
