@@ -7,20 +7,20 @@ use anachron_checker::explain::AnomalyKind;
 use anachron_checker::levels::{Level, LevelResults, StalenessBound, State, classify_with_verdict};
 use anachron_checker::proof::{Flaw, Verifier};
 use anachron_checker::{Budget, VerdictKind};
-use anachron_scenario::{Bounds, Completes, ExpectedLevel, ExpectedVerdict, Quantity};
+use anachron_scenario::{Bounds, Completes, ExpectedLevel, ExpectedVerdict, Quantity, Variant};
 use anachron_vocabulary::VirtualDuration;
 
 use super::{Case, Mismatch, VACUOUS_FIELD};
-use crate::RunResult;
 use crate::check::Limits;
 use crate::metrics::{Metrics, Sums, Unit};
 use crate::run_failure::{count_completed, silent_since};
 use crate::watch::InvariantViolation;
+use crate::{Experiment, RunResult};
 
-/// Returns the expectations that a run does not meet, except for those that [`check_certificate_and_levels`]
-/// tests.
-pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mismatch> {
-    let expect = &case.variant.expect;
+/// Returns the expectations that a run does not meet, except for its certificate and consistency levels.
+#[doc(hidden)]
+pub fn check_expectations(variant: &Variant, experiment: &Experiment, result: &RunResult) -> Vec<Mismatch> {
+    let expect = &variant.expect;
     let mut collector = Collector { result, unmet: Vec::new() };
     if result.run.step_limit_reached {
         collector.fail("verdict", "a run that terminates", "a run that reached its step limit");
@@ -30,11 +30,11 @@ pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mis
         ExpectedVerdict::NotLinearizable => VerdictKind::NotLinearizable,
     };
     let verdict = result.verdict_kind();
-    let kind = case.experiment.explain(result).map(|explanation| explanation.kind);
+    let kind = experiment.explain(result).map(|explanation| explanation.kind);
     let kind_name = kind.map_or("none", AnomalyKind::name);
     // Only the variant's default seed must produce a successful operation. With other seeds, random faults
     // can prevent every operation from succeeding.
-    if result.seed == case.variant.seed && result.run.history.is_vacuous() {
+    if result.seed == variant.seed && result.run.history.is_vacuous() {
         collector.fail(VACUOUS_FIELD, "at least one successful operation", "none");
     } else if verdict != expected_verdict {
         let actual = kind.map_or(verdict.name().to_owned(), |kind| format!("{}: {kind}", verdict.name()));
@@ -44,7 +44,7 @@ pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mis
     }
     // A variant may violate invariants if it has an injected bug or is expected not to be linearizable.
     let invariants_must_hold =
-        expect.verdict == ExpectedVerdict::Linearizable && case.variant.strategy.weakenings.is_empty();
+        expect.verdict == ExpectedVerdict::Linearizable && variant.strategy.weakenings.is_empty();
     let is_expected =
         |violation: &&InvariantViolation| expect.breaks.iter().any(|name| name == violation.invariant);
     if let Some(violation) = result
@@ -61,9 +61,7 @@ pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mis
     {
         collector.fail("breaks", format!("a violation of the invariant `{name}`"), "no such violation");
     }
-    if expect.falls_silent == Some(true)
-        && silent_since(&result.run, case.experiment.world.duration).is_none()
-    {
+    if expect.falls_silent == Some(true) && silent_since(&result.run, experiment.world.duration).is_none() {
         collector.fail(
             "falls_silent",
             "the cluster to stop responding",
@@ -90,7 +88,7 @@ pub(super) fn check_expectations(case: &Case<'_>, result: &RunResult) -> Vec<Mis
     if !expect.measures.is_empty() {
         let mut sums = Sums::default();
         let names: Vec<String> = expect.measures.iter().map(|bounds| bounds.measure.clone()).collect();
-        sums.add(&Metrics::with_groups(&case.experiment, result, &names));
+        sums.add(&Metrics::with_groups(experiment, result, &names));
         for bounds in &expect.measures {
             if let Some((expected, actual)) = out_of_bounds(bounds, &sums) {
                 collector.fail("measures", expected, actual);

@@ -28,6 +28,8 @@ use crate::run_failure::{RunFailure, Unanswered};
 
 #[cfg(feature = "simulation")]
 pub use crate::renamed::catalogue::*;
+#[doc(hidden)]
+pub use expectation::check_expectations;
 pub use outcome::{Outcome, outcome};
 pub use parallel::verify;
 pub use reference::has_reference_operations;

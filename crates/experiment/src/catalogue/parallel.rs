@@ -30,10 +30,27 @@ enum Seeds {
     Range(Range<u64>),
 }
 
-/// The partial result of a variant whose units are still running.
+/// The state of a variant whose units are still running.
 struct Progress {
     units_left: usize,
-    verification: Verification,
+    /// The first unit that is known to have found a matching seed.
+    first_match: Option<usize>,
+    /// The results of the finished units, by index.
+    finished: SortedMap<usize, Verification>,
+}
+
+impl Progress {
+    /// Merges the units up to the first one that found a matching seed. How much of the later ones ran depends on the
+    /// timing of the threads.
+    fn finish(&mut self) -> Verification {
+        let mut verification = Verification::default();
+        for (_, partial) in std::mem::take(&mut self.finished) {
+            if verification.found_at.is_none() {
+                verification.merge(partial);
+            }
+        }
+        verification
+    }
 }
 
 /// Verifies every case. Calls `on_run` after each run, and `on_result` for each case, in order.
@@ -50,7 +67,7 @@ pub fn verify(
     let progress: Vec<Mutex<Progress>> = (0..cases.len())
         .map(|case| {
             let units_left = units.iter().filter(|unit| unit.case == case).count();
-            Mutex::new(Progress { units_left, verification: Verification::default() })
+            Mutex::new(Progress { units_left, first_match: None, finished: SortedMap::new() })
         })
         .collect();
     let reorder_buffer = Mutex::new((0, SortedMap::new(), on_result));
@@ -59,17 +76,21 @@ pub fn verify(
     let limits =
         Limits { threads: std::num::NonZeroUsize::MIN, memory: plan.limits.memory / threads, ..plan.limits };
     let work = || {
-        while let Some(unit) = units.get(next.fetch_add(1, Ordering::Relaxed)) {
+        loop {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(unit) = units.get(index) else { break };
             let case = &cases[unit.case];
-            let is_settled = || has_earlier_match(&lock(&progress[unit.case]).verification, &unit.seeds);
+            let is_settled = || lock(&progress[unit.case]).first_match.is_some_and(|first| first < index);
             let partial = run_unit(case, &unit.seeds, limits, interrupted, on_run, &is_settled);
             let mut progress = lock(&progress[unit.case]);
-            progress.verification.merge(partial);
+            progress.first_match =
+                progress.first_match.into_iter().chain(partial.found_at.map(|_| index)).min();
+            progress.finished.insert(index, partial);
             progress.units_left -= 1;
             if progress.units_left > 0 {
                 continue;
             }
-            let mut verification = std::mem::take(&mut progress.verification);
+            let mut verification = progress.finish();
             if let Some(range) = case.variant.expect.seeds.filter(|range| range.occurs == Occurs::Within)
                 && verification.found_at.is_none()
                 && !verification.interrupted
@@ -140,12 +161,6 @@ pub(super) fn range_end(range: SeedRange, plan: Plan) -> u64 {
     }
 }
 
-/// Returns whether a matching seed smaller than all of `seeds` has already been found. Units start in order,
-/// so all earlier ones have started and the smallest matching seed is never skipped.
-fn has_earlier_match(verification: &Verification, seeds: &Seeds) -> bool {
-    matches!((verification.found_at, seeds), (Some(seed), Seeds::Range(range)) if seed < range.start)
-}
-
 fn run_unit(
     case: &Case<'_>,
     seeds: &Seeds,
@@ -169,7 +184,7 @@ fn run_unit(
             break;
         }
         let result = case.experiment.run(seed, limits, interrupted);
-        let mut unmet = check_expectations(case, &result);
+        let mut unmet = check_expectations(case.variant, &case.experiment, &result);
         if is_default_seed && occurs != Occurs::Never {
             unmet.extend(check_certificate_and_levels(case, &result, limits, interrupted));
         }
