@@ -21,6 +21,7 @@
 //! Use [`Report::status`] to decide whether a run passed. A linearizable history is not enough: the run may have violated an
 //! invariant, lost liveness, or completed no operation at all.
 
+mod advice;
 mod failure;
 mod html;
 mod json;
@@ -39,6 +40,8 @@ use anachron_vocabulary::{CaptionSegment, OperationFact, Placeholder};
 use crate::check::Limits;
 use crate::check::analysis::Deadline;
 use crate::scenarios::{self, Source};
+#[doc(hidden)]
+pub use advice::Advice;
 pub use anachron_experiment::metrics::CustomMetric;
 #[doc(hidden)]
 pub use anachron_experiment::shrink::REDUCED_SUFFIX;

@@ -17,8 +17,11 @@
 //! The built-in scenarios are compiled into the library, so they need no files at run time.
 
 mod delays;
+mod directory;
 mod error;
 mod names;
+mod number;
+mod overrides;
 mod shell;
 mod source;
 
@@ -26,8 +29,10 @@ use anachron_scenario::{Scenario, ScenarioErrors};
 
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub use delays::delay_files;
+pub use directory::scenario_files;
 pub use error::{Error, Suggestion};
-pub use names::{closest, did_you_mean, name_after_file};
+pub use names::{closest, did_you_mean, name_after_file, related};
+pub(crate) use number::Number;
 pub use shell::{quote, quote_path};
 #[cfg(feature = "programs")]
 pub(crate) use source::PROGRAM_STRATEGY;

@@ -10,9 +10,12 @@ pub(crate) use anachron::scenarios::{quote, quote_path};
 use anachron_report::{Style, text};
 
 use crate::diagnostic::scenario_errors;
-use crate::exit::CliError;
+use crate::exit::{CliError, Exit};
 use crate::interrupt::exit_on_signal;
 use crate::output::note;
+
+/// The maximum number of related scenarios to list for an unknown name.
+const MAX_RELATED: usize = 3;
 
 /// Loads a scenario that may use any strategy of this executable.
 pub(crate) fn open(name: &OsStr, style: Style) -> Result<Source, Error> {
@@ -48,15 +51,23 @@ impl From<Error> for CliError {
     fn from(error: Error) -> Self {
         let usage = Self::usage(error.to_string());
         match error {
-            Error::NotFound { suggestion, .. } => {
+            Error::NotFound { name, suggestion } => {
                 let advice = match suggestion {
                     Some(Suggestion::Anomaly(name)) => format!("; try `anachron explain {name}`"),
                     Some(Suggestion::Strategy(name)) => format!("; try `anachron list --strategies {name}`"),
                     _ => String::new(),
                 };
                 let Self::Message(_, message) = usage else { return usage };
-                Self::usage(message + &advice).with_hint("run `anachron list` to see all scenarios")
+                let mut related = scenarios::related(&name);
+                related.retain(|&id| suggestion != Some(Suggestion::Scenario(id)));
+                related.truncate(MAX_RELATED);
+                let mut error = Self::usage(message + &advice);
+                if !related.is_empty() {
+                    error = error.with_hint(format_args!("related scenarios: `{}`", related.join("`, `")));
+                }
+                error.with_hint("run `anachron list` to see all scenarios, or `anachron list course` for the course's")
             }
+            Error::NoScenarios { .. } => Self::Message(Exit::Empty, error.to_string()),
             Error::Read { path, source } => Self::unreadable(&path, &source),
             Error::Invalid { name, .. }
                 if std::path::Path::new(&name).extension().is_some_and(|extension| extension == "toml") =>

@@ -21,6 +21,9 @@ pub enum Error {
     /// The scenario or one of its delay files cannot be read.
     #[error("cannot read `{}`: {source}", escape(path.display()))]
     Read { path: PathBuf, source: io::Error },
+    /// A directory has no scenario files.
+    #[error("no scenario files in `{}`\nhint: a scenario file's name ends in `.json`", escape(path.display()))]
+    NoScenarios { path: PathBuf },
     /// The file is not valid UTF-8.
     #[error("{name}:{line}:{column}: invalid UTF-8")]
     Encoding { name: String, line: usize, column: usize },

@@ -18,7 +18,7 @@ use anachron_scenario::{
 use anachron_trace::{Fingerprint, FingerprintHasher};
 
 use super::error::format_error;
-use super::{Error, Suggestion, built_in, catalogue_ids, closest, delays, quote, quote_path};
+use super::{Error, Suggestion, built_in, catalogue_ids, closest, delays, quote, quote_path, related};
 
 /// The estimated memory that a run and its check need per operation.
 const BYTES_PER_OPERATION: usize = 256;
@@ -148,20 +148,11 @@ impl Source {
     /// Returns a copy with some fields changed, and with `bugs` injected into every variant.
     ///
     /// # Errors
-    /// Fails if a change does not apply or makes the scenario invalid. [`experiment`](Self::experiment) validates the bugs.
+    /// Fails if a change does not apply, or if the scenario is invalid after the last one. [`experiment`](Self::experiment) validates the bugs.
     pub fn with_changes(&self, changes: &[Change], bugs: &[String]) -> Result<Self, Error> {
         let mut new = self.clone();
+        new.text = self.changed_text(changes)?;
         for change in changes {
-            let error = |reason| Error::Change { change: change.to_string(), reason };
-            new.text = change.apply_to_text(&new.text).map_err(error)?;
-            if let Err(errors) = Scenario::parse(&new.text) {
-                let ScenarioError { path, message, .. } = errors.first();
-                return Err(error(if change.to_string().starts_with(&format!("{path}=")) {
-                    message.clone()
-                } else {
-                    format!("{path}: {message}")
-                }));
-            }
             new.options =
                 format!("{} --set {}", new.options, quote(change.to_string().as_ref(), Style::default()));
         }
@@ -366,7 +357,11 @@ fn suggest(path: &Path, name: &str, strategies: &[StrategyEntry]) -> Option<Sugg
         .or_else(|| {
             strategies.iter().find(|entry| entry.name == name).map(|entry| Suggestion::Strategy(entry.name))
         })
-        .or_else(|| closest(name, &catalogue_ids()).map(Suggestion::Scenario))
+        .or_else(|| {
+            closest(name, &catalogue_ids())
+                .or_else(|| related(name).first().copied())
+                .map(Suggestion::Scenario)
+        })
 }
 
 /// Returns the built-in scenario with the same ID, if `text` differs from it.

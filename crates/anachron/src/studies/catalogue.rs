@@ -3,15 +3,15 @@
 mod claims;
 mod render;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify};
 use anachron_scenario::Variant;
 
 use super::{Error, Evaluator, Event, Status};
-use crate::scenarios::{CATALOGUE, INJECTED_BUGS, Source, strategy_warning};
+use crate::scenarios::{CATALOGUE, INJECTED_BUGS, Source, scenario_files, strategy_warning};
 use claims::ClaimResult;
-use render::{HardCodedResult, Header, ScenarioResult};
+use render::{HardCodedResult, Header, ScenarioResult, describe_warning, warning_field};
 
 /// The scenarios and variants to check. The default is empty.
 #[derive(Default)]
@@ -62,13 +62,23 @@ impl UnmetExpectation {
 
 struct VariantResult<'s> {
     source: &'s Source,
+    /// The scenario's ID, or its file if another selected scenario has the same ID.
+    label: &'s str,
     variant: &'s Variant,
     verification: Verification,
 }
 
 impl Selection {
-    /// Adds every variant of a scenario.
+    /// Adds every variant of a scenario, unless the same file is already selected with the same content.
     pub fn push(&mut self, source: Source) {
+        let real_path = |source: &Source| source.path.as_ref()?.canonicalize().ok();
+        let is_same = |other: &Source| {
+            other.scenario == source.scenario
+                && real_path(other).is_some_and(|path| Some(path) == real_path(&source))
+        };
+        if self.sources().any(is_same) {
+            return;
+        }
         let variants = (0..source.scenario.variants.len()).collect();
         self.0.push((source, variants));
     }
@@ -83,6 +93,11 @@ impl Selection {
         self.0.iter().map(|(source, _)| source)
     }
 
+    fn label<'s>(&self, source: &'s Source) -> &'s str {
+        let is_shared = self.sources().filter(|other| other.scenario.id == source.scenario.id).count() > 1;
+        if is_shared && source.path.is_some() { &source.file } else { &source.scenario.id }
+    }
+
     fn variants(&self) -> impl Iterator<Item = (&Source, &Variant)> {
         self.0.iter().flat_map(|(source, indices)| {
             indices.iter().map(move |&index| (source, &source.scenario.variants[index]))
@@ -95,18 +110,40 @@ fn matches(source: &Source, variant: &Variant, filter: &str) -> bool {
 }
 
 impl Evaluator<'_> {
-    /// Selects the built-in variants whose `SCENARIO/VARIANT` contains one of the filters, or all of them if there are no filters.
+    /// Selects scenarios by path or by filter, or all built-in ones if there are no arguments.
+    ///
+    /// An argument that names an existing file or directory selects its [scenarios](scenario_files). Any other is a filter,
+    /// which selects the built-in variants whose `SCENARIO/VARIANT` contains it.
     ///
     /// # Errors
-    /// Fails only if the library was built with an invalid scenario.
+    /// Fails if a file is unreadable or invalid, or if a directory has no scenario.
     pub fn select(&self, filters: &[impl AsRef<str>]) -> Result<Selection, Error> {
+        let (paths, filters): (Vec<&str>, Vec<&str>) = filters
+            .iter()
+            .map(AsRef::as_ref)
+            .partition(|argument| Path::new(argument).symlink_metadata().is_ok());
+        let mut selection = if filters.is_empty() && !paths.is_empty() {
+            Selection::default()
+        } else {
+            self.select_built_in(&filters)?
+        };
+        for path in paths {
+            for file in scenario_files(path.as_ref(), |warning| self.emit(Event::Warning(warning)))? {
+                let mut source = Source::load_with(file, self.strategies)?;
+                self.executable.clone_into(&mut source.executable);
+                selection.push(source);
+            }
+        }
+        Ok(selection)
+    }
+
+    fn select_built_in(&self, filters: &[&str]) -> Result<Selection, Error> {
         let mut selection = Selection::default();
         for built_in in CATALOGUE.iter().chain(INJECTED_BUGS) {
             let source = self.load(built_in.id)?;
             let variants = &source.scenario.variants;
             let is_selected = |&index: &usize| {
-                filters.is_empty()
-                    || filters.iter().any(|filter| matches(&source, &variants[index], filter.as_ref()))
+                filters.is_empty() || filters.iter().any(|filter| matches(&source, &variants[index], filter))
             };
             let indices: Vec<usize> = (0..variants.len()).filter(is_selected).collect();
             if !indices.is_empty() {
@@ -145,11 +182,11 @@ impl Evaluator<'_> {
         let on_verified = &mut |index: usize, verification: &Verification| {
             let (source, variant) = selected[index];
             let mut verification = verification.clone();
-            if !verification.is_met() {
+            verification.check_responses(&source.scenario, &cases[index]);
+            if !verification.is_met() || !verification.warnings.is_empty() {
                 self.emit(Event::Failed);
             }
-            verification.check_responses(&source.scenario, &cases[index]);
-            results.push(VariantResult { source, variant, verification });
+            results.push(VariantResult { source, label: selection.label(source), variant, verification });
             self.emit(Event::Result(&results[index]));
             if selected.get(index + 1).is_none_or(|&(next, _)| !std::ptr::eq(next, source)) {
                 self.emit(Event::Result(&ScenarioResult(&results[scenario_start..])));
@@ -207,7 +244,8 @@ impl<'s> CatalogueResults<'s> {
         total_runs(&self.variants)
     }
 
-    /// Returns the expectations that were not met, and the claims that are refuted or undecided.
+    /// Returns the expectations that were not met, the run failures that no expectation declares, and the claims that
+    /// are refuted, undecided or untested.
     pub fn unmet(&self) -> impl Iterator<Item = UnmetExpectation> {
         let claims = self.failed_claims().map(|claim| {
             let replay = claim.finding.command.iter().flat_map(|command| ["\n", command]);
@@ -215,9 +253,13 @@ impl<'s> CatalogueResults<'s> {
             UnmetExpectation::new(claim.source, claim.variant, &[], message)
         });
         let expectations = self.variants.iter().flat_map(|result| {
-            result.verification.missed.iter().map(|mismatch| {
-                let message = format!("{}\n{}", describe_mismatch(mismatch), result.replay(mismatch));
-                UnmetExpectation::new(result.source, result.variant, &["expect", mismatch.field], message)
+            result.problems().map(|Problem { field, text, replay }| {
+                UnmetExpectation::new(
+                    result.source,
+                    result.variant,
+                    &["expect", field],
+                    format!("{text}\n{replay}"),
+                )
             })
         });
         expectations.chain(claims)
@@ -251,6 +293,28 @@ impl VariantResult<'_> {
     fn replay(&self, mismatch: &Mismatch) -> String {
         self.source.replay_command(self.variant, mismatch.seed, mismatch.fingerprint)
     }
+
+    /// Returns every reason why the variant did not pass.
+    fn problems(&self) -> impl Iterator<Item = Problem> {
+        let unmet = self.verification.missed.iter().map(|mismatch| Problem {
+            field: mismatch.field,
+            text: describe_mismatch(mismatch),
+            replay: self.replay(mismatch),
+        });
+        unmet.chain(self.verification.warnings.iter().map(|warning| Problem {
+            field: warning_field(warning),
+            text: describe_warning(warning),
+            replay: self.source.replay_command(self.variant, warning.seed, warning.fingerprint),
+        }))
+    }
+}
+
+/// An unmet expectation, or a run failure that no expectation declares.
+struct Problem {
+    /// The field of `expect` that it concerns.
+    field: &'static str,
+    text: String,
+    replay: String,
 }
 
 fn total_runs(results: &[VariantResult<'_>]) -> u64 {

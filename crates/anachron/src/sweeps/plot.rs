@@ -16,12 +16,12 @@ use std::path::Path;
 use anachron_experiment::metrics::distribution_name;
 use anachron_report::number::{count, significant_digits};
 use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Steps, svg_with_axes};
-use anachron_scenario::parse_duration;
+use anachron_report::{Style, text};
 use serde_json::Value as Json;
 
-use super::header::last_segment;
+use super::header::{Case, Header, last_segment};
 use super::metrics::{Statistic, Unit, display_unit};
-use super::records::unquoted;
+use super::records::{parameter_number, unquoted};
 use super::{Error, Results, Row};
 use crate::output::{OutputFile, Outputs};
 pub use image::ImageFile;
@@ -43,6 +43,47 @@ pub struct PlotStyle {
 const MAX_TITLE_LENGTH: usize = 40;
 
 impl PlotStyle {
+    /// Returns a warning for each label or axis that has no effect on the plot of these results.
+    pub fn warnings(&self, results: &Results) -> Vec<String> {
+        let (header, statistics) = (&results.header, results.statistic_names());
+        let paths: Vec<&str> = header.parameters().collect();
+        let parameter = |key: &str| paths.iter().find(|&&path| names_parameter(key, path));
+        let is_metric = |key: &str| statistics.iter().any(|name| names_metric(key, name));
+        let unknown = "the plot has no metric or varied field with this name";
+        let axes = self.axes.iter().filter_map(|(key, axis)| {
+            let reason = match parameter(key) {
+                Some(_) if paths.len() > 1 => "a field has an axis only if it is the only varied field",
+                Some(path)
+                    if parameter_number(header, path, &header.cases[0].parameters[*path]).is_none() =>
+                {
+                    "its values are not all numbers or all durations"
+                }
+                None if !is_metric(key) => unknown,
+                None if paths.len() == 2 && axis.is_logarithmic == Some(true) => {
+                    "a heatmap has no logarithmic scale"
+                }
+                _ => return None,
+            };
+            Some(("axis", key, reason))
+        });
+        let is_labelled = |key: &str| {
+            parameter(key).is_some()
+                || is_metric(key)
+                || statistics.iter().any(|name| name.starts_with(key) && name.contains(':'))
+                || results.rows().any(|row| row.variant() == key || row.label() == key)
+        };
+        let labels = self.labels.iter().filter(|(key, _)| !is_labelled(key));
+        let labels = labels
+            .map(|(key, _)| ("label", key, "the plot has no metric, varied field or variant with this name"));
+        let warning = |(setting, key, reason): (&str, &String, &str)| {
+            format!(
+                "warning: the {setting} for `{}` is ignored: {reason}",
+                text::sanitize(key, Style::default())
+            )
+        };
+        axes.chain(labels).map(warning).collect()
+    }
+
     /// Labels the variants with their titles, if those are short and distinct. Explicit labels take precedence.
     fn with_titles(&self, results: &Results) -> Self {
         let title =
@@ -74,12 +115,27 @@ impl PlotStyle {
         }
     }
 
-    fn axis(&self, name: &str) -> Axis {
-        let name = name.split_once(':').map_or(name, |(_, metric)| metric);
-        let applies =
-            |key: &str| name.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+    fn parameter_label(&self, path: &str) -> Option<String> {
+        self.labels.iter().find(|(key, _)| names_parameter(key, path)).map(|(_, label)| label.clone())
+    }
+
+    /// Returns the first axis whose name `applies` accepts.
+    fn axis(&self, applies: impl Fn(&str) -> bool) -> Axis {
         self.axes.iter().find(|(key, _)| applies(key)).map_or_else(Axis::default, |(_, axis)| *axis)
     }
+}
+
+/// Returns whether `key` is a statistic's name or the name of its metric, with or without its group.
+fn names_metric(key: &str, statistic: &str) -> bool {
+    let ungrouped = statistic.split_once(':').map_or(statistic, |(_, metric)| metric);
+    let has_prefix =
+        |name: &&str| name.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+    [statistic, ungrouped].iter().any(has_prefix)
+}
+
+/// Returns whether `key` is a parameter's path, or the last segment by which tables refer to it.
+fn names_parameter(key: &str, path: &str) -> bool {
+    key == path || key == last_segment(path)
 }
 
 /// The files of a plot: the image, and its data as `.csv` (one value per line) and `.dat` (in columns).
@@ -127,27 +183,39 @@ struct Plotter<'a> {
 
 impl Plotter<'_> {
     fn svg(&self) -> String {
-        let runs_differ = self.results.rows().any(|row| !row.summary().all_runs_identical());
-        let remark =
-            if runs_differ { "Intervals show 95% confidence." } else { "Every seed produced the same run." };
-        let seeds = self.results.seeds();
-        let subtitle = format!("{} per variant. {remark}", count(seeds.end - seeds.start, "seed"));
+        let (panels, axes): (Vec<Panel>, Vec<Axes>) = self.panels().into_iter().unzip();
+        let remark = if self.results.rows().all(|row| row.summary().all_runs_identical()) {
+            " Every seed produced the same run."
+        } else if panels.iter().any(|panel| has_intervals(&panel.chart)) {
+            " Intervals show 95% confidence."
+        } else {
+            ""
+        };
+        // A sweep that stops early, or runs for a fixed time, covers fewer seeds than its range.
+        let seeds = self.results.rows().map(|row| row.summary().seeds).min().unwrap_or(0);
+        let subtitle = format!("{} per variant.{remark}", count(seeds, "seed"));
         let title = self.style.title.as_deref().unwrap_or(self.results.scenario()).to_owned();
         let notes = if title.is_empty() { Vec::new() } else { vec![subtitle] };
-        let (panels, axes): (_, Vec<Axes>) = self.panels().into_iter().unzip();
         svg_with_axes(&Plot { title, notes, panels }, &axes)
     }
 
     fn panels(&self) -> Vec<(Panel, Axes)> {
         let names = self.results.statistic_names();
         let parameters: Vec<&str> = self.results.header.parameters().collect();
-        let x_axis = parameters.first().map_or_else(Axis::default, |path| self.style.axis(path));
+        let x_axis = parameters
+            .first()
+            .map_or_else(Axis::default, |path| self.style.axis(|key| names_parameter(key, path)));
         let mut panels = Vec::new();
         for name in names {
             let Some(unit) = self.find(name, |_| true).map(|statistic| statistic.unit) else { continue };
             let title = self.style.label_with_unit(name, unit);
-            let mut add = |panel, metric: &str| {
-                panels.push((panel, Axes { across: x_axis, values: self.style.axis(metric) }));
+            let mut add = |panel: Panel, metric: &str| {
+                let mut values = self.style.axis(|key| names_metric(key, metric));
+                // The heatmaps of all variants share one colour scale, so that they can be compared.
+                if matches!(panel.chart, Chart::Heat { .. }) {
+                    values.ends = values.ends.or_else(|| Some(self.range(metric)));
+                }
+                panels.push((panel, Axes { across: x_axis, values }));
             };
             let fully_selected_metric = distribution_name(name).filter(|metric| {
                 PERCENTILES
@@ -180,9 +248,20 @@ impl Plotter<'_> {
         rows.flat_map(|(_, statistics)| statistics).find(|statistic| statistic.name == name)
     }
 
-    /// Returns the distinct values of a parameter, in order of first appearance.
+    /// Returns the smallest range that includes zero and every value of a statistic.
+    fn range(&self, name: &str) -> (f64, f64) {
+        let statistics = self.rows.iter().flat_map(|(_, statistics)| statistics);
+        let values = statistics
+            .filter(|statistic| statistic.name == name)
+            .map(|statistic| display_estimate(statistic).0);
+        values.fold((0.0, 0.0), |(low, high), value| (value.min(low), value.max(high)))
+    }
+
+    /// Returns the distinct values of a parameter: ascending if they are numbers, and otherwise as given.
     fn values(&self, path: &str) -> Vec<&Json> {
-        distinct(self.results.rows().map(|row| &row.parameters()[path]))
+        let mut cases: Vec<&Case> = self.results.header.cases.iter().collect();
+        sort_by_parameters(&self.results.header, &mut cases);
+        distinct(cases.into_iter().map(|case| &case.parameters[path]))
     }
 
     fn dots(&self, name: &str) -> Chart {
@@ -225,12 +304,13 @@ impl Plotter<'_> {
                 points: values.iter().map(|value| statistic_at(value).map(display_estimate)).collect(),
             }
         });
-        let is_time = values.iter().all(|value| value.as_str().and_then(parse_milliseconds).is_some());
-        let ticks = values.iter().map(|value| match coordinate(value) {
-            Some(time) if is_time => (significant_digits(time), Some(time)),
-            position => (unquoted(value), position),
+        let number = |value| parameter_number(&self.results.header, path, value);
+        let ticks = values.iter().map(|&value| match number(value) {
+            Some(time) if time.is_duration => (significant_digits(time.value), Some(time.value)),
+            other => (unquoted(value), other.map(|number| number.value)),
         });
-        let x_label = self.style.label(path) + if is_time { " (ms)" } else { "" };
+        let unit = if number(values[0]).is_some_and(|number| number.is_duration) { " (ms)" } else { "" };
+        let x_label = self.style.parameter_label(path).unwrap_or_else(|| path.to_owned()) + unit;
         Chart::Curves { over: x_label, ticks: ticks.collect(), curves: curves.collect() }
     }
 
@@ -246,7 +326,10 @@ impl Plotter<'_> {
             .map(|y| (unquoted(y), columns.iter().map(|x| cell(x, y)).collect()));
         Chart::Heat {
             // Shorten the vertical label to its last path segment, because there is little room for it.
-            over: [self.style.label(x_path), last_segment(&self.style.label(y_path)).to_owned()],
+            over: [
+                self.style.parameter_label(x_path).unwrap_or_else(|| x_path.to_owned()),
+                self.style.parameter_label(y_path).unwrap_or_else(|| last_segment(y_path).to_owned()),
+            ],
             columns: columns.iter().map(|value| unquoted(value)).collect(),
             rows: rows.collect(),
         }
@@ -269,14 +352,22 @@ fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {
     seen
 }
 
-/// Returns the axis position of a number, or of a duration in milliseconds. Other values have none.
-fn coordinate(value: &Json) -> Option<f64> {
-    value.as_f64().or_else(|| parse_milliseconds(value.as_str()?))
+/// Sorts rows by their parameters, first by the first one. Values that are not numbers keep the order in which they were given.
+fn sort_by_parameters(header: &Header, cases: &mut [&Case]) {
+    for path in header.parameters().collect::<Vec<_>>().into_iter().rev() {
+        let mut values = distinct(header.cases.iter().map(|case| &case.parameters[path]));
+        let number = |value| parameter_number(header, path, value).map_or(0.0, |number| number.value);
+        values.sort_by(|&a, &b| number(a).total_cmp(&number(b)));
+        cases.sort_by_key(|case| values.iter().position(|&value| *value == case.parameters[path]));
+    }
 }
 
-/// Parses a duration and returns it in milliseconds. It may be negative, like a clock offset.
-#[allow(clippy::cast_precision_loss)] // precise enough for a plot
-fn parse_milliseconds(text: &str) -> Option<f64> {
-    let (sign, magnitude) = text.strip_prefix('-').map_or((1.0, text), |magnitude| (-1.0, magnitude));
-    parse_duration(magnitude).ok().map(|duration| sign * duration.0 as f64 / 1e6)
+fn has_intervals(chart: &Chart) -> bool {
+    match chart {
+        Chart::Dots(dots) => dots.iter().any(|dot| dot.interval.is_some()),
+        Chart::Curves { curves, .. } => {
+            curves.iter().flat_map(|curve| &curve.points).flatten().any(|(_, interval)| interval.is_some())
+        }
+        Chart::Rows { .. } | Chart::Distribution { .. } | Chart::Heat { .. } => false,
+    }
 }

@@ -21,6 +21,7 @@ use super::Row;
 use super::header::{Case, Header};
 use super::metrics::{self, Statistic, Unit};
 use crate::runs::failures_json;
+use crate::scenarios::Number;
 
 const RUN_COLUMNS: &str = "seed verdict anomaly core converged progressed troubles fingerprint";
 const SUMMARY_COLUMNS: &str = "seeds violations undecided rate rate_low rate_high first_violation \
@@ -88,7 +89,7 @@ impl<'a> RunRecord<'a> {
         ];
         let values =
             statistic_values(self.header, &self.statistics()).into_iter().map(|[value, ..]| cell(value));
-        csv_line(case_cells(self.case).chain(cells).chain(values))
+        csv_line(case_cells(self.header, self.case).chain(cells).chain(values))
     }
 
     fn verdict(self) -> &'static str {
@@ -161,7 +162,7 @@ pub(super) fn summary_csv(row: Row<'_>) -> String {
         summary.stuck.to_string(),
     ];
     let values = statistic_values(row.header(), &row.statistics()).into_iter().flatten().map(cell);
-    csv_line(case_cells(row.case()).chain(cells).chain(values))
+    csv_line(case_cells(row.header(), row.case()).chain(cells).chain(values))
 }
 
 pub(super) fn csv_header_row(header: &Header) -> String {
@@ -170,7 +171,18 @@ pub(super) fn csv_header_row(header: &Header) -> String {
     let names = ["variant"].into_iter().chain(header.parameters()).chain(fixed.split(' '));
     let statistics =
         header.statistics.iter().flat_map(|name| value_columns(name).into_iter().take(columns_per_statistic));
-    csv_line(names.map(str::to_owned).chain(statistics))
+    csv_line(with_metric_columns(names.map(str::to_owned).collect(), statistics))
+}
+
+/// Appends the columns of metrics to a header row. One whose name is taken, such as `violations`, gets the prefix `metric.`.
+pub(super) fn with_metric_columns(
+    mut names: Vec<String>,
+    metrics: impl Iterator<Item = String>,
+) -> Vec<String> {
+    for name in metrics {
+        names.push(if names.contains(&name) { format!("metric.{name}") } else { name });
+    }
+    names
 }
 
 /// Returns the column names for a value and the bounds of its confidence interval.
@@ -184,8 +196,38 @@ pub(super) fn statistic_values(header: &Header, statistics: &[Statistic]) -> Vec
     header.statistics.iter().map(|name| find(name).map_or([None; 3], metrics::export_values)).collect()
 }
 
-pub(super) fn case_cells(case: &Case) -> impl Iterator<Item = String> {
-    [case.variant.clone()].into_iter().chain(case.parameters.values().map(unquoted))
+/// Returns the variant and the parameter values of a row.
+pub(super) fn case_cells<'a>(header: &'a Header, case: &'a Case) -> impl Iterator<Item = String> + 'a {
+    let parameters =
+        case.parameters.iter().map(|(path, value)| match parameter_number(header, path, value) {
+            Some(number) if value.is_string() => number.value.to_string(),
+            _ => unquoted(value),
+        });
+    [case.variant.clone()].into_iter().chain(parameters)
+}
+
+/// Returns a parameter's value as a number, provided that all its values are durations or all are plain numbers.
+pub(super) fn parameter_number(header: &Header, path: &str, value: &Json) -> Option<Number> {
+    let parse = |value: &Json| Number::parse(&unquoted(value));
+    let number = parse(value)?;
+    let is_alike = |case: &Case| {
+        parse(&case.parameters[path]).is_some_and(|other| other.is_duration == number.is_duration)
+    };
+    header.cases.iter().all(is_alike).then_some(number)
+}
+
+/// Returns a function that rewrites the CSV record of a run from release 0.1.0, in which ratios and durations are text.
+pub(super) fn csv_upgrader(header: &Header) -> impl Fn(&mut Vec<u8>) {
+    let prefixes = header.cases.iter().map(|case| {
+        let text = [case.variant.clone()].into_iter().chain(case.parameters.values().map(unquoted));
+        (csv_line(text) + ",", csv_line(case_cells(header, case)) + ",")
+    });
+    let changed: Vec<_> = prefixes.filter(|(old, new)| old != new).collect();
+    move |line| {
+        if let Some((old, new)) = changed.iter().find(|(old, _)| line.starts_with(old.as_bytes())) {
+            line.splice(..old.len(), new.bytes());
+        }
+    }
 }
 
 /// Formats a JSON value, omitting the quotes around a string.

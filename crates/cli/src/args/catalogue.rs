@@ -72,6 +72,7 @@ pub(super) const CATALOGUE_HELP: &str = "\
 Examples:
   anachron catalogue
   anachron catalogue lamport-1-5-1 raft
+  anachron catalogue anomalies/
   anachron catalogue my-scenario.json --output jsonl
   anachron catalogue --junit catalogue.xml
   anachron catalogue lamport-1-5-1 --claims
@@ -83,16 +84,17 @@ Exit codes: 0 all as expected, 1 unexpected result, 2 invalid input,
 /// Arguments of `catalogue`.
 #[derive(Args, Debug)]
 pub(crate) struct CatalogueArgs {
-    /// Scenario files, or filters for the built-in scenarios [default: all built-in scenarios]
+    /// Scenario files, directories, or filters for the built-in scenarios [default: all built-in scenarios]
     ///
-    /// A filter selects each variant whose full name, SCENARIO/VARIANT, contains the filter as a substring.
-    #[arg(value_name = "FILTER")]
+    /// A directory stands for the scenario files in it and in its subdirectories. An argument that is not an existing path is
+    /// a filter, which selects each built-in variant whose full name, SCENARIO/VARIANT, contains it as a substring.
+    #[arg(value_name = "PATH|FILTER")]
     pub filter: Vec<OsString>,
     /// Also test each scenario's `claims` field
     ///
     /// This field lists the variants that fix the scenario's anomaly and the faults that cause it. Each listed variant must
     /// pass with many seeds and, where applicable, under bounded model checking. Removing a listed fault must make the anomaly
-    /// disappear.
+    /// disappear. If the anomaly does not occur, the claims are reported as untested.
     #[arg(long)]
     pub claims: bool,
     /// Write the results as JUnit XML

@@ -4,10 +4,10 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anachron::scenarios::Change;
 use clap::{Args, ValueEnum};
 
-use super::values::{parse_change, parse_size, parse_time};
+use super::run::OverrideArgs;
+use super::values::{parse_size, parse_time};
 
 pub(super) const HELP: &str = "\
 Examples:
@@ -28,16 +28,9 @@ pub(crate) struct ExploreArgs {
     /// Scenario variant to explore [default: the first]
     #[arg(long, value_name = "NAME")]
     pub variant: Option<String>,
-    /// Override a scenario field, e.g. cluster.nodes=5
-    ///
-    /// May be repeated.
-    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
-    pub set: Vec<Change>,
-    /// Inject a known bug into the replication strategy
-    ///
-    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
-    pub bugs: Vec<String>,
+    /// Changes to the scenario.
+    #[command(flatten)]
+    pub overrides: OverrideArgs,
     /// Ignore invariant violations and report only client-visible anomalies
     #[arg(long)]
     pub only_clients: bool,

@@ -73,6 +73,7 @@ fn template(cli: &Command) -> String {
         "{{about}}\n\n{{usage-heading}} {name} [OPTIONS] <COMMAND>\n{groups}\n\
          {header}Other commands:{header:#} {others}\n\
          {header}Options:{header:#} {options}, -h, -V{{after-help}}\n\n\
+         For the course, run `{name} list course` or `{name} site <DIR>`.\n\
          See `{name} help <COMMAND>` for details and `{name} man` for exit codes."
     )
 }

@@ -38,20 +38,13 @@ pub(crate) struct RunArgs {
     /// Random seed [default: the variant's seed]
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_integer)]
     pub seed: Option<u64>,
-    /// Override a scenario field, e.g. cluster.network.latency=5ms
-    ///
-    /// May be repeated.
-    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
-    pub set: Vec<Change>,
-    /// Inject a known bug into the replication strategy
-    ///
-    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
-    pub bugs: Vec<String>,
+    /// Changes to the scenario.
+    #[command(flatten)]
+    pub overrides: OverrideArgs,
     /// A node program that replaces the strategy.
     #[command(flatten)]
     pub program: ProgramArgs,
-    /// Also show the setup, replication log, events and statistics
+    /// Also show the setup, replication log, events, statistics and paths for --set
     #[arg(short, long)]
     pub verbose: bool,
     /// Draw the entire timeline, not just the relevant part
@@ -131,6 +124,21 @@ pub(crate) struct RunArgs {
     pub budget: Budget,
 }
 
+/// The options that modify a scenario, shared by `run`, `sweep`, `explore` and `shrink`.
+#[derive(Args, Debug)]
+pub(crate) struct OverrideArgs {
+    /// Override a scenario field, e.g. cluster.network.latency=5ms
+    ///
+    /// May be repeated, in any order. `anachron run <SCENARIO> -v` lists a scenario's times and options with their paths.
+    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
+    pub set: Vec<Change>,
+    /// Inject a known bug into the replication strategy
+    ///
+    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
+    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
+    pub bugs: Vec<String>,
+}
+
 /// A node program that replaces the scenario's strategy.
 #[derive(Args, Debug)]
 pub(crate) struct ProgramArgs {
@@ -139,6 +147,12 @@ pub(crate) struct ProgramArgs {
     /// As with `anachron test`, the program must implement the Maelstrom protocol.
     #[arg(long, value_name = "PROGRAM")]
     pub bin: Option<PathBuf>,
+    /// Run the `--bin` program in virtual time without the supervisor, as on macOS, Windows and Arm
+    ///
+    /// The program must take its time from Anachron's lockstep protocol, as the assignments' runtime does. This is the default
+    /// where the supervisor is unavailable.
+    #[arg(long, requires = "bin")]
+    pub lockstep: bool,
     /// Arguments for the `--bin` program
     ///
     /// If any argument starts with a dash, put `--` before the arguments.

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anachron::studies::Generator;
 use clap::Args;
 
+use super::run::OverrideArgs;
 use super::values::{parse_count, parse_generator, parse_integer, parse_seed_count};
 use super::{Budget, ProgramArgs};
 
@@ -29,6 +30,9 @@ pub(crate) struct ShrinkArgs {
     /// Seed of the failing run [default: the variant's seed]
     #[arg(long, value_name = "N", value_parser = parse_integer)]
     pub seed: Option<u64>,
+    /// Changes to the scenario.
+    #[command(flatten)]
+    pub overrides: OverrideArgs,
     /// A node program that replaces the strategy.
     #[command(flatten)]
     pub program: ProgramArgs,

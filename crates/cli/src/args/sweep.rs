@@ -3,16 +3,16 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use anachron::scenarios::Change;
 use anachron::sweeps::metrics::CustomMetric;
 use anachron::sweeps::{Axis, Options, Parameter, PlotStyle, StopAt};
 use clap::Args;
 
 use super::Budget;
+use super::run::OverrideArgs;
 use super::search::{SearchArgs, SeedArgs};
 use super::values::{
-    Expected, VariedParameter, parse_axis, parse_change, parse_count, parse_expected, parse_extra_nodes,
-    parse_label, parse_vary,
+    Expected, VariedParameter, parse_axis, parse_count, parse_expected, parse_extra_nodes, parse_label,
+    parse_vary,
 };
 
 pub(super) const SWEEP_HELP: &str = "\
@@ -52,22 +52,15 @@ pub(crate) struct SweepArgs {
     /// called NAME.
     #[arg(long, value_name = "PATH=VALUES", value_parser = parse_vary)]
     pub vary: Vec<VariedParameter>,
-    /// Override a scenario field in every run, e.g. cluster.nodes=5
-    ///
-    /// May be repeated.
-    #[arg(long = "set", value_name = "PATH=VALUE", value_parser = parse_change)]
-    pub set: Vec<Change>,
+    /// Changes to the scenario.
+    #[command(flatten)]
+    pub overrides: OverrideArgs,
     /// Add nodes to one variant's cluster, e.g. chain=1
     ///
     /// Some strategies reserve a node for a role other than storing data, such as the master in chain replication. Use this
     /// option to give such a variant as many replicas as the other variants. May be repeated.
     #[arg(long, value_name = "VARIANT=N", value_parser = parse_extra_nodes)]
     pub extra_nodes: Vec<(String, u16)>,
-    /// Inject a known bug into the replication strategy
-    ///
-    /// May be repeated. `anachron list --strategies <NAME>` lists a strategy's bugs.
-    #[arg(long = "inject-bug", aliases = ["weaken", "weakening"], value_name = "BUG")]
-    pub injected_bugs: Vec<String>,
 
     /// Exit with 0 only if every run has this verdict
     ///
@@ -132,7 +125,7 @@ impl SweepArgs {
         options.variants.clone_from(&self.variant);
         options.parameters = self.vary.iter().map(parameter).collect();
         options.extra_nodes.clone_from(&self.extra_nodes);
-        options.injected_bugs.clone_from(&self.injected_bugs);
+        options.injected_bugs.clone_from(&self.overrides.bugs);
         options.expect = self.expect.map(Expected::name);
         options.stop_at = self.until_violation.then_some(StopAt::Violation).or(options.stop_at);
         options.metrics.clone_from(&self.metrics);
@@ -155,7 +148,8 @@ pub(crate) struct PlotArgs {
     pub label: Vec<(String, String)>,
     /// Set the range or scale of an axis, e.g. stale-reads=0..50
     ///
-    /// NAME is a metric or a varied field. AXIS is a range, a scale (`log` or `linear`), or both: `1..100,log`.
+    /// NAME is a metric or a varied field. AXIS is a range, a scale (`log` or `linear`), or both: `1..100,log`. In a
+    /// heatmap, a metric's range is the colour scale.
     #[arg(long, value_name = "NAME=AXIS", value_parser = parse_axis, requires = "plot", help_heading = "Plot")]
     pub axis: Vec<(String, Axis)>,
     /// Title of the plot

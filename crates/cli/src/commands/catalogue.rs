@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::Instant;
 
-use anachron::scenarios::{Error, catalogue_ids, did_you_mean, quote};
+use anachron::scenarios::{Error, Source, built_in, catalogue_ids, did_you_mean, quote, scenario_files};
 use anachron::studies::{Selection, Status, UnmetExpectation};
 
 use super::format_throughput;
@@ -49,24 +49,64 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
     Ok(results.status().into())
 }
 
-/// Selects the built-in variants that match the filters. A filter that matches none is opened as a scenario
-/// name or file path.
+/// Selects the scenarios that the arguments name. An existing path is never a filter. A filter that matches no built-in
+/// variant is opened as a scenario name or file path.
 fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Selection, CliError> {
-    let filters: Vec<_> = args.filter.iter().map(|filter| filter.to_string_lossy()).collect();
-    let mut selection = study::run(args.budget.limits(), output, |evaluator| evaluator.select(&filters))?;
-    let unmatched: Vec<&OsString> =
-        args.filter.iter().filter(|filter| !selection.matches(&filter.to_string_lossy())).collect();
-    for filter in unmatched {
-        match source::open(filter, output.style) {
+    let style = output.style;
+    let (paths, filters): (Vec<&OsString>, Vec<&OsString>) =
+        args.filter.iter().partition(|argument| Path::new(argument).symlink_metadata().is_ok());
+    let texts: Vec<_> = filters.iter().map(|filter| filter.to_string_lossy()).collect();
+    let mut selection = if filters.is_empty() && !paths.is_empty() {
+        Selection::default()
+    } else {
+        study::run(args.budget.limits(), output, |evaluator| evaluator.select(&texts))?
+    };
+    let (matched, unmatched): (Vec<_>, Vec<_>) =
+        filters.into_iter().zip(&texts).partition(|(_, text)| selection.matches(text));
+    for (filter, text) in matched {
+        // A missing directory would otherwise pass as a filter without notice.
+        if text.strip_suffix('/').is_some_and(|id| built_in(id).is_none()) {
+            note(&format!(
+                "warning: `{}` is not a directory, so it filters the built-in scenarios",
+                quote(filter, style)
+            ));
+        }
+    }
+    for (filter, text) in unmatched {
+        match source::open(filter, style) {
             Err(Error::NotFound { name, .. }) => {
                 let hint = did_you_mean(&name, &catalogue_ids());
-                let message =
-                    format!("no scenario or variant matches `{}`{hint}", quote(filter, output.style));
+                let kinds = if text.ends_with('/') {
+                    "directory, scenario or variant"
+                } else {
+                    "scenario or variant"
+                };
+                let message = format!("no {kinds} matches `{}`{hint}", quote(filter, style));
                 return Err(CliError::Message(Exit::Empty, message)
                     .with_hint("run `anachron list` to see all scenarios"));
             }
             source => selection.push(source?),
         }
+    }
+    for path in paths {
+        for file in scenario_files(path.as_ref(), note)? {
+            selection.push(source::open(file.as_os_str(), style)?);
+        }
+    }
+    let needs_program = |source: &&Source| {
+        source
+            .scenario
+            .variants
+            .iter()
+            .any(|variant| matches!(source.experiment(variant), Err(Error::ProgramRequired { .. })))
+    };
+    if let Some(Source { name, .. }) =
+        selection.sources().filter(|source| built_in(&source.name).is_none()).find(needs_program)
+    {
+        return Err(CliError::usage(format!(
+            "scenario `{name}` requires a node program, which `catalogue` cannot run"
+        ))
+        .with_hint(format_args!("use `anachron run {name} --bin PROGRAM`")));
     }
     Ok(selection)
 }

@@ -13,7 +13,8 @@ use crate::{source, study};
 
 /// Explores every interleaving within the bounds, prints the result and saves any counterexample.
 pub(crate) fn explore(args: &ExploreArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let source = source::open(&args.scenario, output.style)?.with_changes(&args.set, &args.bugs)?;
+    let source = source::open(&args.scenario, output.style)?
+        .with_changes(&args.overrides.set, &args.overrides.bugs)?;
     let variant = source.variant(args.variant.as_deref())?;
     source::print_variant_warning(variant);
     let mut outputs = Outputs::new(&[source.file.as_ref()]);

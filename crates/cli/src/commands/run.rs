@@ -27,7 +27,8 @@ const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Runs the scenario, prints the result and writes the requested files.
 pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError> {
     let style = output.style;
-    let mut source = source::open(&args.scenario, style)?.with_changes(&args.set, &args.bugs)?;
+    let mut source =
+        source::open(&args.scenario, style)?.with_changes(&args.overrides.set, &args.overrides.bugs)?;
     let program = program::install(&args.program, &mut source, style)?;
     let (id, variant) = (&source.scenario.id, source.variant(args.variant.as_deref())?);
     let seed = args.seed.unwrap_or(variant.seed);
@@ -73,8 +74,10 @@ pub(crate) fn run(args: &RunArgs, output: &mut Output) -> Result<Exit, CliError>
     output.flush()?;
     print_extra_checks(&report, args, output)?;
     let written = write_files(&report, files, args);
-    output.line("")?;
-    output.text(&text::next_steps(&report, args, style))?;
+    // The advice costs further runs, and is not part of the JSON output.
+    if !matches!(output.format, Format::Jsonl) {
+        output.text(&format!("\n{}", text::next_steps(&report, args, style)))?;
+    }
     output.flush()?;
     written?;
 

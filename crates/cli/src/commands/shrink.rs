@@ -21,7 +21,8 @@ use crate::{program, source};
 
 /// Shrinks a run, and writes or prints the resulting scenario.
 pub(crate) fn shrink(args: &ShrinkArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let mut source = source::open(&args.scenario, output.style)?;
+    let mut source = source::open(&args.scenario, output.style)?
+        .with_changes(&args.overrides.set, &args.overrides.bugs)?;
     let program = program::install(&args.program, &mut source, output.style)?;
     let variant = source.variant(args.variant.as_deref())?;
     let seed = args.seed.unwrap_or(variant.seed);

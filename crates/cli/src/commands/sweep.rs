@@ -8,6 +8,7 @@ use std::path::{PathBuf, absolute};
 use std::time::Instant;
 
 use anachron::runs::Status;
+use anachron::scenarios::{self, Source};
 use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
 use anachron_report::number::{count, thousands};
 use anachron_report::{jsonl, verdict};
@@ -23,7 +24,7 @@ use crate::source;
 pub(super) use render::{dash, print_causes, print_results};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
-    let source = source::open(&args.scenario, output.style)?.with_changes(&args.set, &[])?;
+    let source = with_overrides(&source::open(&args.scenario, output.style)?, args)?;
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
     let (sweep, plot) = exit_on_signal(|| {
         let mut sweep = Sweep::new(&source, &args.to_options())?;
@@ -33,6 +34,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     for warning in sweep.warnings() {
         note(warning);
     }
+    args.style.to_style().warnings(sweep.results()).iter().for_each(|warning| note(warning));
     if let Some(path) = args.search.out.as_deref().filter(|_| sweep.results().is_complete()) {
         let path = display_path(path);
         note(&format!(
@@ -53,6 +55,16 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     note(&format_throughput(results.runs() - stored_runs, start.elapsed()));
     Ok(exit_code(&results))
+}
+
+/// Applies `--set`. If the result is valid only together with a varied field, also applies each field's first value,
+/// which every row then overrides.
+fn with_overrides(source: &Source, args: &SweepArgs) -> Result<Source, scenarios::Error> {
+    source.with_changes(&args.overrides.set, &[]).or_else(|error| {
+        let first_values = args.vary.iter().filter_map(|varied| varied.changes.first());
+        let changes: Vec<_> = args.overrides.set.iter().chain(first_values).cloned().collect();
+        source.with_changes(&changes, &[]).or(Err(error))
+    })
 }
 
 /// Returns the exit code of a search.

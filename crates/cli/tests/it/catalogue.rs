@@ -1,5 +1,8 @@
 //! `anachron catalogue`: checking the expectations of scenarios and reporting unmet ones.
 
+mod advice;
+mod directories;
+
 use crate::harness::{TestDir, anachron, assert_golden};
 
 const BACK_IN_TIME: &str = include_str!("../../../../scenarios/back-in-time-two-followers.json");
@@ -97,4 +100,45 @@ fn writes_junit_report() {
         .run()
         .assert_code(2)
         .assert_stderr_has("it is also an input");
+}
+
+#[test]
+fn run_count_does_not_depend_on_threads() {
+    let dir = TestDir::new();
+    // Every seed matches, so the search needs only the first one, whichever batches other threads have started.
+    let seeds = r#""seeds": {"from": 0, "to": 640, "occurs": "within"}"#;
+    let client = r#"{"name": "A", "workload": {"operations": 200}}"#;
+    dir.write(
+        "s.json",
+        format!(r#"{{"strategy": "abd", "clients": [{client}], "expect": {{"verdict": "linearizable", {seeds}}}}}"#),
+    );
+    for threads in [1, 8, 16] {
+        dir.anachron(&format!("catalogue s.json --threads {threads}"))
+            .run()
+            .assert_stdout_has("1 variant, 2 runs");
+    }
+}
+
+#[test]
+fn run_failure_is_a_failure_in_every_format() {
+    let dir = TestDir::new();
+    // B's read is rejected, because n2 is a follower.
+    dir.write(
+        "s.json",
+        r#"{"clients": [{"name": "A", "node": "n1", "operations": [{"at": "10ms", "f": "write", "arg": 1}]},
+                        {"name": "B", "node": "n2", "operations": [{"at": "15ms", "f": "read"}]}],
+            "cluster": {"network": {"latency": "20ms"}},
+            "variants": [
+              {"strategy": {"name": "single-leader", "options": {"reads": "any"}}, "expect": {"verdict": "not-linearizable"}},
+              {"name": "leader", "strategy": {"name": "single-leader", "options": {"reads": "leader"}}}]}"#,
+    );
+    let output =
+        dir.anachron("catalogue s.json --junit out.xml").env("GITHUB_ACTIONS", "true").run().assert_code(6);
+    assert!(
+        format!("{}{}", output.stdout, output.stderr).contains("::error file=s.json"),
+        "{}",
+        output.stderr
+    );
+    output.assert_stdout_has("2 variants: 1 passed, 1 failed");
+    assert!(dir.read("out.xml").contains(r#"tests="2" failures="1""#), "{}", dir.read("out.xml"));
 }

@@ -75,6 +75,27 @@ fn fault_that_makes_no_difference_is_not_a_cause() {
 }
 
 #[test]
+fn claims_about_an_absent_anomaly_are_untested() {
+    let claims = json!({ "fixes": ["raft"], "causes": ["n1 is partitioned from n2 and n3"] });
+    let dir = with_claims("lost-acked-write-on-failover", claims);
+    // The partition starts after the last write has been replicated.
+    let mut scenario: Json = serde_json::from_str(&dir.read("s.json")).expect("JSON");
+    scenario["faults"][0]["at"] = "30ms".into();
+    dir.write("s.json", scenario.to_string());
+    let results: Vec<Json> = test_claims(&dir, 1).iter().map(|claim| claim["result"].clone()).collect();
+    assert_eq!(results, ["untested", "untested"]);
+
+    // Even if every expectation is met, an untested claim is not a pass.
+    scenario["variants"][0]["expect"] = json!({ "verdict": "linearizable" });
+    scenario["claims"] = json!({ "fixes": ["raft"] });
+    dir.write("s.json", scenario.to_string());
+    dir.anachron("catalogue s.json --claims --max-seeds 0")
+        .run()
+        .assert_code(3)
+        .assert_stdout_has("1 claim: 0 passed, 0 failed, 1 untested");
+}
+
+#[test]
 fn claims_must_name_a_passing_variant_or_a_fault() {
     let dir =
         with_claims("lamport-1-5-1", json!({ "fixes": ["adb", "lamport-r1-w1"], "causes": ["a crash"] }));
@@ -95,9 +116,7 @@ fn claims_must_name_a_passing_variant_or_a_fault() {
 
 #[test]
 fn run_suggests_only_claimed_fixes() {
-    for arguments in ["lamport-1-5-1", "lamport-1-5-1 --variant lamport-r2-w2"] {
-        anachron(&format!("run {arguments}")).run().assert_stdout_has("Try `--variant abd` for a fix,");
-    }
+    anachron("run lamport-1-5-1").run().assert_stdout_has("Try `--variant abd` for a fix,");
     anachron("run multi-leader-overtake")
         .run()
         .assert_stdout_has("`--variant lamport-stamps` for a partial fix");

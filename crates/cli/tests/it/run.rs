@@ -109,8 +109,8 @@ fn invariant_violation_leads_the_output_even_beyond_the_short_trace() {
             let text = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
             let expected = [
                 "INVARIANT VIOLATED: One Configuration Change at a Time",
-                "n1 receives the command `Remove n4`",
-                "n1 receives the command `Remove n5`: members = n1 n2 n3 n5",
+                "an operator tells n1 to remove n4",
+                "an operator tells n1 to remove n5. n1 appends",
                 "n1 leader, term 1, commit index 2",
             ];
             let positions = expected.map(|part| text.find(part));
@@ -138,7 +138,7 @@ fn liveness_failure_shows_the_request_and_the_final_state() {
     output
         .assert_stdout_has("LIVENESS FAILURE")
         .assert_stdout_has("client A calls `write x=2`")
-        .assert_stdout_has("from client A to n1 is lost (receiver down)")
+        .assert_stdout_has("from client A to n1 is lost because n1 is down")
         .assert_stdout_has("Final state:\n  n1  leader, term 1");
 }
 
@@ -147,8 +147,9 @@ fn divergence_shows_each_nodes_value_and_the_lost_update() {
     let dir = TestDir::new();
     let scenario = include_str!("../data/diverging.json");
     let output = dir.write("s.json", scenario).anachron("run s.json --width 300").run().assert_code(6);
-    let output =
-        output.assert_stdout_has("REPLICAS DIVERGE").assert_stdout_has("from n1 to n2 is lost (link cut)");
+    let output = output
+        .assert_stdout_has("REPLICAS DIVERGE")
+        .assert_stdout_has("from n1 to n2 is lost because the link is cut");
     let states = output.stdout.split_once("Final state:\n").expect("the final states").1;
     let values: Vec<bool> = states.lines().take(2).map(|line| line.contains("x = 2")).collect();
     assert_eq!(values, [true, false], "{}", output.stdout);

@@ -32,3 +32,14 @@ fn undecided_run_is_reported_as_undecided() {
         assert!(!output.stderr.to_lowercase().contains("linearizable"), "{}", output.stderr);
     }
 }
+
+#[test]
+fn overrides_and_injected_bugs_are_part_of_the_shrunk_scenario() {
+    let dir = TestDir::new();
+    dir.anachron("shrink campaign-abd --seed 0 --inject-bug abd-writer-skips-query --out bug.json")
+        .run()
+        .assert_code(0);
+    dir.anachron("run bug.json").run().assert_code(1);
+    dir.anachron("run bug.json --variant sound").run().assert_code(0);
+    dir.anachron("shrink lost-acked-write-on-failover --set faults.0.at=30ms").run().assert_code(5);
+}

@@ -1,5 +1,7 @@
 //! `anachron sweep`: one scenario with many seeds.
 
+mod numbers;
+
 use crate::harness::{TestDir, anachron, assert_golden};
 
 const SCENARIO: &str = "lost-acked-write-on-failover";

@@ -41,7 +41,7 @@ impl Panel {
                 draw_distribution(drawing, axis_label, curves, axes.values);
             }
             Chart::Heat { over: axis_labels, columns, rows } => {
-                draw_heatmap(drawing, axis_labels, columns, rows);
+                draw_heatmap(drawing, axis_labels, columns, rows, axes.values);
             }
         }
     }
@@ -170,7 +170,9 @@ fn draw_curves(
     // Non-numeric ticks are evenly spaced.
     let numbers = numbers.unwrap_or_else(|| (0..ticks.len()).map(to_f64).collect());
     let x_scale = Scale::spanning(numbers.iter().copied(), (LEFT + 14.0, WIDTH - 18.0));
-    let x_scale = x_scale.with_settings(axes.across, numbers.iter().copied());
+    // A logarithmic axis has no zero. Reserve a decade for it, so that it is not drawn on top of the smallest value.
+    let below_each = numbers.iter().map(|number| number / 10.0);
+    let x_scale = x_scale.with_settings(axes.across, below_each);
     let label_width = (WIDTH - LEFT) / to_f64(ticks.len().max(1));
     let mut next_free_x = f64::NEG_INFINITY;
     // The parameter values may be in descending order.
@@ -266,11 +268,13 @@ fn draw_heatmap(
     axis_labels: &[String; 2],
     columns: &[String],
     rows: &[(String, Vec<Option<f64>>)],
+    colours: Axis,
 ) {
     let left = 92.0;
     let width = (WIDTH - left) / to_f64(columns.len().max(1));
     let values = || rows.iter().flat_map(|(_, cells)| cells.iter().flatten().copied());
-    let (low, high) = (values().fold(f64::INFINITY, f64::min), values().fold(f64::NEG_INFINITY, f64::max));
+    let (low, high) =
+        colours.ends.unwrap_or_else(|| (values().fold(0.0, f64::min), values().fold(0.0, f64::max)));
     drawing.label([left - 8.0, TOP + 2.0], "soft small", "end", &fit_label(&axis_labels[1], left - 8.0));
     let top = TOP + 8.0;
     let height = ROW_HEIGHT + 4.0;
@@ -280,7 +284,7 @@ fn draw_heatmap(
         for (column, value) in cells.iter().enumerate() {
             let x = left + width * to_f64(column);
             let Some(value) = value else { continue };
-            let intensity = if high > low { (value - low) / (high - low) } else { 0.5 };
+            let intensity = if high > low { ((value - low) / (high - low)).clamp(0.0, 1.0) } else { 0.0 };
             let bounds = [x + 1.0, y + 1.0, width - 2.0, height - 2.0].map(|number| format!("{number:.1}"));
             let opacity = format!("{:.2}", 0.08 + 0.92 * intensity);
             drawing.empty_element(

@@ -125,7 +125,8 @@ const LINE_HEIGHT: f64 = 15.0;
 /// The number of characters per line of a note, for each column of panels.
 const NOTE_CHARACTERS: usize = 62;
 
-/// The axis settings of a panel. [`Chart::Rows`] and [`Chart::Heat`] ignore them.
+/// The axis settings of a panel. [`Chart::Rows`] ignores them. [`Chart::Heat`] uses only the range of the values,
+/// as its colour scale.
 #[derive(Clone, Copy, PartialEq, Debug, Default)]
 pub struct Axes {
     /// The parameter axis.

@@ -44,6 +44,8 @@ impl ClaimKind {
 /// The result of testing one claim.
 pub(super) struct ClaimResult<'s> {
     pub source: &'s Source,
+    /// The name under which the scenario is reported.
+    pub label: &'s str,
     /// The variant that the claim names. For a cause or an unknown name, this is the scenario's first variant.
     pub variant: &'s Variant,
     pub kind: ClaimKind,
@@ -58,11 +60,17 @@ pub(super) struct Finding {
     pub evidence: String,
     /// The command that reproduces a refutation.
     pub command: Option<String>,
+    /// Whether the claim is undecided because there was nothing to test it against.
+    pub is_untested: bool,
 }
 
 impl Finding {
     fn new(status: Status, evidence: impl Into<String>) -> Self {
-        Self { status, evidence: evidence.into(), command: None }
+        Self { status, evidence: evidence.into(), command: None, is_untested: false }
+    }
+
+    fn untested(reason: &str) -> Self {
+        Self { is_untested: true, ..Self::new(Status::Undecided, format!("untested, because {reason}")) }
     }
 }
 
@@ -70,7 +78,8 @@ impl Evaluator<'_> {
     /// Tests the claimed fixes and causes of the variants in `results`, and adds the findings to `results`.
     ///
     /// A fix must pass seed sweeps and, if the variant supports it, bounded model checking. Removing a cause must remove the
-    /// first variant's anomaly; causes are tested only if that variant was selected. `max_seeds` limits the number of seeds in
+    /// first variant's anomaly; causes are tested only if that variant was selected. If the anomaly does not occur in the
+    /// first place, a claim that is not refuted is reported as untested, and the status is at best undecided. `max_seeds` limits the number of seeds in
     /// each sweep.
     ///
     /// # Errors
@@ -82,15 +91,15 @@ impl Evaluator<'_> {
     ) -> Result<(), Error> {
         let mut claims = Vec::new();
         for selected in results.by_scenario() {
-            let source = selected[0].source;
+            let (source, label) = (selected[0].source, selected[0].label);
             let (scenario, Claims { fixes, causes, .. }) =
                 (&source.scenario, Claims::parse(&source.text).unwrap_or_default());
-            let causes = causes.into_iter().map(|label| (ClaimKind::Cause, None, label));
+            let causes = causes.into_iter().map(|fault| (ClaimKind::Cause, None, fault));
             let fixes = fixes.into_iter().map(|name| (ClaimKind::Fix, scenario.variant(&name), name));
             for (kind, variant, name) in causes.chain(fixes) {
                 let variant = variant.unwrap_or(&scenario.variants[0]);
                 if selected.iter().any(|result| result.variant.name == variant.name) {
-                    claims.push((source, variant, kind, name));
+                    claims.push((source, label, variant, kind, name));
                 }
             }
         }
@@ -101,7 +110,7 @@ impl Evaluator<'_> {
         }
         let plan = Plan { threads: self.limits.threads, limits: self.limits, most_seeds: max_seeds };
         self.task("checking claims", Some((claims.len() as u64, "claim")), || {
-            for (source, variant, kind, name) in claims {
+            for (source, label, variant, kind, name) in claims {
                 let finding = match kind {
                     ClaimKind::Cause => self.test_cause(source, &name, plan)?,
                     ClaimKind::Fix if variant.name == name => self.test_fix(source, variant, plan)?,
@@ -114,7 +123,7 @@ impl Evaluator<'_> {
                 if finding.status != Status::Pass {
                     self.emit(Event::Failed);
                 }
-                let result = ClaimResult { source, variant, kind, name, finding };
+                let result = ClaimResult { source, label, variant, kind, name, finding };
                 self.emit(Event::Result(&result));
                 self.emit(Event::Advanced);
                 results.claims.push(result);
@@ -134,19 +143,39 @@ impl Evaluator<'_> {
         if !variant.expect.is_anomaly() {
             return Ok(Finding::new(Status::Violation, format!("`{}` expects no anomaly", variant.name)));
         }
-        // Any linearizability violation counts as the anomaly, even one of another kind.
-        let expect = match variant.expect.verdict {
-            ExpectedVerdict::NotLinearizable => Expectation::new(ExpectedVerdict::NotLinearizable),
-            ExpectedVerdict::Linearizable => Expectation { seeds: None, ..variant.expect.clone() },
-        };
-        let verification = self.verify_variant(&reduced, variant, expect, plan)?;
+        if let Some(untested) = self.untested_without_anomaly(source, plan)? {
+            return Ok(untested);
+        }
+        let verification = self.verify_anomaly(&reduced, plan)?;
         Ok(if verification.is_met() {
             Finding::new(Status::Violation, format!("`{}` has the anomaly without this fault", variant.name))
         } else if verification.is_undecided() {
             Finding::new(Status::Undecided, "the run without this fault is undecided")
+        } else if verification.is_vacuous() {
+            Finding::untested("no operation succeeds without this fault")
         } else {
             Finding::new(Status::Pass, "no anomaly without it")
         })
+    }
+
+    /// Tests whether the first variant has an anomaly with its default seed.
+    fn verify_anomaly(&self, source: &Source, plan: Plan) -> Result<Verification, Error> {
+        let variant = &source.scenario.variants[0];
+        // Any linearizability violation counts as the anomaly, even one of another kind.
+        let expect = if variant.expect.verdict == ExpectedVerdict::Linearizable && variant.expect.is_anomaly()
+        {
+            Expectation { seeds: None, ..variant.expect.clone() }
+        } else {
+            Expectation::new(ExpectedVerdict::NotLinearizable)
+        };
+        self.verify_variant(source, variant, expect, plan)
+    }
+
+    /// Returns the finding for a claim about a scenario whose anomaly does not occur, or `None` if it does occur.
+    fn untested_without_anomaly(&self, source: &Source, plan: Plan) -> Result<Option<Finding>, Error> {
+        let (verification, name) = (self.verify_anomaly(source, plan)?, &source.scenario.variants[0].name);
+        let outcome = if verification.is_undecided() { "is undecided" } else { "does not show the anomaly" };
+        Ok((!verification.is_met()).then(|| Finding::untested(&format!("`{name}` {outcome}"))))
     }
 
     fn test_fix(&self, source: &Source, variant: &Variant, plan: Plan) -> Result<Finding, Error> {
@@ -169,6 +198,9 @@ impl Evaluator<'_> {
         }
         let mut finding = self.explore_fix(source, variant);
         if finding.status == Status::Pass {
+            if let Some(untested) = self.untested_without_anomaly(source, plan)? {
+                return Ok(untested);
+            }
             finding.evidence = format!("{}, {}", count(runs, "run"), finding.evidence);
         }
         Ok(finding)
@@ -206,6 +238,7 @@ impl Evaluator<'_> {
                         "{executable} explore {name} --variant {}{options} --timeouts {timeouts} --crashes {crashes}",
                         variant.name
                     )),
+                    is_untested: false,
                 };
             }
             states += search.report.progress.states as u64;
@@ -239,5 +272,6 @@ fn sweep_failure(source: &Source, variant: &Variant, mismatch: &Mismatch) -> Fin
         status: if mismatch.undecided { Status::Undecided } else { Status::Violation },
         evidence: format!("with seed {}, {}", mismatch.seed, describe_mismatch(mismatch)),
         command: Some(source.replay_command(variant, mismatch.seed, mismatch.fingerprint)),
+        is_untested: false,
     }
 }

@@ -8,7 +8,7 @@ use anachron_report::{Style, jsonl, junit, verdict};
 use serde_json::json;
 
 use super::claims::{ClaimResult, Finding};
-use super::{CatalogueResults, VariantResult, describe_mismatch, total_runs};
+use super::{CatalogueResults, Problem, VariantResult, total_runs};
 use crate::scenarios::Source;
 use crate::studies::markdown::{escape_cell, header, row};
 use crate::studies::{Render, Status, mark};
@@ -87,21 +87,15 @@ impl Render for ScenarioResult<'_> {
             unavailable = format!("  {} unavailable in {unavailable}", style.no_response());
         }
         let (variants, runs) = (count(self.0.len() as u64, "variant"), count(total_runs(self.0), "run"));
-        let summary = format!("{}  {variants}, {runs}{unavailable}", self.0[0].source.scenario.id);
+        let summary = format!("{}  {variants}, {runs}{unavailable}", self.0[0].label);
         let mut out = paragraph(&format!("{} ", text::pad(self.mark(style), 2)), &summary, style);
         for result in self.0 {
             let VariantResult { variant, verification, .. } = result;
             let item = |message: &str| paragraph("     ", &format!("{}: {message}", variant.name), style);
-            let unmet =
-                verification.missed.iter().map(|unmet| (describe_mismatch(unmet), result.replay(unmet)));
-            let warnings = verification
-                .warnings
-                .iter()
-                .map(|warning| (describe_warning(warning), result.warning_replay_command(warning)));
             out.extend(
-                unmet
-                    .chain(warnings)
-                    .map(|(message, replay)| format!("{}       Replay: {replay}\n", item(&message))),
+                result
+                    .problems()
+                    .map(|Problem { text, replay, .. }| format!("{}       Replay: {replay}\n", item(&text))),
             );
             if verification.interrupted {
                 out += &item("interrupted");
@@ -111,34 +105,32 @@ impl Render for ScenarioResult<'_> {
     }
 }
 
-/// Describes a warning, and names the field that declares the behaviour as intended.
-fn describe_warning(warning: &Warning) -> String {
-    let field = match warning.trouble {
+/// Returns the field of `expect` that declares a warning's behaviour as intended.
+pub(super) fn warning_field(warning: &Warning) -> &'static str {
+    match warning.trouble {
         RunFailure::Silent { .. } => "falls_silent",
         RunFailure::Unanswered(_) => "available",
+        RunFailure::Diverged => "converges",
+        RunFailure::Vanished(_) => "keeps",
         _ => "progresses",
-    };
-    format!("warning: {}; if this is intended, declare it in `expect.{field}`", warning.trouble)
+    }
+}
+
+pub(super) fn describe_warning(warning: &Warning) -> String {
+    format!("{}; if this is intended, declare it in `expect.{}`", warning.trouble, warning_field(warning))
 }
 
 impl VariantResult<'_> {
-    fn warning_replay_command(&self, warning: &Warning) -> String {
-        self.source.replay_command(self.variant, warning.seed, warning.fingerprint)
-    }
-
     fn junit_case(&self) -> junit::Case {
-        let verification = &self.verification;
-        let details = verification.missed.iter().map(|mismatch| {
-            format!("{}\n  Replay: {}\n", describe_mismatch(mismatch), self.replay(mismatch))
-        });
-        let outcome = match verification.missed.first() {
-            Some(first) if verification.is_undecided() => {
-                junit::Outcome::Error(describe_mismatch(first), details.collect())
+        let details =
+            self.problems().map(|Problem { text, replay, .. }| format!("{text}\n  Replay: {replay}\n"));
+        let outcome = match self.problems().next() {
+            Some(first) if self.status() == Status::Undecided => {
+                junit::Outcome::Error(first.text, details.collect())
             }
-            Some(first) => junit::Outcome::Failed(describe_mismatch(first), details.collect()),
-            None if verification.interrupted => junit::Outcome::Skipped("interrupted".to_owned()),
-            None if verification.unanswered.is_told => junit::Outcome::Passed,
-            None => junit::Outcome::Skipped(format!("unavailable: {}", verification.unanswered)),
+            Some(first) => junit::Outcome::Failed(first.text, details.collect()),
+            None if self.verification.interrupted => junit::Outcome::Skipped("interrupted".to_owned()),
+            None => junit::Outcome::Passed,
         };
         junit::Case { name: self.variant.name.clone(), file: self.source.file.clone(), outcome }
     }
@@ -163,13 +155,13 @@ impl Render for VariantResult<'_> {
         let warnings = verification.warnings.iter().map(|warning| {
             json!({
                 "trouble": warning.trouble.name(), "text": warning.trouble.to_string(),
-                "seed": warning.seed, "replay": self.warning_replay_command(warning),
+                "seed": warning.seed, "replay": self.source.replay_command(self.variant, warning.seed, warning.fingerprint),
             })
         });
         let fields = json!({
             "scenario": self.source.scenario.id, "variant": self.variant.name, "result": result, "runs": verification.runs,
             "unanswered": verification.unanswered.clients, "found_at": verification.found_at,
-            "missed": unmet.collect::<Vec<_>>(), "warnings": warnings.collect::<Vec<_>>(),
+            "missed": unmet.collect::<Vec<_>>(), "warnings": warnings.collect::<Vec<_>>(), "file": self.source.file,
         });
         vec![jsonl::line("expectation", fields)]
     }
@@ -186,7 +178,7 @@ impl ClaimResult<'_> {
     }
 
     fn junit_case(&self) -> junit::Case {
-        let Finding { status, evidence, command } = &self.finding;
+        let Finding { status, evidence, command, .. } = &self.finding;
         let details = command.as_ref().map_or_else(String::new, |command| format!("Replay: {command}\n"));
         let outcome = match status {
             Status::Pass => junit::Outcome::Passed,
@@ -201,15 +193,16 @@ impl Render for ClaimResult<'_> {
     fn text(&self, style: Style) -> String {
         let Finding { status, command, .. } = &self.finding;
         let sign = if *status == Status::Undecided { "?" } else { mark(*status == Status::Pass, style) };
-        let summary = format!("{}  {}", self.source.scenario.id, self.describe());
+        let summary = format!("{}  {}", self.label, self.describe());
         let replay =
             command.as_ref().map_or_else(String::new, |command| format!("       Replay: {command}\n"));
         paragraph(&format!("{} ", text::pad(sign, 2)), &summary, style) + &replay
     }
 
     fn json_lines(&self) -> Vec<String> {
-        let Finding { status, evidence, command } = &self.finding;
+        let Finding { status, evidence, command, is_untested } = &self.finding;
         let result = match status {
+            _ if *is_untested => "untested",
             Status::Pass => "holds",
             Status::Undecided => "undecided",
             _ => "refuted",
@@ -230,7 +223,7 @@ impl CatalogueResults<'_> {
             let claims = self.claims.iter().filter(|claim| std::ptr::eq(claim.source, source));
             let cases =
                 results.iter().map(VariantResult::junit_case).chain(claims.map(ClaimResult::junit_case));
-            junit::Suite { name: source.scenario.id.clone(), cases: cases.collect() }
+            junit::Suite { name: results[0].label.to_owned(), cases: cases.collect() }
         });
         junit::document("anachron catalogue", &suites.collect::<Vec<_>>())
     }
@@ -240,21 +233,18 @@ impl CatalogueResults<'_> {
         let (mut scenarios, mut unmet) =
             ("| | Scenario | Variants | Runs |\n|-|-|-|-|\n".to_owned(), String::new());
         for results in self.by_scenario() {
-            let (mark, id) =
-                (ScenarioResult(results).mark(Style::default()), escape_cell(&results[0].source.scenario.id));
+            let (mark, id) = (ScenarioResult(results).mark(Style::default()), escape_cell(results[0].label));
             scenarios += &row(&[mark, &id, &results.len().to_string(), &thousands(total_runs(results))]);
             for result in results {
-                for mismatch in &result.verification.missed {
-                    let cells =
-                        [&result.variant.name, &describe_mismatch(mismatch), &result.replay(mismatch)]
-                            .map(|cell| escape_cell(cell));
+                for Problem { text, replay, .. } in result.problems() {
+                    let cells = [&result.variant.name, &text, &replay].map(|cell| escape_cell(cell));
                     unmet += &row(&[&id, &cells.join(" | ")]);
                 }
             }
         }
         for claim in self.failed_claims() {
             let command = claim.finding.command.as_deref().unwrap_or_default();
-            let cells = [&*claim.source.scenario.id, &claim.variant.name, &claim.describe(), command];
+            let cells = [claim.label, &claim.variant.name, &claim.describe(), command];
             unmet += &row(&[&cells.map(escape_cell).join(" | ")]);
         }
         if !unmet.is_empty() {
@@ -263,29 +253,35 @@ impl CatalogueResults<'_> {
         format!("### anachron catalogue\n\n{scenarios}{unmet}\n")
     }
 
-    /// Returns the numbers of passed, failed and undecided variants, and of warnings.
-    fn counts(&self) -> [usize; 4] {
-        let count_with = |statuses: &[Status]| {
-            self.variants.iter().filter(|result| statuses.contains(&result.status())).count()
-        };
-        [
-            count_with(&[Status::Pass, Status::Failure]),
-            count_with(&[Status::Violation, Status::Empty]),
-            count_with(&[Status::Undecided]),
-            self.variants.iter().map(|result| result.verification.warnings.len()).sum(),
-        ]
+    fn count_variants(&self, statuses: &[Status]) -> usize {
+        self.variants.iter().filter(|result| statuses.contains(&result.status())).count()
     }
+
+    fn count_claims(&self, status: Status, is_untested: bool) -> usize {
+        let findings = self.claims.iter().map(|claim| &claim.finding);
+        findings.filter(|finding| (finding.status, finding.is_untested) == (status, is_untested)).count()
+    }
+}
+
+/// Formats the numbers of passed and failed items, and the other numbers unless they are zero.
+fn tally(passed: usize, failed: usize, others: &[(usize, &str)]) -> String {
+    let others = others.iter().filter(|(number, _)| *number > 0);
+    others.fold(format!("{passed} passed, {failed} failed"), |text, (number, word)| {
+        format!("{text}, {number} {word}")
+    })
 }
 
 impl Render for CatalogueResults<'_> {
     fn text(&self, _: Style) -> String {
-        let [passed, failed, undecided, warnings] = self.counts();
+        let counts = tally(
+            self.count_variants(&[Status::Pass]),
+            self.count_variants(&[Status::Violation, Status::Failure, Status::Empty]),
+            &[(self.count_variants(&[Status::Undecided]), "undecided")],
+        );
         let verdict = match self.status() {
             Status::Pass => "all passed".to_owned(),
-            Status::Failure => format!("all passed, with {}", count(warnings as u64, "warning")),
-            Status::Interrupted => format!("interrupted; {passed} passed, {failed} failed"),
-            _ if undecided > 0 => format!("{passed} passed, {failed} failed, {undecided} undecided"),
-            _ => format!("{passed} passed, {failed} failed"),
+            Status::Interrupted => format!("interrupted; {counts}"),
+            _ => counts,
         };
         let (scenarios, variants) =
             (count(self.scenarios as u64, "scenario"), count(self.variants.len() as u64, "variant"));
@@ -295,17 +291,23 @@ impl Render for CatalogueResults<'_> {
                 "Found {results} in scenario text; use placeholders so that the values come from the run\n"
             )
         });
-        let claims = match (self.claims.len(), self.failed_claims().count()) {
-            (0, _) => String::new(),
-            (total, failed) => {
-                format!("{}: {} passed, {failed} failed\n", count(total as u64, "claim"), total - failed)
-            }
+        let claims = if self.claims.is_empty() {
+            String::new()
+        } else {
+            let [passed, failed, undecided] = [Status::Pass, Status::Violation, Status::Undecided]
+                .map(|status| self.count_claims(status, false));
+            let others = [(undecided, "undecided"), (self.count_claims(Status::Undecided, true), "untested")];
+            format!("{}: {}\n", count(self.claims.len() as u64, "claim"), tally(passed, failed, &others))
         };
         format!("{scenarios}, {variants}: {verdict}\n{claims}{}", hard_coded_note.unwrap_or_default())
     }
 
     fn json_lines(&self) -> Vec<String> {
-        let [passed, failed, undecided, warnings] = self.counts();
+        // In JSON, a variant whose only problem is a warning has met its expectations.
+        let passed = self.count_variants(&[Status::Pass, Status::Failure]);
+        let failed = self.count_variants(&[Status::Violation, Status::Empty]);
+        let undecided = self.count_variants(&[Status::Undecided]);
+        let warnings: usize = self.variants.iter().map(|result| result.verification.warnings.len()).sum();
         let mut fields = json!({
             "stories": self.scenarios, "variants": self.variants.len(), "met": passed, "missed": failed, "undecided": undecided,
             "warnings": warnings, "runs": self.runs(),
@@ -313,6 +315,7 @@ impl Render for CatalogueResults<'_> {
         if !self.claims.is_empty() {
             fields["claims"] = self.claims.len().into();
             fields["failed_claims"] = self.failed_claims().count().into();
+            fields["untested_claims"] = self.count_claims(Status::Undecided, true).into();
         }
         vec![jsonl::line("catalogue", fields)]
     }

@@ -1,7 +1,9 @@
 //! The data files that accompany a plot. Times are in milliseconds.
 
-use super::{coordinate, distinct};
-use crate::sweeps::records::{case_cells, cell, csv_line, statistic_values, unquoted, value_columns};
+use super::{distinct, sort_by_parameters};
+use crate::sweeps::records::{
+    case_cells, cell, csv_line, statistic_values, value_columns, with_metric_columns,
+};
 use crate::sweeps::{Results, Row, metrics};
 
 /// Returns a CSV table with one line per row and statistic.
@@ -12,7 +14,9 @@ pub(super) fn csv(results: &Results) -> String {
     for row in results.rows() {
         for statistic in row.statistics() {
             let values = metrics::export_values(&statistic).map(cell);
-            text += &csv_line([statistic.name].into_iter().chain(case_cells(row.case())).chain(values));
+            text += &csv_line(
+                [statistic.name].into_iter().chain(case_cells(&results.header, row.case())).chain(values),
+            );
             text.push('\n');
         }
     }
@@ -30,7 +34,8 @@ pub(super) fn tsv(results: &Results) -> String {
     if header.parameters().next().is_none() {
         let names = header.statistics.iter().flat_map(|name| value_columns(name));
         let lines = results.rows().map(|row| line([row.variant().to_owned()].into_iter().chain(cells(row))));
-        return line(["variant".to_owned()].into_iter().chain(names)) + &lines.collect::<String>();
+        return line(with_metric_columns(vec!["variant".to_owned()], names).into_iter())
+            + &lines.collect::<String>();
     }
     let series = |variant: &str, statistic: &str| match (variants.len(), header.statistics.len()) {
         (1, _) => value_columns(statistic),
@@ -39,12 +44,12 @@ pub(super) fn tsv(results: &Results) -> String {
     };
     let names =
         variants.iter().flat_map(|variant| header.statistics.iter().flat_map(|name| series(variant, name)));
-    let mut text =
-        line(header.parameters().map(|path| header.cases[0].short_path(path).to_owned()).chain(names));
-    for parameters in distinct(results.rows().map(Row::parameters)) {
-        let position = parameters
-            .values()
-            .map(|value| coordinate(value).map_or_else(|| unquoted(value), |x| x.to_string()));
+    let parameter_names = header.parameters().map(|path| header.cases[0].short_path(path).to_owned());
+    let mut text = line(with_metric_columns(parameter_names.collect(), names).into_iter());
+    let mut cases: Vec<_> = header.cases.iter().filter(|case| case.variant == variants[0]).collect();
+    sort_by_parameters(header, &mut cases);
+    for case in distinct(cases.into_iter()) {
+        let (position, parameters) = (case_cells(header, case).skip(1), &case.parameters);
         text += &line(
             position.chain(results.rows().filter(|row| row.parameters() == parameters).flat_map(cells)),
         );

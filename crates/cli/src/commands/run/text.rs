@@ -1,8 +1,8 @@
 //! The argument-dependent parts of the output of `anachron run`: the header, notes and suggested commands.
 
 use anachron::check::VerdictKind;
-use anachron::runs::{Report, invariant_title, is_documented_invariant};
-use anachron::scenarios::{ExpectedVerdict, quote, quote_path};
+use anachron::runs::{Advice, Report, Status, invariant_title, is_documented_invariant};
+use anachron::scenarios::{quote, quote_path};
 use anachron::{Scenario, Value, Variant, VirtualTime};
 use anachron_report::number::count;
 use anachron_report::text::{self, paragraph};
@@ -30,7 +30,7 @@ pub(super) fn header(
         count(scenario.clients.len() as u64, "client"),
         format!("seed {seed}"),
     ];
-    parts.extend(args.bugs.iter().map(|bug| format!("injected bug {bug}")));
+    parts.extend(args.overrides.bugs.iter().map(|bug| format!("injected bug {bug}")));
     // Break lines only between parts, so that a part such as `seed 1` can be found by searching the output.
     let mut lines: Vec<String> = Vec::new();
     for part in parts.iter().map(|part| text::sanitize(part, style)) {
@@ -93,83 +93,55 @@ pub(super) fn next_steps(report: &Report<'_>, args: &RunArgs, style: Style) -> S
         lines.push(format!("Trace: {}", quote_path(path, style)));
     }
     lines.push(format!("Replay: {}", report.replay_command()));
-    let advice = if args.verbose { format_other_variants(report, style) } else { suggestion(report, style) };
+    let advice = if args.verbose {
+        parameters(report, style) + &format_other_variants(report, args.seed, style)
+    } else {
+        suggestion(report, args.seed, style)
+    };
     advice + &lines.join("\n") + "\n"
 }
 
-fn other_variants<'a>(report: &'a Report<'_>) -> impl Iterator<Item = &'a Variant> {
-    report.source().scenario.variants.iter().filter(|variant| variant.name != report.variant().name)
+/// Suggests the variants to try next, as many as fit on one line.
+fn suggestion(report: &Report<'_>, seed: Option<u64>, style: Style) -> String {
+    let Some(Advice { variants, purpose, .. }) = report.advice(seed) else {
+        return paragraph("", "Try `-v` for details.", style);
+    };
+    let flags: Vec<String> = variants.iter().map(|variant| format!("`--variant {}`", variant.name)).collect();
+    let line = |flags: &[String]| format!("Try {} {purpose}, or `-v` for details.", flags.join(" or "));
+    let all = line(&flags);
+    paragraph("", &if text::width(&all) <= style.width { all } else { line(&flags[..1]) }, style)
 }
 
-/// Suggests variants to try next.
-///
-/// After a violation, suggests the other variants that the scenario claims as fixes, or the passing variants if there are
-/// none. After a pass, suggests the claimed fixes if there are any and this variant is not one of them, and otherwise a
-/// variant that shows the anomaly.
-fn suggestion(report: &Report<'_>, style: Style) -> String {
-    let flag = |variant: &Variant| format!("`--variant {}`", variant.name);
-    let line = |action: &str| format!("Try {action}, or `-v` for details.");
-    let alternatives = |variants: &[&Variant], purpose: &str| -> Vec<String> {
-        // Scenarios list their fixes from the weakest to the strongest.
-        let flags: Vec<String> = variants.iter().rev().take(2).copied().map(flag).collect();
-        (1..=flags.len())
-            .rev()
-            .map(|number| line(&format!("{} {purpose}", flags[..number].join(" or "))))
-            .collect()
-    };
-    let claimed = report.claimed_fixes();
-    let is_fix = |variant: &Variant| claimed.iter().flatten().any(|fix| fix.name == variant.name);
-    let fixes: Vec<&Variant> = other_variants(report).filter(|variant| is_fix(variant)).collect();
-    let lines = match report.run().verdict() {
-        VerdictKind::Linearizable if !fixes.is_empty() && !is_fix(report.variant()) => {
-            alternatives(&fixes, "for a fix")
-        }
-        VerdictKind::Linearizable => {
-            let failing = other_variants(report)
-                .find(|variant| variant.expect.verdict == ExpectedVerdict::NotLinearizable);
-            alternatives(failing.as_slice(), "to see the anomaly")
-        }
-        VerdictKind::NotLinearizable if claimed.is_none() => {
-            alternatives(&passing_variants(report), "for a fix")
-        }
-        VerdictKind::NotLinearizable if fixes.is_empty() => {
-            alternatives(&passing_variants(report), "for a partial fix")
-        }
-        VerdictKind::NotLinearizable => alternatives(&fixes, "for a fix"),
-        VerdictKind::Undecided => Vec::new(),
-    };
-    let best = lines.iter().find(|line| text::width(line) <= style.width).or(lines.last());
-    paragraph("", best.map_or("Try `-v` for details.", String::as_str), style)
-}
-
-/// Returns the other variants that are expected to pass and to stay available. If any of them is tested on a range of
-/// seeds, returns only those that are.
-fn passing_variants<'a>(report: &'a Report<'_>) -> Vec<&'a Variant> {
-    let passes =
-        |variant: &&Variant| variant.expect.is_passing() && !variant.expect.is_safe_but_unavailable();
-    let mut variants: Vec<&Variant> = other_variants(report).filter(passes).collect();
-    // A variant that is tested on a single seed may pass by luck.
-    if variants.iter().any(|variant| variant.expect.seeds.is_some()) {
-        variants.retain(|variant| variant.expect.seeds.is_some());
+/// Lists the paths that `--set` can change, with their values.
+fn parameters(report: &Report<'_>, style: Style) -> String {
+    let parameters = report.source().parameters(report.variant());
+    if parameters.is_empty() {
+        return String::new();
     }
-    variants
+    let lines = parameters.iter().map(|parameter| paragraph("  ", &parameter.to_string(), style));
+    paragraph("", "Times and options, to change with `--set`:", style) + &lines.collect::<String>() + "\n"
 }
 
-/// Lists the other variants with their expected verdicts and descriptions.
-fn format_other_variants(report: &Report<'_>, style: Style) -> String {
-    let Some(name_width) = other_variants(report).map(|variant| variant.name.len()).max() else {
+/// Runs the other variants, and lists their verdicts and descriptions.
+fn format_other_variants(report: &Report<'_>, seed: Option<u64>, style: Style) -> String {
+    let others =
+        || report.source().scenario.variants.iter().filter(|other| other.name != report.variant().name);
+    let Some(name_width) = others().map(|variant| variant.name.len()).max() else {
         return String::new();
     };
     let mut out = "Other variants, each with the verdict of one run:\n".to_owned();
-    for variant in other_variants(report) {
+    for variant in others() {
         let expect = &variant.expect;
         let title = Some(variant.title.as_str()).filter(|title| !title.is_empty() && *title != variant.name);
         let description =
             title.into_iter().chain(expect.describe_unavailability()).collect::<Vec<_>>().join("; ");
-        let sign = if expect.is_safe_but_unavailable() {
-            style.no_response()
-        } else {
-            style.verdict(expect.verdict == ExpectedVerdict::Linearizable)
+        let other = report.run_variant(variant, seed.unwrap_or(variant.seed));
+        let sign = match other.map(|other| (other.run().verdict(), other.status())) {
+            Some((VerdictKind::NotLinearizable, _)) => style.verdict(false),
+            Some((_, Status::Pass)) if expect.is_safe_but_unavailable() => style.no_response(),
+            Some((_, Status::Pass)) => style.verdict(true),
+            Some((_, Status::Failure | Status::Violation)) => "!",
+            _ => "?",
         };
         let prefix = format!("  {sign} --variant {:<name_width$}  ", text::escape(&variant.name, style));
         if !description.is_empty() && text::width(&prefix) + MIN_DESCRIPTION_WIDTH <= style.width {

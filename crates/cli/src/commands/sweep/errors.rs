@@ -57,14 +57,15 @@ fn hint(error: &Error) -> Option<String> {
             "omit `--seeds` and `--shard` to use the range in the file"
         }
         Error::ResumeMismatch { .. } => {
-            "use the original scenario and options, or start a new sweep with `--out`"
+            "use the original scenario, programs and options, or start over with `--out` and `--replace`"
         }
         Error::ResumeCorrupted { .. } => "start over with `--out` and `--replace`",
         Error::Merge { problem, first, .. } => match problem {
             MergeProblem::Corrupted(_) => "rerun its seeds with `anachron sweep`",
-            MergeProblem::Mismatch(_) => {
-                &format!("all files must use the same scenario and options as `{}`", display_path(first))
-            }
+            MergeProblem::Mismatch(_) => &format!(
+                "all files must use the same scenario, programs and options as `{}`",
+                display_path(first)
+            ),
             MergeProblem::Shards(_) => "run all shards with the same `--seeds` and shard count",
             MergeProblem::Unfinished => "finish it with `anachron sweep <SCENARIO> --resume <FILE>`",
             MergeProblem::StoppedEarly => "rerun it without `--until-violation` or `--fail-fast`",

@@ -177,7 +177,7 @@ fn caveats(results: &Results, row: Row<'_>) -> Vec<String> {
 }
 
 /// Returns a table with one line for each statistic of each sweep row, including its difference from the
-/// baseline, followed by any notes from [`hidden_difference_note`]. Returns an empty string if there are no metrics.
+/// baseline, followed by one note if any row has a [`hidden_difference`]. Returns an empty string if there are no metrics.
 fn metrics_table(results: &Results, style: Style) -> String {
     let names = results.statistic_names();
     if names.is_empty() {
@@ -204,8 +204,18 @@ fn metrics_table(results: &Results, style: Style) -> String {
         }
     }
     let has_violations_metric = names.iter().any(|name| name.ends_with("violations"));
-    let advice = results.rows().filter(|_| !has_violations_metric).filter_map(hidden_difference_note);
-    table(&cells, style) + &advice.map(|text| paragraph("", &text, style)).collect::<String>()
+    let mut hidden = results.rows().filter(|_| !has_violations_metric).filter_map(hidden_difference);
+    let advice = hidden.next().map(|example| {
+        let others = match hidden.count() as u64 {
+            0 => String::new(),
+            rows => format!(" The same goes for {}.", count(rows, "other row")),
+        };
+        format!(
+            "{example} Too few runs have stale reads for `stale-reads` to show this difference; use \
+             `--metric violations` instead.{others}"
+        )
+    });
+    table(&cells, style) + &advice.map(|text| paragraph("", &text, style)).unwrap_or_default()
 }
 
 /// Shortens `cluster.network.latency=1.5ms` to `latency=1.5ms`.
@@ -214,10 +224,10 @@ fn without_path_prefix(baseline: &str) -> &str {
     path.rfind('.').map_or(baseline, |dot| &baseline[dot + 1..])
 }
 
-/// Returns a note if the violation rate differs significantly from the baseline but the fraction of stale
+/// Returns a sentence if the violation rate differs significantly from the baseline but the fraction of stale
 /// reads does not. The sample consists of runs, not reads, so a few runs with many stale reads make the
 /// confidence interval of that fraction very wide.
-fn hidden_difference_note(row: Row<'_>) -> Option<String> {
+fn hidden_difference(row: Row<'_>) -> Option<String> {
     let (baseline, (low, high)) = (row.baseline()?, row.difference("stale-reads")?.interval?);
     let [rate, baseline_rate] =
         [row, baseline].map(|row| wilson(row.summary().violations, decided_runs(row.summary())));
@@ -227,8 +237,7 @@ fn hidden_difference_note(row: Row<'_>) -> Option<String> {
     };
     (rates_differ && (low..=high).contains(&0.0)).then(|| {
         format!(
-            "{}: {} runs have a violation, compared with {} for {}. Too few runs have stale reads for `stale-reads` to \
-             show this difference; use `--metric violations` instead.",
+            "{}: {} runs have a violation, compared with {} for {}.",
             row.label(),
             fraction(row.summary()),
             fraction(baseline.summary()),

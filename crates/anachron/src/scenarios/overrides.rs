@@ -1,0 +1,139 @@
+//! Applies overrides to a scenario's text, explains those that fail, and lists the paths that can be overridden.
+
+use std::fmt::Write as _;
+
+use anachron_scenario::{Change, Scenario, ScenarioError, Variant, canonical_json};
+use serde_json::Value as Json;
+
+use super::{Error, Number, Source};
+
+/// The maximum number of paths in an error message.
+const MAX_LISTED_PATHS: usize = 24;
+
+/// The fields whose values are data or references, even if they look like numbers.
+const DATA_FIELDS: [&str; 5] = ["arg", "key", "keys", "name", "label"];
+
+impl Source {
+    /// Returns the scenario's times and other quantities and the variant's strategy options, each with its path and current value.
+    /// Fields that the file omits are not listed.
+    pub fn parameters(&self, variant: &Variant) -> Vec<Change> {
+        let scenario: Json = serde_json::from_str(&canonical_json(&self.text)).unwrap_or_default();
+        let (own, prefix) =
+            (&scenario["variants"][self.variant_index(variant)], format!("variants.{}", variant.name));
+        let mut found = Vec::new();
+        for field in ["faults", "fault_plan"] {
+            collect_quantities(field, &scenario[field], &mut found);
+        }
+        match own.get("operator") {
+            Some(operator) => collect_quantities(&format!("{prefix}.operator"), operator, &mut found),
+            None => collect_quantities("operator", &scenario["operator"], &mut found),
+        }
+        for (name, value) in own["strategy"]["options"].as_object().into_iter().flatten() {
+            found.push(Change { path: format!("{prefix}.strategy.options.{name}"), value: value.clone() });
+        }
+        for field in ["cluster", "duration", "clients"] {
+            collect_quantities(field, &scenario[field], &mut found);
+        }
+        found
+    }
+
+    /// Returns the text with every change applied. Only the final text must be valid, so fields that depend on each
+    /// other can be changed in any order.
+    pub(super) fn changed_text(&self, changes: &[Change]) -> Result<String, Error> {
+        let mut texts = vec![self.text.clone()];
+        for (index, change) in changes.iter().enumerate() {
+            let changed = change.apply_to_text(&texts[index]);
+            texts.push(changed.map_err(|reason| Error::Change { change: change.to_string(), reason })?);
+        }
+        let text = texts.pop().expect("the list starts with the original text");
+        let Some(errors) = (!changes.is_empty()).then(|| Scenario::parse(&text).err()).flatten() else {
+            return Ok(text);
+        };
+        let error = errors.first();
+        let lacks_error = |text: &String| {
+            let is_same =
+                |other: &ScenarioError| (&other.path, &other.message) == (&error.path, &error.message);
+            Scenario::parse(text).err().is_none_or(|errors| !errors.iter().any(is_same))
+        };
+        let culprit = &changes[texts.iter().rposition(lacks_error).unwrap_or(0)];
+        Err(Error::Change { change: culprit.to_string(), reason: self.explain(culprit, error) })
+    }
+
+    /// Describes the error that a change caused. If its path is wrong, suggests a path that works or lists the paths.
+    fn explain(&self, change: &Change, ScenarioError { path, message, .. }: &ScenarioError) -> String {
+        let is_at_path = dotted(path) == dotted(&change.path);
+        let mut reason = if is_at_path { message.clone() } else { format!("{path}: {message}") };
+        let problem = reason.lines().next().unwrap_or_default().to_owned();
+        let is_unknown = message.starts_with("unknown field");
+        let is_mismatch =
+            ["expected an array", "expected an object"].iter().any(|start| message.starts_with(start));
+        if !is_unknown && !is_mismatch || message.contains("did you mean") {
+            return reason;
+        }
+        let parameters = self.parameters(&self.scenario.variants[0]);
+        if let Some(path) = self.working_path(change, &parameters) {
+            return format!("{problem}\nhint: did you mean `{path}`?");
+        }
+        let is_top_level = !dotted(path).contains('.');
+        if is_top_level && !parameters.is_empty() {
+            reason = problem + "\nhint: this scenario has these times and options:";
+            for parameter in parameters.iter().take(MAX_LISTED_PATHS) {
+                write!(reason, "\nhint:   {parameter}").expect("writing to a String cannot fail");
+            }
+            let command = format!("{} run {} -v", self.executable, self.name);
+            write!(reason, "\nhint: `{command}` lists them all").expect("writing to a String cannot fail");
+        }
+        reason
+    }
+
+    /// Returns a longer path with which the change is valid: a listed one with the same ending, or one with a node
+    /// name or `*` inserted.
+    fn working_path(&self, change: &Change, parameters: &[Change]) -> Option<String> {
+        let typed = dotted(&change.path);
+        let mut listed = parameters.iter().filter(|parameter| parameter.path.ends_with(&format!(".{typed}")));
+        // A name with several meanings is better answered by the entire list.
+        let listed =
+            listed.next().filter(|_| listed.next().is_none()).map(|parameter| parameter.path.clone());
+        let inserted = typed.match_indices('.').flat_map(|(dot, _)| {
+            [&*self.scenario.cluster.nodes[0], "*"]
+                .map(|segment| format!("{}.{segment}{}", &typed[..dot], &typed[dot..]))
+        });
+        listed.into_iter().chain(inserted).find(|path| {
+            let text = Change { path: path.clone(), value: change.value.clone() }.apply_to_text(&self.text);
+            text.is_ok_and(|text| text != self.text && Scenario::parse(&text).is_ok())
+        })
+    }
+}
+
+/// Writes `faults[0].at` as `faults.0.at`.
+fn dotted(path: &str) -> String {
+    path.replace('[', ".").replace(']', "")
+}
+
+fn collect_quantities(path: &str, value: &Json, found: &mut Vec<Change>) {
+    match value {
+        Json::Object(fields) => {
+            for (name, field) in fields.iter().filter(|(name, _)| !DATA_FIELDS.contains(&name.as_str())) {
+                // A path cannot refer to a name that contains a dot.
+                if !name.contains('.') {
+                    collect_quantities(&format!("{path}.{name}"), field, found);
+                }
+            }
+        }
+        // The samples of an empirical distribution are not worth a line each.
+        Json::Array(items) if items.iter().all(Json::is_object) => {
+            for (index, item) in items.iter().enumerate() {
+                let name = item["name"].as_str().filter(|name| !name.contains('.'));
+                collect_quantities(
+                    &format!("{path}.{}", name.map_or(index.to_string(), str::to_owned)),
+                    item,
+                    found,
+                );
+            }
+        }
+        _ if value.is_number() || value.as_str().and_then(Number::parse).is_some() => {
+            found.push(Change { path: path.to_owned(), value: value.clone() });
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,100 @@
+//! `anachron catalogue` with directories.
+
+use std::fs;
+
+use anachron::studies::{Evaluator, Status};
+
+use crate::harness::TestDir;
+
+fn scenario(verdict: &str) -> String {
+    let client = r#"{"name": "A", "operations": [{"f": "write", "arg": 1}]}"#;
+    format!(r#"{{"strategy": "abd", "clients": [{client}], "expect": {{"verdict": "{verdict}"}}}}"#)
+}
+
+/// Creates `raft/`, whose name is also a filter, with a passing scenario and a nested failing one of the same ID.
+fn project() -> TestDir {
+    let dir = TestDir::new();
+    for path in ["raft/nested", "raft/.hidden", "empty"] {
+        fs::create_dir_all(dir.path().join(path)).expect("a directory");
+    }
+    dir.write("raft/a.json", scenario("linearizable"))
+        .write("raft/nested/a.json", scenario("not-linearizable"))
+        .write("raft/.hidden/b.json", "{")
+        .write("raft/README.md", "Anomalies")
+        .write("raft/history.json", "{\"f\": \"read\"}\n{\"f\": \"read\"}\n")
+        .write("raft/schema.json", anachron::scenarios::SCHEMA);
+    dir
+}
+
+#[test]
+fn directory_runs_its_scenarios_once_and_no_others() {
+    let dir = project();
+    for arguments in ["raft", "raft/", ".", "raft/nested raft/a.json ./raft"] {
+        dir.anachron(&format!("catalogue {arguments}"))
+            .run()
+            .assert_code(1)
+            .assert_stdout_has("2 scenarios, 2 variants: 1 passed, 1 failed")
+            .assert_stdout_has("a.json  1 variant")
+            .assert_stderr_has("schema.json`, which is not a scenario");
+    }
+    dir.anachron("catalogue raft/nested followers/raft --max-seeds 0")
+        .run()
+        .assert_code(1)
+        .assert_stdout_has("back-in-time-two-followers");
+    dir.write("raft/nested/a.json", scenario("linearizable"));
+    dir.anachron("catalogue raft")
+        .run()
+        .assert_code(0)
+        .assert_stdout_has("2 scenarios, 2 variants: all passed");
+}
+
+#[test]
+fn empty_directory_and_broken_files_are_errors() {
+    let dir = project();
+    for arguments in ["empty", "raft/a.json empty"] {
+        dir.anachron(&format!("catalogue {arguments}"))
+            .run()
+            .assert_code(5)
+            .assert_stderr_has("no scenario files in `empty`");
+    }
+    for broken in ["", "{", &scenario("linearizable").replace("clients", "cleints")] {
+        dir.write("raft/nested/a.json", broken);
+        dir.anachron("catalogue raft").run().assert_code(2).assert_stderr_has("a.json");
+    }
+}
+
+#[test]
+fn file_is_neither_a_filter_nor_a_built_in_scenario() {
+    let dir = TestDir::new();
+    for name in ["lamport", "lamport-1-5-1"] {
+        dir.write(name, scenario("not-linearizable"));
+        let output = dir.anachron(&format!("catalogue {name}")).run().assert_code(1);
+        let (_, replay) = output.stdout.split_once("Replay: anachron ").expect("a replay command");
+        if cfg!(unix) {
+            dir.anachron(replay.lines().next().expect("a line")).run().assert_code(0);
+        }
+    }
+    dir.anachron("catalogue two-followers/ --max-seeds 0").run().assert_stderr_has("is not a directory");
+}
+
+#[cfg(unix)]
+#[test]
+fn symbolic_links_are_followed_once() {
+    let dir = project();
+    let link =
+        |target: &str, name: &str| std::os::unix::fs::symlink(target, dir.path().join(name)).expect("a link");
+    link("..", "raft/nested/cycle");
+    dir.anachron("catalogue raft").run().assert_code(1).assert_stdout_has("2 scenarios");
+    link("missing.json", "raft/dangling.json");
+    dir.anachron("catalogue raft").run().assert_code(2).assert_stderr_has("dangling.json");
+}
+
+#[test]
+fn library_selects_directories() {
+    let (dir, evaluator) = (project(), Evaluator::default());
+    let select = |name: &str| evaluator.select(&[dir.path().join(name).to_str().expect("a UTF-8 path")]);
+    let selection = select("raft").expect("valid scenarios");
+    assert_eq!(selection.sources().count(), 2);
+    assert_eq!(evaluator.verify(&selection, None).expect("valid variants").status(), Status::Violation);
+    assert!(select("empty").is_err());
+}

@@ -1,0 +1,137 @@
+//! Varied fields are numbers in scenarios, plots and data files.
+
+use crate::harness::TestDir;
+
+/// Writes `s.json`, in which wall clocks order the writes and the quorums overlap.
+fn fixture() -> TestDir {
+    let dir = TestDir::new();
+    dir.write(
+        "s.json",
+        r#"{"cluster": {"network": {"latency": "1ms"}},
+            "clients": [{"name": "c", "count": 3, "node": "round-robin",
+                         "workload": {"operations": 12, "think_time": {"exponential": {"mean": "40ms"}}}}],
+            "variants": [{"name": "clocks", "strategy": {"name": "leaderless", "options": {"versions": "wall-clock", "r": 2, "w": 2}}},
+                         {"name": "abd", "strategy": "abd"}]}"#,
+    );
+    dir
+}
+
+/// Returns the values of an attribute in the elements that contain `marker`.
+fn attributes(svg: &str, marker: &str, name: &str) -> Vec<f64> {
+    let value = |element: &str| element.split_once(&format!(" {name}=\""))?.1.split('"').next()?.parse().ok();
+    svg.split('<').filter(|element| element.contains(marker)).filter_map(value).collect()
+}
+
+fn fingerprint(dir: &TestDir, options: &str) -> serde_json::Value {
+    let objects = dir.anachron(&format!("run s.json {options} --output jsonl")).run().json_objects();
+    objects.iter().find(|object| object["kind"] == "run").expect(options)["fingerprint"].clone()
+}
+
+#[test]
+fn decimals_and_ratios_give_the_same_run() {
+    let dir = fixture();
+    let with_drop = |drop: &str| fingerprint(&dir, &format!("--set cluster.network.drop={drop}"));
+    for decimal in ["0.2", "\"0.2\"", "2e-1", "0.20000000000000004"] {
+        assert_eq!(with_drop(decimal), with_drop("1/5"), "{decimal}");
+    }
+    assert_ne!(with_drop("0.02"), with_drop("1/5"));
+    let with_sigma = |sigma: &str| {
+        fingerprint(
+            &dir,
+            &format!(r#"--set cluster.network.latency={{"log-normal":{{"median":"1ms","sigma":{sigma}}}}}"#),
+        )
+    };
+    assert_eq!(with_sigma("0.5"), with_sigma("\"1/2\""));
+    dir.anachron("run s.json --set cluster.network.drop=1.5")
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("from 0 to 1");
+}
+
+#[test]
+fn probabilities_are_numbers_on_axes_and_in_files() {
+    let dir = fixture();
+    let sweep =
+        "sweep s.json --variant abd --seed-count 2 --vary cluster.network.drop=1/5,0,0.01 --plot p.svg";
+    let ticks = || {
+        // The last line of this class is the axis itself.
+        let ticks = attributes(&dir.read("p.svg"), "class=\"axis\"", "x1");
+        (ticks[1] - ticks[0]) / (ticks[2] - ticks[0])
+    };
+    dir.anachron(&format!("{sweep} --out all.csv")).run().assert_code(0);
+    assert!((ticks() - 0.05).abs() < 0.001, "{}", ticks());
+    let column = |file: &str, separator: char, index: usize| -> Vec<String> {
+        dir.read(file)
+            .lines()
+            .skip(1)
+            .map(|line| line.split(separator).nth(index).expect("a cell").to_owned())
+            .collect()
+    };
+    assert_eq!(column("p.dat", '\t', 0), ["0", "0.01", "0.2"]);
+    assert_eq!(column("p.csv", ',', 2), ["0.2", "0", "0.01"]);
+    assert_eq!(column("all.csv", ',', 1), ["0.2", "0", "0.01"]);
+
+    // Zero is a decade to the left of the smallest positive value.
+    dir.anachron(&format!("{sweep} --axis drop=log")).run().assert_code(0);
+    assert!((ticks() - 1.0 / 200_f64.log10()).abs() < 0.001, "{}", ticks());
+    dir.anachron(&format!("{sweep} --axis latency=log"))
+        .run()
+        .assert_stderr_has("axis for `latency` is ignored");
+
+    dir.anachron(
+        "sweep s.json --variant abd --seed-count 1 --vary cluster.clocks.n1.offset=-500us,1s --out ms.csv",
+    )
+    .run();
+    assert_eq!(column("ms.csv", ',', 1), ["-0.5", "1000"]);
+}
+
+#[test]
+fn heatmaps_share_a_scale_on_which_zero_is_palest() {
+    let dir = fixture();
+    dir.anachron("sweep s.json --seed-count 3 --vary cluster.clocks.n1.offset=1s,2s --vary cluster.nodes=3 --plot p.svg")
+        .run()
+        .assert_code(1);
+    let svg = dir.read("p.svg");
+    assert_eq!(attributes(&svg, "class=\"heat\"", "fill-opacity"), [1.0, 1.0, 0.08, 0.08]);
+    assert!(!svg.contains("Intervals"), "{svg}");
+}
+
+#[test]
+fn advice_about_a_metric_is_printed_once() {
+    let dir = fixture();
+    // A read of siblings is a violation, but is not stale.
+    dir.write("s.json", dir.read("s.json").replace("wall-clock", "dotted"));
+    let sweep =
+        "sweep s.json --variant abd --variant clocks --seed-count 20 --metric stale-reads --width 400";
+    let options = r#"--set clients.c.workload={"operations":20} --vary cluster.network.latency=1ms,2ms,3ms"#;
+    let output = dir.anachron(&format!("{sweep} {options}")).run();
+    assert_eq!(output.stdout.matches("Too few runs").count(), 1, "{}", output.stdout);
+    output.assert_stdout_has("2 other rows");
+}
+
+#[test]
+fn clock_skew_is_drawn_from_the_seed() {
+    let dir = fixture();
+    assert_eq!(fingerprint(&dir, "--set cluster.clock_skew=0ms"), fingerprint(&dir, ""));
+    let sweep = "sweep s.json --variant clocks --seed-count 10 --metric stale-reads --output jsonl";
+    let objects = dir.anachron(&format!("{sweep} --vary cluster.clock_skew=0ms,500ms")).run().json_objects();
+    let rows = objects.iter().filter(|object| object["kind"] == "sweep");
+    let stale: Vec<f64> = rows.filter_map(|row| row["measures"]["stale-reads"]["value"].as_f64()).collect();
+    assert!(stale[0] == 0.0 && stale[1] > 0.05, "{stale:?}");
+
+    // The shrunk scenario states the offsets that the seed drew.
+    let failure =
+        objects.iter().rfind(|object| object["kind"] == "seed" && object["anomaly"] == "stale-read");
+    let seed = &failure.expect("a stale read")["seed"];
+    dir.anachron(&format!("shrink s.json --set cluster.clock_skew=500ms --seed {seed} --out small.json"))
+        .run()
+        .assert_code(0);
+    assert!(!dir.read("small.json").contains("clock_skew"));
+    dir.anachron("run small.json").run().assert_code(1);
+
+    let distribution = r#"cluster.clocks.n1.offset={"uniform":{"low":"0ms","high":"5ms"}}"#;
+    dir.anachron(&format!("run s.json --set {distribution}"))
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("cluster.clock_skew");
+}
