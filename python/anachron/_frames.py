@@ -268,11 +268,13 @@ def build_frame(
         raise AnachronError("data frames require pandas\nhint: pip install pandas") from error
 
     rows = list(rows)
-    frame = pd.DataFrame(index=range(len(rows)))
-    for name in columns:
-        dtype = "Int64" if name in integer_columns else "object"
-        frame[name] = pd.Series([row.get(name) for row in rows], dtype=dtype, index=frame.index)
-    return frame
+    series = {
+        name: pd.Series(
+            [row.get(name) for row in rows], dtype="Int64" if name in integer_columns else "object"
+        )
+        for name in columns
+    }
+    return pd.DataFrame(series, index=range(len(rows)))
 
 
 def column_names(rows: Iterable[Mapping[str, Any]]) -> list[str]:

@@ -10,7 +10,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from . import _executable, _frames
+from . import _executable, _frames, _parameters
 from ._compat import keyword_aliases
 from ._display import Renderable
 
@@ -41,7 +41,7 @@ def run(
     if variant is not None:
         arguments += ["--variant", variant]
     for path, value in (set or {}).items():
-        arguments += ["--set", f"{path}={json.dumps(value)}"]
+        arguments += ["--set", f"{path}={_parameters.encode(value)}"]
     for name in [inject_bug] if isinstance(inject_bug, str) else inject_bug:
         arguments += ["--weaken", name]
     return Run([*arguments, *options])

@@ -13,7 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from . import _executable, _frames, _shards
+from . import _executable, _frames, _parameters, _shards
 from ._compat import keyword_aliases
 from ._display import Renderable
 from ._errors import InputError
@@ -71,7 +71,7 @@ def sweep(
     scenario = str(Path(scenario).resolve()) if Path(scenario).is_file() else os.fspath(scenario)
     arguments = ["sweep", scenario, "--seeds", f"{seed_range.start}..{seed_range.stop}"]
     for path, values in (vary or {}).items():
-        suffix = "" if values is None else f"={','.join(json.dumps(value) for value in values)}"
+        suffix = "" if values is None else f"={','.join(map(_parameters.encode, values))}"
         arguments += ["--vary", path + suffix]
     for name, value in (define or {}).items():
         arguments += ["--define", f"{name} = {value}"]
@@ -130,6 +130,11 @@ def _progress_callback(file: Path, first_seed: int, bar: Progress) -> Callable[[
     return poll
 
 
+def _metric_column(name: str, taken: Sequence[str]) -> str:
+    """Returns the name of a metric's column, by the same rule as in CSV files."""
+    return f"metric.{name}" if name in taken else name
+
+
 class Sweep(Renderable):
     """The results of a sweep. A notebook displays the summary table, with paired comparisons."""
 
@@ -140,56 +145,56 @@ class Sweep(Renderable):
 
     @cached_property
     def summary(self) -> pd.DataFrame:
-        """One row per variant and parameter combination: violation rates and metrics, with 95% confidence intervals."""
+        """One row per variant and parameter combination: violation rates and metrics, with 95% confidence intervals.
+
+        `violations` is a number of runs, and `rate` is their share. A metric's column whose name is taken gets the
+        prefix `metric.`, as in `metric.violations`.
+        """
+        fixed = ["variant", *self._varied, *COUNT_COLUMNS, *RATE_COLUMNS]
+        fields = {"value": "", "low": "_low", "high": "_high"}
+        metrics = {
+            _metric_column(name + suffix, fixed): (name, field)
+            for name in self._header.get("numbers", [])
+            for field, suffix in fields.items()
+        }
         rows = []
         for record in self._records("sweep"):
-            row = {
-                "variant": record["variant"],
-                **record.get("point", {}),
-                "seeds": record["judged"],
-                **record,
-            }
-            for name, estimate in record.get("measures", {}).items():
-                row |= {
-                    name: estimate["value"],
-                    f"{name}_low": estimate["low"],
-                    f"{name}_high": estimate["high"],
-                }
-            rows.append(row)
-        names = _frames.column_names(rows)
-        reserved = {
-            "v",
-            "kind",
-            "scenario",
-            "first_seed",
-            "end_seed",
-            "judged",
-            "point",
-            "measures",
-            *COUNT_COLUMNS,
-            *RATE_COLUMNS,
-        }
-        parameters = [name for name in names if name in (rows[0].get("point") or {})]
-        metrics = [
-            name for name in names if name not in reserved and name not in parameters and name != "variant"
-        ]
-        frame = _frames.build_frame(
-            rows,
-            ["variant", *parameters, *COUNT_COLUMNS, *RATE_COLUMNS, *metrics],
-            integer_columns=COUNT_COLUMNS,
-        )
-        return frame.astype(dict.fromkeys([*RATE_COLUMNS, *metrics], "float64"))
+            estimates = record.get("measures", {})
+            values = {column: estimates.get(name, {}).get(field) for column, (name, field) in metrics.items()}
+            rows.append({**record, "seeds": record["judged"], **record.get("point", {}), **values})
+        return self._frame(rows, [*fixed, *metrics], COUNT_COLUMNS, [*RATE_COLUMNS, *metrics])
 
     @cached_property
     def runs(self) -> pd.DataFrame:
         """One row per run that did not pass, or per run if the sweep used `every_run`."""
-        rows = [
-            {**record, **record.get("point", {}), **record.get("measures", {})}
-            for record in self._records("seed")
-        ]
-        reserved = {"v", "kind", "engine", "point", "measures", "variant", *RUN_COLUMNS}
+        fixed = ["variant", *RUN_COLUMNS, *self._varied]
+        metrics = {_metric_column(name, fixed): name for name in self._header.get("numbers", [])}
+        rows = []
+        for record in self._records("seed"):
+            values = {column: record.get("measures", {}).get(name) for column, name in metrics.items()}
+            rows.append({**record, **record.get("point", {}), **values})
+        reserved = {"v", "kind", "engine", "point", "measures", *fixed, *metrics}
         extra = [name for name in _frames.column_names(rows) if name not in reserved]
-        return _frames.build_frame(rows, ["variant", *RUN_COLUMNS, *extra], integer_columns=["seed", "core"])
+        return self._frame(rows, [*fixed, *metrics, *extra], ["seed", "core"], list(metrics))
+
+    @cached_property
+    def _header(self) -> dict[str, Any]:
+        return next(self._records("header"))
+
+    @cached_property
+    def _varied(self) -> dict[str, list[object]]:
+        """The values of each varied field, by path."""
+        points = [case.get("point", {}) for case in self._header["arms"]]
+        return {path: [point[path] for point in points] for path in points[0]}
+
+    def _frame(
+        self, rows: list[dict[str, Any]], columns: list[str], integers: list[str], floats: list[str]
+    ) -> pd.DataFrame:
+        frame = _frames.build_frame(rows, columns, integer_columns=integers)
+        frame = frame.astype(dict.fromkeys(floats, "float64"))
+        for path, values in self._varied.items():
+            _parameters.convert_column(frame, path, values)
+        return frame
 
     def plot(self, options: Sequence[str] = ()) -> Plot:
         """Plots the metrics, or the violation rate if there are none.
