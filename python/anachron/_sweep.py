@@ -9,7 +9,7 @@ import re
 import tempfile
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Executor
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -202,10 +202,14 @@ class Sweep(Renderable):
         One varied field gives a line chart, and two give a heatmap. `options` are extra arguments for
         `anachron merge`, for example `["--label", "stale-reads=Stale reads"]`.
         """
+        draw = partial(self._draw, tuple(options))
+        return Plot(draw(".svg").decode(), draw)
+
+    def _draw(self, options: Sequence[str], suffix: str) -> bytes:
         with tempfile.TemporaryDirectory(prefix="anachron-") as directory:
-            svg = Path(directory, "plot.svg")
-            self._merge(["--plot", str(svg), *options])
-            return Plot(svg.read_text(encoding="utf-8"))
+            image = Path(directory, f"plot{suffix}")
+            self._merge(["--plot", str(image), *options])
+            return image.read_bytes()
 
     def _records(self, kind: str) -> Iterator[dict[str, Any]]:
         prefix = f'{{"v":1,"kind":"{kind}",'.encode()

@@ -5,6 +5,7 @@ import json
 import math
 import os
 import re
+import shutil
 import subprocess
 from datetime import timedelta
 from fractions import Fraction
@@ -88,8 +89,8 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
     columns, cells = csv.reader((tmp_path / "out.csv").read_text().splitlines())
     assert len(set(columns)) == len(columns)
     table = dict(zip(columns, cells, strict=True))
-    plotted = pd.read_csv(tmp_path / "plot.csv", index_col="measure", float_precision="round_trip")
-    wide = pd.read_csv(tmp_path / "plot.dat", sep="\t", float_precision="round_trip").iloc[0]
+    plotted = pd.read_csv(tmp_path / "plot.csv", index_col="measure", dtype=str)
+    wide = pd.read_csv(tmp_path / "plot.dat", sep="\t", dtype=str).iloc[0]
     sweep = an.sweep(
         scenario, variant=variant, seeds=SEEDS, metric="all", define={"rate": "took > 9ms"}, every_run=True
     )
@@ -140,3 +141,11 @@ def test_varied_fields_sort_numerically(scenario: Path) -> None:
         assert frame.dtypes[[drop, "cluster.nodes", "completed"]].tolist() == ["float64", "int64", "float64"]
     with pytest.raises(an.InputError, match="not a valid value"):
         an.sweep(scenario, vary={drop: [object()]})
+
+
+@pytest.mark.skipif(not shutil.which("rsvg-convert"), reason="figure.png needs rsvg-convert")
+def test_plot_is_saved_in_the_format_of_its_extension(scenario: Path, tmp_path: Path) -> None:
+    plot = an.sweep(scenario, variant="all", seeds=2, metric="completed").plot()
+    for name, magic in [("figure.svg", b"<svg"), ("figure.png", b"\x89PNG")]:
+        plot.save(tmp_path / name)
+        assert (tmp_path / name).read_bytes().startswith(magic)

@@ -14,6 +14,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use anachron_experiment::metrics::distribution_name;
+use anachron_experiment::strategy;
 use anachron_report::number::{count, significant_digits};
 use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Steps, svg_with_axes};
 use anachron_report::{Style, text};
@@ -86,8 +87,11 @@ impl PlotStyle {
 
     /// Labels the variants with their titles, if those are short and distinct. Explicit labels take precedence.
     fn with_titles(&self, results: &Results) -> Self {
-        let title =
-            |variant: &str| results.header.titles.get(variant).cloned().unwrap_or_else(|| variant.to_owned());
+        // A variant without a title is titled after its strategy, which says less than its name.
+        let title = |variant: &str| {
+            let title = results.header.titles.get(variant).filter(|title| strategy::find(title).is_none());
+            title.map_or(variant, String::as_str).to_owned()
+        };
         let titles: Vec<_> =
             results.variants().into_iter().map(|variant| (variant.to_owned(), title(variant))).collect();
         let is_usable = titles.iter().all(|(_, title)| title.chars().count() <= MAX_TITLE_LENGTH)
@@ -115,8 +119,12 @@ impl PlotStyle {
         }
     }
 
-    fn parameter_label(&self, path: &str) -> Option<String> {
-        self.labels.iter().find(|(key, _)| names_parameter(key, path)).map(|(_, label)| label.clone())
+    fn parameter_label(&self, path: &str) -> String {
+        self.labels
+            .iter()
+            .find(|(key, _)| names_parameter(key, path))
+            .map_or(path, |(_, label)| label)
+            .to_owned()
     }
 
     /// Returns the first axis whose name `applies` accepts.
@@ -310,7 +318,7 @@ impl Plotter<'_> {
             other => (unquoted(value), other.map(|number| number.value)),
         });
         let unit = if number(values[0]).is_some_and(|number| number.is_duration) { " (ms)" } else { "" };
-        let x_label = self.style.parameter_label(path).unwrap_or_else(|| path.to_owned()) + unit;
+        let x_label = self.style.parameter_label(path) + unit;
         Chart::Curves { over: x_label, ticks: ticks.collect(), curves: curves.collect() }
     }
 
@@ -325,11 +333,7 @@ impl Plotter<'_> {
             .into_iter()
             .map(|y| (unquoted(y), columns.iter().map(|x| cell(x, y)).collect()));
         Chart::Heat {
-            // Shorten the vertical label to its last path segment, because there is little room for it.
-            over: [
-                self.style.parameter_label(x_path).unwrap_or_else(|| x_path.to_owned()),
-                self.style.parameter_label(y_path).unwrap_or_else(|| last_segment(y_path).to_owned()),
-            ],
+            over: [x_path, y_path].map(|path| self.style.parameter_label(path)),
             columns: columns.iter().map(|value| unquoted(value)).collect(),
             rows: rows.collect(),
         }

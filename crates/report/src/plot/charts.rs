@@ -275,7 +275,7 @@ fn draw_heatmap(
     let values = || rows.iter().flat_map(|(_, cells)| cells.iter().flatten().copied());
     let (low, high) =
         colours.ends.unwrap_or_else(|| (values().fold(0.0, f64::min), values().fold(0.0, f64::max)));
-    drawing.label([left - 8.0, TOP + 2.0], "soft small", "end", &fit_label(&axis_labels[1], left - 8.0));
+    drawing.label([0.0, TOP + 2.0], "soft", "start", &fit_label(&axis_labels[1], WIDTH));
     let top = TOP + 8.0;
     let height = ROW_HEIGHT + 4.0;
     for (row, (name, cells)) in rows.iter().enumerate() {

@@ -94,6 +94,7 @@ fn heatmaps_share_a_scale_on_which_zero_is_palest() {
     let svg = dir.read("p.svg");
     assert_eq!(attributes(&svg, "class=\"heat\"", "fill-opacity"), [1.0, 1.0, 0.08, 0.08]);
     assert!(!svg.contains("Intervals"), "{svg}");
+    assert!(svg.contains(">clocks: violations") && svg.contains(">cluster.nodes<"), "{svg}");
 }
 
 #[test]
