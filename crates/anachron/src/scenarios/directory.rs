@@ -66,8 +66,8 @@ fn collect_json_files(
 
 /// Returns whether a file starts with a well-formed JSON value that is not meant as a scenario.
 fn is_other_json(file: &Path) -> bool {
-    let Ok(text) = fs::read_to_string(file) else { return false };
-    let text = strip_comments(text.strip_prefix('\u{feff}').unwrap_or(&text));
+    let Ok(text) = crate::text_file::read(file) else { return false };
+    let text = strip_comments(&text);
     let first = Deserializer::from_str(&text).into_iter::<Json>().next();
     matches!(first, Some(Ok(value)) if SCENARIO_FIELDS.iter().all(|field| value.get(field).is_none()))
 }

@@ -15,13 +15,13 @@ use std::path::Path;
 
 use anachron_experiment::metrics::distribution_name;
 use anachron_experiment::strategy;
-use anachron_report::number::{count, significant_digits};
+use anachron_report::number::{count, significant_digits, wilson};
 use anachron_report::plot::{Axes, Axis, Chart, Curve, Dot, Panel, Plot, Steps, svg_with_axes};
 use anachron_report::{Style, text};
 use serde_json::Value as Json;
 
 use super::header::{Case, Header, last_segment};
-use super::metrics::{Statistic, Unit, display_unit};
+use super::metrics::{Estimate, Statistic, Unit, display_unit};
 use super::records::{parameter_number, unquoted};
 use super::{Error, Results, Row};
 use crate::output::{OutputFile, Outputs};
@@ -46,7 +46,7 @@ const MAX_TITLE_LENGTH: usize = 40;
 impl PlotStyle {
     /// Returns a warning for each label or axis that has no effect on the plot of these results.
     pub fn warnings(&self, results: &Results) -> Vec<String> {
-        let (header, statistics) = (&results.header, results.statistic_names());
+        let (header, statistics) = (&results.header, plotted_names(results));
         let paths: Vec<&str> = header.parameters().collect();
         let parameter = |key: &str| paths.iter().find(|&&path| names_parameter(key, path));
         let is_metric = |key: &str| statistics.iter().any(|name| names_metric(key, name));
@@ -172,12 +172,34 @@ impl PlotFiles {
     /// # Errors
     /// Fails if a file cannot be converted or written.
     pub fn write(self, results: &Results, style: &PlotStyle) -> Result<(), Error> {
-        let rows = results.rows().map(|row| (row, row.statistics())).collect();
+        let rows = results.rows().map(|row| (row, plotted_statistics(row))).collect();
         let style = &style.with_titles(results);
         self.image.write(&Plotter { results, rows, style }.svg())?;
         self.dat.write(|file| file.write_all(data::tsv(results).as_bytes()))?;
         Ok(self.csv.write(|file| file.write_all(data::csv(results).as_bytes()))?)
     }
+}
+
+/// The metric that is plotted if the sweep collected none. Its value comes from the counts of verdicts.
+const DEFAULT_METRIC: &str = "violations";
+
+fn plotted_names(results: &Results) -> Vec<String> {
+    match results.statistic_names() {
+        [] => vec![DEFAULT_METRIC.to_owned()],
+        names => names.to_vec(),
+    }
+}
+
+fn plotted_statistics(row: Row<'_>) -> Vec<Statistic> {
+    let summary = row.summary();
+    let decided = summary.seeds - summary.undecided;
+    if !row.header().statistics.is_empty() || decided == 0 {
+        return row.statistics();
+    }
+    let rate = wilson(summary.violations, decided);
+    let interval = (!summary.all_runs_identical()).then_some((rate.low, rate.high));
+    let estimate = Estimate { value: rate.estimate, interval };
+    vec![Statistic { name: DEFAULT_METRIC.to_owned(), unit: Unit::Share, estimate }]
 }
 
 /// The percentiles that curves and heatmaps show when all of a metric's statistics are selected.
@@ -208,7 +230,7 @@ impl Plotter<'_> {
     }
 
     fn panels(&self) -> Vec<(Panel, Axes)> {
-        let names = self.results.statistic_names();
+        let names = &plotted_names(self.results);
         let parameters: Vec<&str> = self.results.header.parameters().collect();
         let x_axis = parameters
             .first()

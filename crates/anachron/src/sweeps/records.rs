@@ -87,8 +87,9 @@ impl<'a> RunRecord<'a> {
             outcome.troubles.iter().map(RunFailure::name).collect::<Vec<_>>().join(" "),
             outcome.fingerprint.to_string(),
         ];
-        let values =
-            statistic_values(self.header, &self.statistics()).into_iter().map(|[value, ..]| cell(value));
+        let values = statistic_values(&self.header.statistics, &self.statistics())
+            .into_iter()
+            .map(|[value, ..]| cell(value));
         csv_line(case_cells(self.header, self.case).chain(cells).chain(values))
     }
 
@@ -161,7 +162,8 @@ pub(super) fn summary_csv(row: Row<'_>) -> String {
         summary.diverged.to_string(),
         summary.stuck.to_string(),
     ];
-    let values = statistic_values(row.header(), &row.statistics()).into_iter().flatten().map(cell);
+    let values =
+        statistic_values(&row.header().statistics, &row.statistics()).into_iter().flatten().map(cell);
     csv_line(case_cells(row.header(), row.case()).chain(cells).chain(values))
 }
 
@@ -190,10 +192,10 @@ pub(super) fn value_columns(name: &str) -> [String; 3] {
     ["", "_low", "_high"].map(|suffix| format!("{name}{suffix}"))
 }
 
-/// Returns the value and confidence interval of each statistic that the header lists.
-pub(super) fn statistic_values(header: &Header, statistics: &[Statistic]) -> Vec<[Option<f64>; 3]> {
+/// Returns the value and confidence interval of each named statistic.
+pub(super) fn statistic_values(names: &[String], statistics: &[Statistic]) -> Vec<[Option<f64>; 3]> {
     let find = |name: &String| statistics.iter().find(|statistic| statistic.name == *name);
-    header.statistics.iter().map(|name| find(name).map_or([None; 3], metrics::export_values)).collect()
+    names.iter().map(|name| find(name).map_or([None; 3], metrics::export_values)).collect()
 }
 
 /// Returns the variant and the parameter values of a row.

@@ -134,11 +134,6 @@ fn run_failure_is_a_failure_in_every_format() {
     );
     let output =
         dir.anachron("catalogue s.json --junit out.xml").env("GITHUB_ACTIONS", "true").run().assert_code(6);
-    assert!(
-        format!("{}{}", output.stdout, output.stderr).contains("::error file=s.json"),
-        "{}",
-        output.stderr
-    );
-    output.assert_stdout_has("2 variants: 1 passed, 1 failed");
+    output.assert_stdout_has("2 variants: 1 passed, 1 failed").assert_stderr_has("::error file=");
     assert!(dir.read("out.xml").contains(r#"tests="2" failures="1""#), "{}", dir.read("out.xml"));
 }

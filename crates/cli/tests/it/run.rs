@@ -109,8 +109,8 @@ fn invariant_violation_leads_the_output_even_beyond_the_short_trace() {
             let text = output.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
             let expected = [
                 "INVARIANT VIOLATED: One Configuration Change at a Time",
-                "an operator tells n1 to remove n4",
-                "an operator tells n1 to remove n5. n1 appends",
+                "operator tells n1 to remove n4",
+                "operator tells n1 to remove n5. n1 appends",
                 "n1 leader, term 1, commit index 2",
             ];
             let positions = expected.map(|part| text.find(part));

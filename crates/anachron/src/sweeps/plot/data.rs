@@ -1,6 +1,6 @@
 //! The data files that accompany a plot. Times are in milliseconds.
 
-use super::{distinct, sort_by_parameters};
+use super::{distinct, plotted_names, plotted_statistics, sort_by_parameters};
 use crate::sweeps::records::{
     case_cells, cell, csv_line, statistic_values, value_columns, with_metric_columns,
 };
@@ -12,7 +12,7 @@ pub(super) fn csv(results: &Results) -> String {
         ["measure", "variant"].into_iter().chain(results.header.parameters()).chain(["value", "low", "high"]);
     let mut text = csv_line(header_row) + "\n";
     for row in results.rows() {
-        for statistic in row.statistics() {
+        for statistic in plotted_statistics(row) {
             let values = metrics::export_values(&statistic).map(cell);
             text += &csv_line(
                 [statistic.name].into_iter().chain(case_cells(&results.header, row.case())).chain(values),
@@ -26,24 +26,23 @@ pub(super) fn csv(results: &Results) -> String {
 /// Returns a tab-separated table for pgfplots or pandas, with one line per combination of parameter values or, if nothing is
 /// varied, per variant. Missing values are `nan`.
 pub(super) fn tsv(results: &Results) -> String {
-    let (header, variants) = (&results.header, results.variants());
+    let (header, variants, statistics) = (&results.header, results.variants(), plotted_names(results));
     let cells = |row: Row<'_>| {
-        let values = statistic_values(header, &row.statistics()).into_iter().flatten();
+        let values = statistic_values(&statistics, &plotted_statistics(row)).into_iter().flatten();
         values.map(|value| value.map_or_else(|| "nan".to_owned(), |value| value.to_string()))
     };
     if header.parameters().next().is_none() {
-        let names = header.statistics.iter().flat_map(|name| value_columns(name));
+        let names = statistics.iter().flat_map(|name| value_columns(name));
         let lines = results.rows().map(|row| line([row.variant().to_owned()].into_iter().chain(cells(row))));
         return line(with_metric_columns(vec!["variant".to_owned()], names).into_iter())
             + &lines.collect::<String>();
     }
-    let series = |variant: &str, statistic: &str| match (variants.len(), header.statistics.len()) {
+    let series = |variant: &str, statistic: &str| match (variants.len(), statistics.len()) {
         (1, _) => value_columns(statistic),
         (_, 1) => value_columns(variant),
         _ => value_columns(&format!("{variant}:{statistic}")),
     };
-    let names =
-        variants.iter().flat_map(|variant| header.statistics.iter().flat_map(|name| series(variant, name)));
+    let names = variants.iter().flat_map(|variant| statistics.iter().flat_map(|name| series(variant, name)));
     let parameter_names = header.parameters().map(|path| header.cases[0].short_path(path).to_owned());
     let mut text = line(with_metric_columns(parameter_names.collect(), names).into_iter());
     let mut cases: Vec<_> = header.cases.iter().filter(|case| case.variant == variants[0]).collect();

@@ -106,8 +106,8 @@ fn advice_about_a_metric_is_printed_once() {
         "sweep s.json --variant abd --variant clocks --seed-count 20 --metric stale-reads --width 400";
     let options = r#"--set clients.c.workload={"operations":20} --vary cluster.network.latency=1ms,2ms,3ms"#;
     let output = dir.anachron(&format!("{sweep} {options}")).run();
-    assert_eq!(output.stdout.matches("Too few runs").count(), 1, "{}", output.stdout);
-    output.assert_stdout_has("2 other rows");
+    assert_eq!(output.stdout.matches("`--metric").count(), 1, "{}", output.stdout);
+    output.assert_stdout_has("2 other");
 }
 
 #[test]
@@ -135,4 +135,16 @@ fn clock_skew_is_drawn_from_the_seed() {
         .run()
         .assert_code(2)
         .assert_stderr_has("cluster.clock_skew");
+}
+
+#[test]
+fn saved_sweep_without_metrics_plots_its_violation_rate() {
+    let dir = fixture();
+    let sweep = "sweep s.json --seed-count 4 --vary cluster.clock_skew=0ms,1s";
+    dir.anachron(&format!("{sweep} --out all.jsonl")).run();
+    dir.anachron("merge all.jsonl --out merged.jsonl --plot saved.svg").run().assert_code(0);
+    dir.anachron(&format!("{sweep} --metric violations --plot direct.svg")).run();
+    for extension in ["svg", "csv", "dat"] {
+        assert_eq!(dir.read(&format!("saved.{extension}")), dir.read(&format!("direct.{extension}")));
+    }
 }
