@@ -191,13 +191,7 @@ fn replay_mismatch(args: &RunArgs, actual: Fingerprint) -> Option<String> {
 
 impl From<Status> for Exit {
     fn from(status: Status) -> Self {
-        match status {
-            Status::Pass => Self::Success,
-            Status::Violation => Self::Violation,
-            Status::Undecided => Self::Undecided,
-            Status::Empty => Self::Empty,
-            _ => Self::RunFailure,
-        }
+        Self::of(status.severity(), &[])
     }
 }
 

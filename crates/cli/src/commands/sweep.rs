@@ -7,7 +7,6 @@ use std::ops::ControlFlow;
 use std::path::{PathBuf, absolute};
 use std::time::Instant;
 
-use anachron::runs::Status;
 use anachron::scenarios::{self, Source};
 use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
 use anachron_report::number::{count, thousands};
@@ -54,7 +53,7 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
         None => {}
     }
     note(&format_throughput(results.runs() - stored_runs, start.elapsed()));
-    Ok(exit_code(&results))
+    Ok(Exit::of_search(&results))
 }
 
 /// Applies `--set`. If the result is valid only together with a varied field, also applies each field's first value,
@@ -65,21 +64,6 @@ fn with_overrides(source: &Source, args: &SweepArgs) -> Result<Source, scenarios
         let changes: Vec<_> = args.overrides.set.iter().chain(first_values).cloned().collect();
         source.with_changes(&changes, &[]).or(Err(error))
     })
-}
-
-/// Returns the exit code of a search.
-pub(super) fn exit_code(results: &Results) -> Exit {
-    if results.is_interrupted() {
-        Exit::Interrupted
-    } else if results.is_shard() && results.is_complete() {
-        // Succeed even after a violation, so that a batch scheduler does not retry the shard.
-        Exit::Success
-    } else if results.is_shard() && results.status() == Status::Pass {
-        // For a shard, success means that it is complete.
-        Exit::Undecided
-    } else {
-        results.status().into()
-    }
 }
 
 /// Fails if the file for a search's results is also named as another output.

@@ -86,7 +86,8 @@ fn claims_about_an_absent_anomaly_are_untested() {
     assert_eq!(results, ["untested", "untested"]);
 
     // Even if every expectation is met, an untested claim is not a pass.
-    scenario["variants"][0]["expect"] = json!({ "verdict": "linearizable" });
+    scenario["variants"][0]["expect"] =
+        json!({ "verdict": "not-linearizable", "seeds": { "from": 0, "to": 1, "occurs": "never" } });
     scenario["claims"] = json!({ "fixes": ["raft"] });
     dir.write("s.json", scenario.to_string());
     dir.anachron("catalogue s.json --claims --max-seeds 0")

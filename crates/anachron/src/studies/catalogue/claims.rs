@@ -162,17 +162,19 @@ impl Evaluator<'_> {
     fn verify_anomaly(&self, source: &Source, plan: Plan) -> Result<Verification, Error> {
         let variant = &source.scenario.variants[0];
         // Any linearizability violation counts as the anomaly, even one of another kind.
-        let expect = if variant.expect.verdict == ExpectedVerdict::Linearizable && variant.expect.is_anomaly()
-        {
-            Expectation { seeds: None, ..variant.expect.clone() }
-        } else {
-            Expectation::new(ExpectedVerdict::NotLinearizable)
+        let expect = match variant.expect.verdict {
+            ExpectedVerdict::NotLinearizable => Expectation::new(ExpectedVerdict::NotLinearizable),
+            ExpectedVerdict::Linearizable => Expectation { seeds: None, ..variant.expect.clone() },
         };
         self.verify_variant(source, variant, expect, plan)
     }
 
-    /// Returns the finding for a claim about a scenario whose anomaly does not occur, or `None` if it does occur.
+    /// Returns the finding for a claim about an anomaly that the scenario expects but that does not occur.
     fn untested_without_anomaly(&self, source: &Source, plan: Plan) -> Result<Option<Finding>, Error> {
+        // Without an expected anomaly, a fix claims only that its variant is linearizable.
+        if !source.scenario.variants[0].expect.is_anomaly() {
+            return Ok(None);
+        }
         let (verification, name) = (self.verify_anomaly(source, plan)?, &source.scenario.variants[0].name);
         let outcome = if verification.is_undecided() { "is undecided" } else { "does not show the anomaly" };
         Ok((!verification.is_met()).then(|| Finding::untested(&format!("`{name}` {outcome}"))))

@@ -36,18 +36,21 @@ fn follow(id: &str, variant: &str, options: &str) -> usize {
 
 #[test]
 fn every_suggestion_and_replay_command_of_the_catalogue_works() {
+    let mut unadvised = Vec::new();
     for built_in in CATALOGUE {
         let scenario = built_in.scenario().expect("a valid scenario");
         let counts: Vec<usize> =
             scenario.variants.iter().map(|variant| follow(built_in.id, &variant.name, "")).collect();
-        let has_fix = scenario.variants.iter().any(|variant| !variant.expect.is_anomaly());
-        assert!(counts[0] > 0 || !has_fix, "{} suggests none of its fixes", built_in.id);
+        let has_fix = scenario.variants[0].expect.is_anomaly()
+            && scenario.variants.iter().any(|variant| !variant.expect.is_anomaly());
+        unadvised.extend((has_fix && counts[0] == 0).then_some(built_in.id));
         // With another seed, the expectations say little about what a variant does.
         follow(built_in.id, &scenario.variants[0].name, "--seed 7");
     }
     for built_in in INJECTED_BUGS {
         follow(built_in.id, &built_in.scenario().expect("a valid scenario").variants[0].name, "");
     }
+    assert!(unadvised.is_empty(), "these scenarios suggest none of their fixes: {unadvised:?}");
 }
 
 #[test]

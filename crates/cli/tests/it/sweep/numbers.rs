@@ -148,3 +148,15 @@ fn saved_sweep_without_metrics_plots_its_violation_rate() {
         assert_eq!(dir.read(&format!("saved.{extension}")), dir.read(&format!("direct.{extension}")));
     }
 }
+
+#[test]
+fn merging_a_released_csv_file_converts_its_parameters() {
+    let dir = TestDir::new();
+    dir.write("old.csv", include_str!("../../data/sweeps-text-parameters/runs.csv"))
+        .write("old.csv.state", include_str!("../../data/sweeps-text-parameters/runs.csv.state"));
+    dir.anachron("merge old.csv --out new.csv").run().assert_code(0);
+    let expected =
+        dir.read("old.csv").replace(",1/100,'-5ms,", ",0.01,-5,").replace(",core\n", ",metric.core\n");
+    assert_eq!(dir.read("new.csv"), expected);
+    assert_eq!(expected.matches(",0.01,-5,").count(), 2);
+}
