@@ -22,7 +22,7 @@ pub(crate) fn install(
             .first()
             .map_or(Ok(None), |argument| Err(unexpected_argument(argument, source)));
     };
-    let program = Program::new(bin)?.args(&args.arguments);
+    let program = Program::new(bin)?.args(&args.arguments).lockstep(args.lockstep);
     program.configure(source, style)?;
     Ok(Some(program))
 }

@@ -99,7 +99,7 @@ pub(crate) struct MatrixArgs {
     #[arg(value_name = "MODE")]
     pub mode: Vec<OsString>,
     /// Seeds to run with random faults: 0..N, or just the count N
-    #[arg(long, alias = "seed-count", value_name = "RANGE", default_value_t = MATRIX_SEEDS, value_parser = parse_seed_count)]
+    #[arg(long, visible_alias = "seed-count", value_name = "RANGE", default_value_t = MATRIX_SEEDS, value_parser = parse_seed_count)]
     pub seeds: u64,
     /// Write strategy-matrix.svg and catalogue.md to this directory
     ///

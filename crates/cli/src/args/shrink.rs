@@ -65,7 +65,7 @@ pub(crate) struct MutantsArgs {
     #[arg(value_name = "BUG")]
     pub bugs: Vec<String>,
     /// Seeds to run for each mode (strategy configuration): 0..N, or just the count N
-    #[arg(long, alias = "seed-count", value_name = "RANGE", default_value_t = 200, value_parser = parse_seed_count)]
+    #[arg(long, visible_alias = "seed-count", value_name = "RANGE", default_value_t = 200, value_parser = parse_seed_count)]
     pub seeds: u64,
     /// Algorithm for generating random faults (see `anachron help campaign`)
     #[arg(long, value_name = "NAME", default_value = "full", value_parser = parse_generator())]
@@ -150,7 +150,7 @@ pub(crate) struct ReproduceArgs {
     #[arg(long, value_name = "FILE")]
     pub figures: Option<PathBuf>,
     /// Seeds to run: 0..N, or just the count N [default: depends on the experiment]
-    #[arg(long, alias = "seed-count", value_name = "RANGE", value_parser = parse_seed_count)]
+    #[arg(long, visible_alias = "seed-count", value_name = "RANGE", value_parser = parse_seed_count)]
     pub seeds: Option<u64>,
     /// Write the results as a Markdown report
     #[arg(long, value_name = "FILE")]
