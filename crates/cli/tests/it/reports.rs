@@ -154,13 +154,13 @@ fn report_opens_at_a_failure_that_the_history_does_not_show() {
             late_removals(500, 1),
             "Invariant violated: One Configuration Change at a Time",
             501 * MS,
-            "`Remove n4`",
+            "to remove n4",
         ),
         (
             late_removals(90_000, 1),
             "Invariant violated: One Configuration Change at a Time",
             90_001 * MS,
-            "`Remove n4`",
+            "to remove n4",
         ),
         (UNANSWERED.to_owned(), "Liveness failure", 50 * MS, "is lost"),
     ] {

@@ -228,6 +228,11 @@ fn every_event_has_a_true_caption() {
                     matches!(input.events[position].what, EventKind::Note { .. } | EventKind::Broken { .. });
                 check(&narration.event(position), required, is_fault || is_free);
             }
+            // The playground counts votes by their label.
+            if let (Some(message), true) = (caption.message, caption.text.contains(" receives a vote from "))
+            {
+                assert_eq!(narration.label(message), "yes", "{name}");
+            }
             let is_notable =
                 ["becomes", "votes for", "stores", "reads", "asks", "crashes"].map(|word| format!(" {word}"));
             assert!(

@@ -23,11 +23,7 @@ impl Phrases<'_> {
         let record = message.operations.last().and_then(|id| self.history.records.get(id.index()));
         let carries = &message.summary.carries;
         let noun = match (message.from, message.to, kind, record) {
-            (Endpoint::Client(_), _, "snapshot", _) => return "a request for a snapshot".to_owned(),
-            (Endpoint::Client(_), _, _, Some(record)) => {
-                return format!("a request {}", self.request(record));
-            }
-            (Endpoint::Client(_), ..) => return format!("a request to {}", self.shorten(kind)),
+            (Endpoint::Client(_), ..) => return format!("a request {}", self.client_request(message)),
             (_, Endpoint::Client(_), "refused", _) => "a rejection",
             (_, Endpoint::Client(_), "unknown", _) => "an inconclusive response",
             (_, Endpoint::Client(_), _, Some(Record { operation: Operation::Transaction(_), .. })) => {
@@ -63,6 +59,18 @@ impl Phrases<'_> {
             ("", payload) => payload,
             (noun, payload) if payload.is_empty() => noun.to_owned(),
             (noun, payload) => format!("{noun} with {payload}"),
+        }
+    }
+
+    /// Returns what a client's message asks for: `to write 10`, `for the lock`.
+    pub(super) fn client_request(&self, message: &Message<'_>) -> String {
+        match (
+            &*message.summary.kind,
+            message.operations.last().and_then(|id| self.history.records.get(id.index())),
+        ) {
+            ("snapshot", _) => "for a snapshot".to_owned(),
+            (_, Some(record)) => self.request(record),
+            (kind, None) => format!("to {}", self.shorten(kind)),
         }
     }
 

@@ -30,10 +30,10 @@ impl Phrases<'_> {
         }
         let (actor, effects) =
             (step.actor.map(|actor| self.endpoint(actor)).unwrap_or_default(), list(&effects));
-        // A client's request says what it has called, and its result usually says which node responded.
+        // A client's request says what it has called, and its result says which node responded.
         let is_implied = |input: &&EventKind| match input {
             EventKind::Call { .. } => !effects.is_empty(),
-            _ => self.responder(step).is_some_and(|from| effects.contains(&from)),
+            _ => step.has(|event| matches!(event, EventKind::Return { outcome: Outcome::Ok(_), .. })),
         };
         match (input.filter(|input| !is_implied(input)).and_then(|input| self.input(step, input)), effects) {
             (Some(input), effects) if effects.is_empty() => input,
@@ -273,8 +273,10 @@ impl Phrases<'_> {
         effects.dedup();
         effects.extend(sent.iter().take(MAX_OUTPUTS).map(|(what, message, receivers)| {
             let receivers = self.text(&list(receivers));
-            match (message.from, what.strip_prefix("a request ")) {
-                (Endpoint::Client(_), Some(request)) => format!("asks {receivers} {request}"),
+            match message.from {
+                Endpoint::Client(_) if !self.is_exact => {
+                    format!("asks {receivers} {}", self.client_request(message))
+                }
                 _ => format!("sends {what} to {receivers}"),
             }
         }));
@@ -282,23 +284,19 @@ impl Phrases<'_> {
         effects
     }
 
-    /// Returns ` from n1` if the step is a client's receipt of a result from n1.
-    fn responder(&self, step: &Step<'_>) -> Option<String> {
-        let response = self.trace.delivered_in(step).filter(|message| message.is_result())?;
-        Some(format!(" from {}", self.endpoint(response.from)))
-    }
-
     /// Returns a verb phrase for the end of an operation, from its client's point of view.
     fn result(&self, step: &Step<'_>, id: OperationId, outcome: &Outcome) -> String {
-        let from = self.responder(step).unwrap_or_default();
+        let responder = self.trace.delivered_in(step).map(|response| self.endpoint(response.from));
+        let from = responder.map(|name| format!(" from {name}")).unwrap_or_default();
         match (outcome, self.history.records.get(id.index())) {
-            (Outcome::Ok(_), None) => "completes its operation".to_owned(),
+            (Outcome::Ok(_), None) => format!("receives a result{from}"),
             (Outcome::Ok(reply), Some(record)) => match (self.write_result(record), reply) {
                 (Some(result), _) => format!("learns{from} that {result}"),
                 (None, Reply::Done) => {
                     format!("learns{from} that its request {} succeeded", self.request(record))
                 }
-                (None, _) => self.predicate(record, &from),
+                (None, _) if record.operation.is_read() => self.predicate(record, &from),
+                (None, _) => format!("receives a response{from} and {}", self.predicate(record, "")),
             },
             (Outcome::Failed, _) => "learns that the operation failed".to_owned(),
             (Outcome::Unknown, Some(record)) if !record.operation.is_read() => {
