@@ -56,16 +56,25 @@ fn settings(arguments: &[&str]) -> Settings {
     for (path, value) in values("--set").filter_map(|assignment| assignment.split_once('=')) {
         settings.insert(path.trim_start_matches(&format!("variants.{index}.")).to_owned(), value.to_owned());
     }
+    for (flag, path) in [("--seed", "seed"), ("--inject-bug", "injected bug")] {
+        settings.extend(values(flag).map(|value| (path.to_owned(), value.to_owned())));
+    }
     settings
 }
 
-/// Returns the choices in which two runs differ. Replacing the strategy is one choice, whatever its options.
+/// Returns the choices in which two runs differ. Replacing the strategy is one choice, whatever its options and the operator
+/// commands that it needs.
 fn differences(first: &Settings, second: &Settings) -> BTreeSet<String> {
-    if first["strategy.name"] != second["strategy.name"] {
-        return BTreeSet::from(["strategy".to_owned()]);
-    }
+    let is_replaced = first["strategy.name"] != second["strategy.name"];
+    let is_part_of_strategy = |path: &str| path.starts_with("strategy.") || path == "operator";
     let paths = first.keys().chain(second.keys()).filter(|&path| first.get(path) != second.get(path));
-    let options = paths.map(|path| path.trim_start_matches("strategy.options."));
+    let options = paths.map(|path| {
+        if is_replaced && is_part_of_strategy(path) {
+            "strategy"
+        } else {
+            path.trim_start_matches("strategy.options.")
+        }
+    });
     options
         .map(|name| PARTS.iter().find(|(part, _)| *part == name).map_or(name, |(_, whole)| whole).to_owned())
         .collect()
@@ -116,6 +125,8 @@ fn each_comparison_changes_one_thing() {
     }
     let page = "$ anachron run deposed-leader-reads --variant raft-read-index\n";
     assert_eq!(confounded_runs(page).len(), 1, "this variant also enables pre-vote and check-quorum");
+    let page = "$ anachron run lock-granted-twice --variant raft\n";
+    assert_eq!(confounded_runs(page).len(), 1, "this variant also has another seed");
 }
 
 #[test]
