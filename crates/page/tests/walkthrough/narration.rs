@@ -96,7 +96,7 @@ impl<'a> Reader<'a> {
                         format!("{value} from ")
                     }
                     (Some(Operation::Write(Value::Integer(value))), _) => format!("{value} is written"),
-                    _ => String::new(),
+                    _ => "? receives ".to_owned(),
                 };
                 vec![self.name(Endpoint::Client(*client)), result]
             }
