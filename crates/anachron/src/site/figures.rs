@@ -13,7 +13,7 @@ use anachron_vocabulary::Value;
 
 use super::markdown::{escape, escape_attribute};
 use super::{DOWNLOADS, Error, Site, title, with_run};
-use crate::scenarios::Source;
+use crate::scenarios::{Change, Source};
 
 /// Renders figures, and caches them by scenario and selected variant.
 pub(super) struct Figures<'a> {
@@ -30,7 +30,7 @@ impl<'a> Figures<'a> {
     /// Returns the figures for a console block's commands, followed by the block's text in a collapsed section.
     /// Returns `None` if no command has a figure.
     pub(super) fn for_console(&mut self, console: &str) -> Result<Option<String>, Error> {
-        let site = self.site;
+        let (site, interrupted) = (self.site, self.interrupted);
         let mut run =
             |id, variant| site.scenario(id).map(|source| self.for_scenario(source, variant)).transpose();
         let mut html = String::new();
@@ -40,6 +40,11 @@ impl<'a> Figures<'a> {
             html.extend(match arguments[..] {
                 ["run", id] => run(id, None)?,
                 ["run", id, "--variant", variant] => run(id, Some(variant))?,
+                ["run", id, "--set", assignment] => {
+                    let run = site.scenario(id).zip(assignment.split_once('='));
+                    run.map(|(source, (path, value))| changed_figure(source, path, value, interrupted))
+                        .transpose()?
+                }
                 ["check", file, "--model", model] => history_figure(file, model, None),
                 ["check", file, "--model", model, "--initial", initial] => {
                     history_figure(file, model, Some(initial))
@@ -80,6 +85,20 @@ pub(super) fn scenario_figure(
         let html = report.html()?;
         Ok(capture(|out| html.write_figure(out)))
     })
+}
+
+/// Renders a scenario with one setting changed. The first variant's own title and result do not describe that run.
+fn changed_figure(
+    source: &Source,
+    path: &str,
+    value: &str,
+    interrupted: &AtomicBool,
+) -> Result<String, Error> {
+    let mut source = source.with_changes(&[Change::new(path, value)], &[])?;
+    let (variant, setting) = (&mut source.scenario.variants[0], path.rsplit('.').next().unwrap_or(path));
+    variant.title = format!("The previous run with {setting} = {value}");
+    variant.notice = Some(format!("This run differs from the previous one only in the setting {setting}."));
+    Ok(format!("<div class=\"told\">{}</div>\n", scenario_figure(&source, None, interrupted)?))
 }
 
 /// Checks and renders a history file. Returns `None` if it is not one of the course's downloads, or if the model is
@@ -134,6 +153,15 @@ fn capture(write: impl FnOnce(&mut Vec<u8>) -> std::io::Result<()>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn run_with_a_changed_setting_has_a_figure() {
+        let (site, interrupted) = (Site::new().expect("valid scenarios"), AtomicBool::new(false));
+        let console =
+            "$ anachron run deposed-leader-reads --set variants.0.strategy.options.reads=read-index";
+        let html = Figures::new(&site, &interrupted).for_console(console).expect("the scenario runs");
+        assert!(html.is_some_and(|html| html.contains("class=\"told\"")));
+    }
 
     #[test]
     fn command_includes_the_initial_value() {
