@@ -11,6 +11,7 @@ const { Simulator, LiveRun, PRESETS, HEALTHY_START, encodeAttempt, decodeAttempt
   await importSources("playground/attempt", "playground/live-run", "playground/presets", "site/exercise");
 const root = new URL("../../../../", import.meta.url);
 const readJson = (path) => JSON.parse(readFileSync(new URL(path, root), "utf8"));
+const CHALLENGES = readJson("docs/course/exercises/challenges.json");
 const SEEDS = process.env.ANACHRON_ALL_CASES === undefined ? 1 : 10;
 const MS = 1e6;
 
@@ -86,9 +87,12 @@ async function playAtRandom(simulator, start, seed, actionCount) {
   let time = start.reached;
   for (let count = 0; count < actionCount; count++) {
     time += pick([0, 0, 0.3, 1, 1, 8]) * run.outcome.latency;
+    // Like the playground, simulate further before the user reaches the end.
+    if (time >= run.outcome.end)
+      run = new LiveRun(await simulator.run({ ...run.outcome.attempt, reached: time }));
     const action = {
       ...randomCommand(run, time, pick, 100 + count),
-      at: (Math.floor(time / 1000) + 1) * 1000,
+      at: run.actionTime(time),
     };
     const attempt = { ...start, actions: [...run.outcome.attempt.actions, action], reached: action.at };
     const context = `seed ${seed}: ${JSON.stringify(attempt)}`;
@@ -100,7 +104,7 @@ async function playAtRandom(simulator, start, seed, actionCount) {
       next.steps.every(({ say }) => say[0].text !== ""),
       `a step has no caption with ${context}`,
     );
-    assert.equal(next.missedActions() > run.missedActions() && action.do === "drop", false, context);
+    if (action.do === "drop") assert.ok(!next.missedActions().includes(action), context);
     [run, time] = [next, next.settledTime(action)];
   }
   const { verdict, fingerprint } = replay(JSON.stringify(run.outcome.file));
@@ -196,7 +200,7 @@ test("dropping or delaying a message affects no other", async () => {
   );
 });
 
-for (const challenge of readJson("docs/course/exercises/challenges.json")) {
+for (const challenge of CHALLENGES) {
   test(`${challenge.id} is solved by its solution, and not without the last action or under Raft`, async () => {
     const { preset, solution } = challenge;
     const isSolved = async (attempt) =>
@@ -210,14 +214,75 @@ for (const challenge of readJson("docs/course/exercises/challenges.json")) {
   });
 }
 
-test("writing 1 a second time does not solve the challenge to read 1, 5, 1", async () => {
-  const challenge = readJson("docs/course/exercises/challenges.json").find(({ id }) => id === "5.4");
-  const actions = [1, undefined, 5, undefined, 1, undefined].map((arg, index) => ({
-    ...{ at: (130 + 30 * index) * MS, do: "request", client: "Ann", node: "A", key: "X" },
-    ...(arg === undefined ? { f: "read" } : { f: "write", arg }),
-  }));
-  const grade = await gradeAnswer(challenge, encodeAttempt({ preset: "lamport", actions, reached: 0 }), send);
-  assert.match(grade.message, /not reached: Then make a read return 1 again/);
+/** Returns actions such as `write 1 A`, `read B`, `promote n2` and `cut A B`, 30 ms apart. */
+const script = (text) =>
+  text.split(", ").map((step, index) => {
+    const [verb, first, second] = step.split(" ");
+    const at = (130 + 30 * index) * MS;
+    if (verb === "cut") return { at, do: verb, from: first, to: second };
+    if (verb === "promote" || verb === "crash") return { at, do: verb, node: first };
+    const request = { at, do: "request", client: "Ann", f: verb, key: "X" };
+    return verb === "read" ? { ...request, node: first } : { ...request, arg: Number(first), node: second };
+  });
+
+test("a goal is reached only by what it describes", async () => {
+  for (const [id, steps, feedback] of [
+    ["5.4", "write 1 A, write 1 B, cut A B, write 5 B, read A, read B, read A", /Every goal/],
+    ["5.4", "cut A B, write 5 B, write 1 A, read A, read B, read A", /Every goal/],
+    ["5.4", "write 1 A, read A, cut A B, write 5 B, read A, read B, write 1 A, read A", /1 again/],
+    ["2.4", "write 10 n1, write 11 n1", /Promote/],
+    ["2.4", "write 10 n1, write 11 n1, promote n2", /Promote/],
+    ["2.4", "cut n1 n2, cut n1 n3, write 10 n1, promote n2, read n2", /no copy of 10/],
+    ["6.3", "write 2 n1, write 3 n1, read n1", /older value/],
+  ]) {
+    const challenge = CHALLENGES.find((other) => other.id === id);
+    const answer = encodeAttempt({ preset: challenge.preset, actions: script(steps), reached: 0 });
+    assert.match((await gradeAnswer(challenge, answer, send)).message, feedback, steps);
+  }
+});
+
+test("a candidate counts its votes, and a promotion that the strategy ignores is reported", async () => {
+  const simulator = new Simulator({ cluster: { nodes: ["n1", "n2", "n3", "n4", "n5"] } }, send);
+  const actions = script("crash n1, crash n4, crash n5, promote n2");
+  const play = async (preset) => new LiveRun(await simulator.run({ preset, actions, reached: 0 }));
+  const raft = await play("raft");
+  assert.deepEqual(
+    [225, 245].map((time) => raft.annotations(1, time * MS)[0]),
+    ["1 of 5 votes", "2 of 5 votes"],
+  );
+  assert.deepEqual([raft.missedActions(), (await play("abd")).missedActions()], [[], [actions[3]]]);
+});
+
+test("a request runs until its response, unless it makes no progress", async () => {
+  const settle = async (preset, actions) => {
+    const run = new LiveRun(await new Simulator({}, send).run({ preset, actions, reached: 0 }));
+    return run.pendingAt(run.settledTime(actions.at(-1))).length;
+  };
+  const append = {
+    at: 130 * MS,
+    do: "request",
+    client: "Ann",
+    node: "w1",
+    f: "append",
+    key: "file",
+    arg: "a",
+  };
+  assert.equal(await settle("lease", [append]), 0);
+  assert.equal(await settle("raft", script("cut n1 n2, cut n1 n3, write 1 n1")), 1);
+});
+
+test("a verdict that the checker did not reach is never shown as a pass", async () => {
+  const outcome = await new Simulator({}, send).run({ preset: "abd", actions: [], reached: 0 });
+  for (const verdict of ["undecided", "not-linearizable"])
+    assert.equal(
+      new LiveRun({ ...outcome, view: { ...outcome.view, verdict } }).verdictAt(Infinity),
+      "undecided",
+    );
+});
+
+test("a saved link replays the same run", async () => {
+  const attempt = decodeAttempt(readFileSync(new URL("saved-attempt.txt", import.meta.url), "utf8").trim());
+  assert.equal((await new Simulator({}, send).run(attempt)).view.fingerprint, attempt.fingerprint);
 });
 
 test("a malformed link is rejected", () => {

@@ -6,6 +6,7 @@ import { after, before, test } from "node:test";
 import { launchBrowser } from "./browser.mjs";
 import { DEVICES, User } from "./playground-user.mjs";
 import { replay } from "./replay.mjs";
+import { nextFrame } from "./report.mjs";
 import { serve } from "./server.mjs";
 
 let browser, server;
@@ -36,8 +37,10 @@ async function visit(path, device = "mouse", settings = {}) {
 
 async function loseTheWrite(user) {
   await user.command("n1", "Write");
-  await user.activate(user.playground.getByRole("button", { name: /^Message .* from n1 to n2$/ }).last());
-  await user.press("Drop");
+  for (const node of ["n2", "n3"]) {
+    await user.activate(user.playground.getByRole("button", { name: new RegExp(`X=.* from n1 to ${node}`) }));
+    await user.press("Drop");
+  }
   await user.command("n1", "Crash");
   await user.command("n2", "Promote to leader");
   await user.command("n2", "Read");
@@ -87,8 +90,10 @@ const CHALLENGES = [
   ],
 ];
 
-for (const device of Object.keys(DEVICES)) {
-  for (const [chapter, id, verdict, solve] of CHALLENGES) {
+for (const [column, device] of Object.keys(DEVICES).entries()) {
+  for (const [row, [chapter, id, verdict, solve]] of CHALLENGES.entries()) {
+    // By default, the first challenge is solved with every device, and each of the others with one.
+    if (process.env.ANACHRON_ALL_CASES === undefined && row > 0 && (row + 1) % 3 !== column) continue;
     test(`challenge ${id} is solved by ${device}, and its download replays`, async () => {
       const { page, user, close } = await visit(`course/${chapter}.html#exercise-${id}&play`, device);
       await user.settle();
@@ -118,7 +123,7 @@ test("a failover by hand is explained, survives under Raft, and can be undone an
   await user.press("Next event ▸");
   const fingerprint = await page.textContent(".fingerprint");
   await user.press("Same actions under Raft");
-  assert.match(await user.caption(), /under Raft: the history is linearizable/);
+  assert.match(await user.caption(), /under Raft are linearizable/);
   await user.press("Undo");
   await page.reload();
   await user.settle();
@@ -177,7 +182,7 @@ test("What if continues from the walkthrough's step, and says what each action d
   await user.settle();
   await user.command("B", "Crash");
   assert.match(await user.caption(), /^B crashes/);
-  assert.ok((await page.textContent(".clock")).startsWith(time));
+  assert.ok(Math.abs(parseFloat(await page.textContent(".clock")) - parseFloat(time)) < 0.2);
   await page.keyboard.press("Escape");
   await user.playground.waitFor({ state: "detached" });
   assert.equal(await page.textContent(".caption"), step);
@@ -207,7 +212,7 @@ test("on a phone, the walkthrough and the playground fit the screen", async () =
       elements.flatMap((element) => {
         const { left, top, right, bottom } = element.getBoundingClientRect();
         const isInside = left >= 0 && top >= 0 && right <= window.innerWidth && bottom <= window.innerHeight;
-        return isInside ? [] : [element.textContent];
+        return isInside ? [] : [`${element.textContent}: ${[left, top, right, bottom].join()}`];
       }),
     );
   for (const player of [".player", ".playground"]) {
@@ -218,7 +223,7 @@ test("on a phone, the walkthrough and the playground fit the screen", async () =
       [390, 664],
     ]) {
       await page.setViewportSize({ width, height });
-      await page.evaluate(() => new Promise(requestAnimationFrame));
+      await nextFrame(page);
       assert.deepEqual(await offScreen(player), [], `${player} at ${width}×${height}`);
     }
     if (player === ".player") await user.activate(page.getByRole("button", { name: "What if" }));

@@ -68,7 +68,7 @@ function drawValues(
         svgEl("rect", {
           x: x - size * 0.2,
           y: box.y - size * 0.66,
-          width: width + size * 0.5,
+          width: width + size * 0.6,
           height: size * 1.32,
           rx: 6,
           class: `held ${tone}`,
@@ -156,7 +156,10 @@ export function drawNodeCard(
     election?.nodes[0] === index && election.votes.length > 1
       ? [`${election.votes.length} of ${run.view.nodes.length} votes`]
       : [];
-  const annotationSize = Math.max(size * 0.78, narrow ? 10 : 13);
+  const annotationSize = Math.max(
+    size * (run.isLive && state[5].length === 0 ? 0.95 : 0.78),
+    narrow ? 10 : 13,
+  );
   const annotationLine = drawAnnotations(
     run.hasState ? [...votes, ...annotations] : ["state not reported"],
     left,

@@ -24,8 +24,6 @@ export interface Layout {
   clients: Map<number, CenteredBox>;
   /** The font size of message labels. */
   labelSize: number;
-  /** The distance between a link and the messages that travel along it. */
-  laneOffset: number;
 }
 
 /** Below this width, the clients are placed above the nodes. */
@@ -68,6 +66,11 @@ const NODE_POSITIONS: Record<number, [number, number][]> = {
     [494, 186],
   ],
 };
+/** Two nodes in the playground, with a link that is long enough for several messages. */
+const SIDE_BY_SIDE: [number, number][] = [
+  [520, 290],
+  [1100, 290],
+];
 const NARROW_NODE_POSITIONS: Record<number, [number, number][]> = {
   1: [[195, 300]],
   2: [
@@ -165,12 +168,11 @@ function compactLayout(run: Run): Layout | undefined {
   return {
     narrow: true,
     width: 390,
-    height: 340,
-    messageBottom: 340,
+    height: 344,
+    messageBottom: 344,
     nodes: new Map(run.nodes.map((node, index) => [node, box(at(positions, index), 132, 104)])),
     clients: new Map(run.clients.map((client, index) => [client, clientBox(index)])),
     labelSize: 13,
-    laneOffset: 30,
   };
 }
 
@@ -179,7 +181,10 @@ export function computeLayout(run: Run, narrow: boolean): Layout {
   if (compact !== undefined) return compact;
   const count = run.nodes.length;
   const [width, height] = nodeCardSize(count, narrow);
-  const positions = (narrow ? NARROW_NODE_POSITIONS : NODE_POSITIONS)[count] ?? ringPositions(count, narrow);
+  const positions =
+    run.isLive && count === 2 && !narrow
+      ? SIDE_BY_SIDE
+      : ((narrow ? NARROW_NODE_POSITIONS : NODE_POSITIONS)[count] ?? ringPositions(count, narrow));
   const nodes = new Map(
     nodeOrder(run).map((node, index): [number, CenteredBox] => [
       node,
@@ -210,8 +215,6 @@ export function computeLayout(run: Run, narrow: boolean): Layout {
     nodes,
     clients,
     labelSize: narrow ? 14 : count > 5 ? 16 : 20,
-    // The playground has a button on each link.
-    laneOffset: (narrow ? 12 : 20) * (run.isLive && count < 5 ? 2.2 : 1),
   };
 }
 
@@ -302,7 +305,7 @@ function edgePoint(box: CenteredBox, x: number, y: number, gap: number): [number
 
 /** Returns a message's route between two cards. The two directions are offset to opposite sides. */
 export function routeMessage(
-  { nodes, clients, narrow, messageBottom, laneOffset }: Layout,
+  { nodes, clients, narrow, messageBottom }: Layout,
   from: number,
   to: number,
 ): Route {
@@ -325,7 +328,7 @@ export function routeMessage(
   const [x1, y1] = from < 0 ? edgePoint(a, b.x, b.y, 5) : [a.x, a.y];
   const [x2, y2] = to < 0 ? edgePoint(b, a.x, a.y, 5) : [b.x, b.y];
   const length = Math.hypot(x2 - x1, y2 - y1) || 1;
-  const offset = from < 0 && to < 0 ? laneOffset : narrow ? 12 : 15;
+  const offset = narrow ? 12 : from < 0 && to < 0 ? 20 : 15;
   const [nx, ny] = [(-(y2 - y1) / length) * offset, ((x2 - x1) / length) * offset];
   const shifted = { x1: x1 + nx, y1: y1 + ny, x2: x2 + nx, y2: y2 + ny };
   const straight = trimToBoxes(shifted, from < 0 ? a : undefined, to < 0 ? b : undefined);

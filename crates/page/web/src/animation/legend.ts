@@ -75,6 +75,10 @@ export function stepEntries(run: Run, stepIndex: number, messages: Message[]): E
   );
   const hasLease = run.walkthrough.servers.flat().some((state) => leaseEnd(run, state) !== undefined);
   add(hasLease, "lease valid by the holder's clock", "lease");
+  add(
+    states.some((state) => state[4].some(([, value]) => value.includes(" | "))),
+    "a | b = siblings: concurrent values, with their vectors below",
+  );
   for (const text of timestampLegend(states)) add(true, text);
   const hasLogs = run.nodes.length <= MAX_NODES_WITH_LOGS && states.some((state) => state[5].length > 0);
   for (const text of logLegend(run)) add(hasLogs, text);

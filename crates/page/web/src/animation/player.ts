@@ -140,7 +140,9 @@ export class Player {
   private resize(): void {
     const { clientWidth } = this.element;
     // Only a dialog has to fit in the height of the window.
-    const narrow = clientWidth > 0 && needsNarrowLayout(clientWidth, this.host.close && innerHeight);
+    const narrow =
+      clientWidth > 0 &&
+      needsNarrowLayout(clientWidth, this.host.close && document.documentElement.clientHeight);
     if (narrow !== this.layout.narrow) this.relayout(narrow);
     else fitCaption(this.caption);
   }

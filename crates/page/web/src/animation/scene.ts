@@ -150,7 +150,7 @@ export class Scene {
       this.clientCards,
       drawSignals(run, layout, stepIndex),
       ...this.orderElements.map(({ element }) => element),
-      drawLegend(narrow ? [] : legend, layout),
+      drawLegend(narrow || run.isLive ? [] : legend, layout),
     );
   }
 

@@ -76,7 +76,7 @@ export function describeAction(action: Action): [name: string, sentence: string]
     case "cut":
       return [
         `cut ${action.from}–${action.to}`,
-        `The link between ${action.from} and ${action.to} is cut. Messages on it are lost.`,
+        `The link between ${action.from} and ${action.to} is cut. Messages that are due before it heals are lost.`,
       ];
     case "heal":
       return [
@@ -96,10 +96,10 @@ export function describeAction(action: Action): [name: string, sentence: string]
 /** Formats nanoseconds exactly, in the syntax of scenario files. */
 export const exactDuration = (time: number): string => `${Number((time / 1e6).toFixed(6))}ms`;
 
-/** The faults that keep a node down. */
-const DOWN_FAULTS = ["crash", "kill", "crash-writing", "crash-syncing", "disk-full", "failing-write", "rot"];
 /** The faults whose end time is their `restart` field instead of `until`. */
-const RESTARTING_FAULTS = DOWN_FAULTS.slice(0, 4);
+const RESTARTING_FAULTS = ["crash", "kill", "crash-writing", "crash-syncing"];
+/** The faults that keep a node down. */
+const DOWN_FAULTS = [...RESTARTING_FAULTS, "disk-full", "failing-write", "rot"];
 
 const startOf = (item: JsonObject): number => parseDuration(item.at) ?? Infinity;
 

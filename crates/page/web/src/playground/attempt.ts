@@ -34,15 +34,21 @@ export interface Attempt {
   reached: number;
   /** The time on screen, if it is not `reached`. */
   time?: number | undefined;
+  /** The fingerprint of the run that the user saw, by which a later version can tell that it runs a link differently. */
+  fingerprint?: string | undefined;
 }
 
-export const encodeAttempt = (attempt: Attempt): string => encodeJson(attempt);
+/** The version of the format. Links and saved answers hold attempts, so presets and actions must keep their meaning. */
+const FORMAT_VERSION = 1;
+
+export const encodeAttempt = (attempt: Attempt): string => encodeJson({ v: FORMAT_VERSION, ...attempt });
 
 /** Parses the attempt in a link. Returns `undefined` if it is malformed. */
 export function decodeAttempt(encoded: string): Attempt | undefined {
   const json = decodeJson(encoded) as Json;
-  if (!isObject(json)) return undefined;
+  if (!isObject(json) || json.v !== FORMAT_VERSION) return undefined;
   const { variant, preset, reached } = json;
+  const fingerprint = typeof json.fingerprint === "string" ? json.fingerprint : undefined;
   const time = typeof json.time === "number" && json.time >= 0 ? json.time : undefined;
   const actions = Array.isArray(json.actions) ? (json.actions as unknown[]) : undefined;
   const isName = (name: Json | undefined): name is string | undefined =>
@@ -50,7 +56,7 @@ export function decodeAttempt(encoded: string): Attempt | undefined {
   if (!isName(variant) || !isName(preset) || typeof reached !== "number" || actions?.every(isAction) !== true)
     return undefined;
   const isInOrder = actions.every(({ at }, index) => at > (actions[index - 1]?.at ?? 0));
-  return isInOrder && reached >= 0 ? { variant, preset, actions, reached, time } : undefined;
+  return isInOrder && reached >= 0 ? { variant, preset, actions, reached, time, fingerprint } : undefined;
 }
 
 /** The description of one input to a node or client, or of a fault. */

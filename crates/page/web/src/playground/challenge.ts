@@ -1,6 +1,7 @@
 // Challenges: goals that the user reaches in the playground. They are checked against the engine's run and verdict.
 
-import { isDown, isLeader } from "../animation/run";
+import { isDown, isLeader, type Operation } from "../animation/run";
+import type { NodeState } from "../data";
 import type { Json } from "../editor/source";
 import type { Action } from "./actions";
 import type { LiveRun } from "./live-run";
@@ -11,11 +12,16 @@ type Milestone = { says: string } & (
   | {
       /** An operation that must succeed, such as `read 5`, or only its name. */
       returns: string;
-      /** Whether the history must be non-linearizable by then, without the value having been written twice. */
-      stale?: boolean;
+      /**
+       * An earlier operation that makes this one stale: it has another value, this one's value is not written again after
+       * it, and the checker has found a violation.
+       */
+      staleAfter?: string;
     }
-  /** A value that the newest leader must not store. */
+  /** A value that a leader must not have, after a failover to it. */
   | { leaderLacks: string }
+  /** A value that must be neither on a running node nor on its way to one. */
+  | { lost: string }
   /** A version vector that some node must store. */
   | { vector: string }
 );
@@ -37,32 +43,56 @@ export interface Challenge {
   solution: Action[];
 }
 
+const matches = ({ outcome, text }: Operation, pattern: string): boolean =>
+  outcome === "o" && `${text} `.startsWith(`${pattern} `);
+
+function isStale(run: LiveRun, read: Operation, after: string): boolean {
+  const writes = run.operations.filter(
+    ({ requestText, call }) => requestText === `write ${read.value}` && call <= read.end,
+  );
+  const supersedes = (other: Operation): boolean =>
+    matches(other, after) &&
+    other.end < read.call &&
+    other.value !== read.value &&
+    writes.every(({ call }) => call < other.call);
+  return run.violationAt(read.end) !== null && run.operations.some(supersedes);
+}
+
+/** Returns whether a node stores a value or has it in its log. A value that was overwritten is still in the log. */
+const has = (state: NodeState, value: string): boolean =>
+  [...state[4], ...state[5]].some((item) => item[1] === value);
+
+/** Returns whether the nodes' state at `time` reaches a milestone. */
+function isReached(run: LiveRun, milestone: Exclude<Milestone, { returns: string }>, time: number): boolean {
+  const states = run.nodes.map((node) => run.stateAt(node, time)).filter((state) => !isDown(state));
+  if ("vector" in milestone) {
+    // The vectors of siblings are listed among a node's facts.
+    const vectors = states.flatMap((state) => [
+      ...state[4].map((stored) => stored[2]),
+      ...(state[7]?.facts ?? []),
+    ]);
+    return vectors.some((text) => text.split(" | ").includes(milestone.vector));
+  }
+  if ("lost" in milestone) {
+    const isInFlight = run.flightsAt(time).some(({ text, lost }) => text === milestone.lost && !lost);
+    return !isInFlight && !states.some((state) => has(state, milestone.lost));
+  }
+  const [leader] = states.filter(isLeader).sort((a, b) => b[2] - a[2]);
+  return leader !== undefined && leader[2] > 1 && !has(leader, milestone.leaderLacks);
+}
+
 /** Returns the first time after `since` at which a milestone is reached. */
 function reachedAt(run: LiveRun, milestone: Milestone, since: number): number | undefined {
-  if ("returns" in milestone) {
-    const { returns, stale = false } = milestone;
-    const ends = run.operations.flatMap(({ call, end, outcome, text, value }) => {
-      if (call < since || outcome !== "o" || !`${text} `.startsWith(`${returns} `)) return [];
-      const writes = run.operations.filter((other) => other.call <= end && other.text === `write ${value}`);
-      const isRewritten = text === returns && writes.length > 1;
-      return !stale || (run.violationAt(end) !== null && !isRewritten) ? [end] : [];
-    });
-    return ends.length === 0 ? undefined : Math.min(...ends);
-  }
-  const holds = (time: number): boolean => {
-    const states = run.nodes.map((node) => run.stateAt(node, time)).filter((state) => !isDown(state));
-    if ("vector" in milestone) {
-      // The vectors of siblings are listed among a node's facts.
-      const vectors = states.flatMap((state) => [
-        ...state[4].map((stored) => stored[2]),
-        ...(state[7]?.facts ?? []),
-      ]);
-      return vectors.some((text) => text.split(" | ").includes(milestone.vector));
-    }
-    const [leader] = states.filter(isLeader).sort((a, b) => b[2] - a[2]);
-    return leader?.[4].every(([, value]) => value !== milestone.leaderLacks) === true;
-  };
-  return run.steps.find(({ to }) => to >= since && holds(to))?.to;
+  if (!("returns" in milestone))
+    return run.steps.find(({ to }) => to >= since && isReached(run, milestone, to))?.to;
+  const { returns, staleAfter } = milestone;
+  const operations = run.operations.filter(
+    (operation) =>
+      operation.call >= since &&
+      matches(operation, returns) &&
+      (staleAfter === undefined || isStale(run, operation, staleAfter)),
+  );
+  return operations.length === 0 ? undefined : Math.min(...operations.map(({ end }) => end));
 }
 
 /** Returns the times at which a run reaches the milestones. It stops at the first that is never reached. */

@@ -10,7 +10,7 @@ import { describeAction } from "./actions";
 import { button } from "./controls";
 import type { LiveRun } from "./live-run";
 
-function operationLabel({ requestText, text, end, outcome }: Operation, time: number): string {
+export function operationLabel({ requestText, text, end, outcome }: Operation, time: number): string {
   if (end > time) return `${requestText} …`;
   return outcome === "o" ? text : `${requestText}: ${outcome === "f" ? "failed" : "timed out"}`;
 }

@@ -1,7 +1,8 @@
 // A run in the playground. It has a step for every instant at which something happens.
 
 import { isDown, isLeader, nodeIndex, Run, type Message, type Operation } from "../animation/run";
-import { at, type NodeState, type Walkthrough, type WalkthroughStep } from "../data";
+import { at, type NodeState, type Verdict, type Walkthrough, type WalkthroughStep } from "../data";
+import { formatValue, getPath } from "../editor/source";
 import { describeAction, type Action } from "./actions";
 import type { Caption, Outcome } from "./attempt";
 
@@ -22,6 +23,8 @@ interface Moment {
 
 /** Faults that are shorter than this implement a dropped or delayed message, which has its own caption. */
 const BRIEF_FAULT = 10;
+/** How long a request may make no progress before time stops, in multiples of the latency. */
+const MAX_QUIET_LATENCIES = 3.5;
 /** The kinds of caption that only repeat an action. */
 const ACTION_KINDS = ["fault", "fault-ends", "crash", "pause", "resume"];
 /** The length up to which the captions of one instant are shown together. */
@@ -33,7 +36,16 @@ const joinCaptions = ([first = "", ...others]: string[]): string =>
     first,
   );
 
-function listMoments({ captions, attempt, view }: Outcome): Moment[] {
+/** The strategies in which an operator can promote a node. */
+const PROMOTING_STRATEGIES = ["single-leader", "raft", "multi-paxos"];
+
+export function obeysPromotions({ file }: Outcome): boolean {
+  const strategy = getPath(file, "variants/0/strategy") ?? null;
+  return PROMOTING_STRATEGIES.includes(formatValue(getPath(strategy, "name") ?? strategy));
+}
+
+function listMoments(outcome: Outcome): Moment[] {
+  const { captions, attempt, view } = outcome;
   const brief = view.faults.filter(
     ({ fault, from, to }) => fault !== undefined && to !== null && to > from && to - from < BRIEF_FAULT,
   );
@@ -47,6 +59,8 @@ function listMoments({ captions, attempt, view }: Outcome): Moment[] {
   const moments = [...byTime].map(([time, all]): Moment => {
     const action = actions.get(time);
     const notable = all.filter(({ routine }) => !routine);
+    if (action?.do === "promote" && !obeysPromotions(outcome))
+      return { at: time, text: `This strategy ignores the promotion of ${action.node}.`, isRoutine: false };
     if (action !== undefined) return { at: time, text: actionText(action, notable), isRoutine: false };
     // A response matters most, because it is what the checker sees.
     const shown = (notable.length > 0 ? notable : all).toSorted(
@@ -112,6 +126,21 @@ export class LiveRun extends Run {
     return endpoint < 0 ? at(this.view.nodes, nodeIndex(endpoint)).name : at(this.view.clients, endpoint);
   }
 
+  /** Returns a message's label. A bare value between nodes gets its key, as in `X=10`, if that is short. */
+  messageLabel({ from, to, text }: Flight): string {
+    const [key = "", ...others] = this.outcome.keys;
+    const isValue =
+      from < 0 && to < 0 && this.operations.some(({ requestText }) => requestText === `write ${text}`);
+    return isValue && others.length === 0 && key.length <= 3 ? `${key}=${text}` : text;
+  }
+
+  /** Returns the time for an action that the user takes at `time`: a round number, but before the next event. */
+  actionTime(time: number): number {
+    const after = (unit: number): number => (Math.floor(time / unit) + 1) * unit;
+    const next = this.steps[this.stepAt(time) + 1]?.to ?? Infinity;
+    return after([1e5, 1e3].find((unit) => after(unit) < next) ?? 1);
+  }
+
   /** Returns the index of the last step at or before `time`. */
   stepAt(time: number): number {
     return Math.max(
@@ -144,11 +173,15 @@ export class LiveRun extends Run {
     const client = action.do === "request" ? this.view.clients.indexOf(action.client) : -1;
     const operation = this.operations.find((other) => other.client === client && other.call === action.at);
     if (operation === undefined) return action.at;
+    // Messages between a lock's workers and servers count as routine, but they do make progress.
+    const arrivals = this.flights
+      .filter(({ text }) => text !== "heartbeat" && text !== "ack")
+      .map(({ ended }) => ended);
+    const events = this.moments.filter(({ isRoutine }) => !isRoutine).map((moment) => moment.at);
     let time = action.at;
-    for (const moment of this.moments) {
-      if (moment.at <= time || moment.isRoutine) continue;
-      if (moment.at > operation.end || moment.at - time > 3 * latency) break;
-      time = moment.at;
+    for (const next of [...arrivals, ...events].filter((other) => other > action.at).sort((a, b) => a - b)) {
+      if (next > operation.end || next - time > MAX_QUIET_LATENCIES * latency) break;
+      time = next;
     }
     return time;
   }
@@ -172,9 +205,10 @@ export class LiveRun extends Run {
     return [...merged.values()];
   }
 
-  /** Counts the actions on messages that this run does not send, because they were taken under another strategy. */
-  missedActions(): number {
+  /** Returns the actions that do nothing under this strategy: promotions that it ignores, and messages that it does not send. */
+  missedActions(): Action[] {
     return this.outcome.attempt.actions.filter((action) => {
+      if (action.do === "promote") return !obeysPromotions(this.outcome);
       if (action.do !== "drop" && action.do !== "delay") return false;
       return !this.flights.some(
         ({ from, to, sent, ended }) =>
@@ -182,7 +216,7 @@ export class LiveRun extends Run {
           this.endpointName(from) === action.from &&
           this.endpointName(to) === action.to,
       );
-    }).length;
+    });
   }
 
   /** Returns the operations that have been called and have not returned. */
@@ -219,6 +253,13 @@ export class LiveRun extends Run {
   violationAt(time: number): Outcome["violation"] {
     const { violation } = this.outcome;
     return violation !== null && violation.at <= time ? violation : null;
+  }
+
+  /** Returns the verdict on the history up to `time`. A violation that the engine could not date leaves it undecided. */
+  verdictAt(time: number): Exclude<Verdict, "nothing-observed"> {
+    const { violation } = this.outcome;
+    if (violation !== null) return violation.at <= time ? "not-linearizable" : "linearizable";
+    return ["linearizable", "nothing-observed"].includes(this.view.verdict) ? "linearizable" : "undecided";
   }
 
   /** The playground draws the messages itself, above its controls. */

@@ -3,11 +3,11 @@
 import { isDown, isLeader, isPaused } from "../animation/run";
 import { at } from "../data";
 import { htmlEl, type Content } from "../dom";
-import { formatValue, getPath, type Json } from "../editor/source";
+import { formatValue, type Json } from "../editor/source";
 import { formatDuration, formatTime } from "../time";
 import type { Command } from "./actions";
 import { button, select } from "./controls";
-import type { Flight, LiveRun } from "./live-run";
+import { obeysPromotions, type Flight, type LiveRun } from "./live-run";
 import { MAX_NODES_WITH_LINK_BUTTONS } from "./targets";
 
 export interface Menu {
@@ -26,8 +26,6 @@ export interface MenuContext {
 /** The names for clients that the user adds. */
 const CLIENT_NAMES = ["Ann", "Bob", "Cat", "Dan", "Eve", "Fay"];
 const WITHOUT_ARGUMENT = ["read", "delete", "acquire", "release", "dequeue"];
-/** The strategies in which an operator can promote a node. */
-const PROMOTING_STRATEGIES = ["single-leader", "raft", "multi-paxos"];
 /** The size of a delay or a clock shift, in multiples of the latency. */
 const JUMP_LATENCIES = 10;
 
@@ -133,19 +131,17 @@ export function nodeMenu(index: number, context: MenuContext): Menu {
   const state = run.stateAt(index, time);
   const command = (label: string, kind: "crash" | "restart" | "pause" | "resume" | "promote"): HTMLElement =>
     button(label, () => act({ do: kind, node }));
-  const strategy = getPath(run.outcome.file, "variants/0/strategy");
-  const strategyName = formatValue(getPath(strategy ?? null, "name") ?? strategy);
-  const canPromote = PROMOTING_STRATEGIES.includes(strategyName) && !isLeader(state);
+  const canPromote = obeysPromotions(run.outcome) && !isLeader(state);
   const faults = isDown(state)
-    ? [command("Restart", "restart"), ...(isPaused(state) ? [command("Resume", "resume")] : [])]
+    ? [command("Restart", "restart"), ...(isPaused(state) ? [command("Resume node", "resume")] : [])]
     : [
         command("Crash", "crash"),
-        isPaused(state) ? command("Resume", "resume") : command("Pause", "pause"),
+        isPaused(state) ? command("Resume node", "resume") : command("Pause node", "pause"),
         ...(canPromote ? [command("Promote to leader", "promote")] : []),
       ];
   const jump = JUMP_LATENCIES * run.outcome.latency;
   const shifts = [-jump, jump].map((by) =>
-    button(`Clock ${by < 0 ? "−" : "+"}${formatDuration(jump)}`, () => act({ do: "shift-clock", node, by })),
+    button(`${by < 0 ? "−" : "+"}${formatDuration(jump)}`, () => act({ do: "shift-clock", node, by })),
   );
   const others =
     run.nodes.length > MAX_NODES_WITH_LINK_BUTTONS ? run.nodes.filter((other) => other !== index) : [];
@@ -167,7 +163,8 @@ export function nodeMenu(index: number, context: MenuContext): Menu {
         : [htmlEl("p", { class: "dim" }, "Clients send requests to the workers.")]),
       htmlEl("hr"),
       row(...faults),
-      row(...shifts, ...links),
+      row("Shift its wall clock", ...shifts),
+      ...(links.length === 0 ? [] : [row(...links)]),
     ],
   };
 }
@@ -176,7 +173,7 @@ export function messageMenu(flight: Flight, { run, time, act }: MenuContext): Me
   const message = {
     from: run.endpointName(flight.from),
     to: run.endpointName(flight.to),
-    label: flight.text,
+    label: run.messageLabel(flight),
   };
   const title = `“${message.label}” from ${message.from} to ${message.to}`;
   const arrival = flight.reached ?? flight.ended;

@@ -51,7 +51,9 @@ export function openPlayground(
   const playground = new Playground(
     { ...options, simulator: new Simulator(origin, send), close },
     attempt ?? options.start,
-    attempt === undefined ? "This link is malformed, so the playground starts over." : "",
+    attempt === undefined
+      ? "This link is malformed or from a later version, so the playground starts over."
+      : "",
   );
   const closeDialog = openDialog("Playground", playground.element);
   const listeners = new AbortController();

@@ -8,7 +8,7 @@ import { computeLayout, needsNarrowLayout, type Layout } from "../animation/layo
 import { hatchPatterns, Scene } from "../animation/scene";
 import { at, type Span } from "../data";
 import { htmlEl } from "../dom";
-import { formatTime } from "../time";
+import { formatDuration } from "../time";
 import type { Action, Command } from "./actions";
 import { encodeAttempt, lookahead, type Attempt, type Simulator, type StrategyChoice } from "./attempt";
 import { milestoneTimes, type Challenge } from "./challenge";
@@ -20,6 +20,17 @@ import { Playback } from "./playback";
 import { Popover } from "./popover";
 import { clusterKind, findPreset } from "./presets";
 import { SidePanel } from "./side-panel";
+import {
+  captionAt,
+  clockText,
+  count,
+  describeComparison,
+  plain,
+  renderLegend,
+  showGoal,
+  showVerdict,
+  type Progress,
+} from "./status";
 import { Targets } from "./targets";
 
 export interface PlaygroundHost {
@@ -38,25 +49,7 @@ export interface PlaygroundHost {
 
 const SPEEDS = ["0.5×", "1×", "2×", "4×", "8×"];
 const INVITATION = "Select a node to send it a request or to crash it, or cut a link.";
-const MAX_ANNOTATED_CAPTION = 110;
 const SCRIPT_NOTE = " The rest of the scenario happens when you press Play.";
-
-const plain = (text: string): Span[] => [{ text, tone: "" }];
-const count = (number: number, noun: string): string => `${number} ${noun}${number === 1 ? "" : "s"}`;
-
-/** Returns a note on what is left to happen while time stands still, unless the caption is too long to add to. */
-function pauseNote(run: LiveRun, time: number, caption: string): string {
-  if (caption.length > MAX_ANNOTATED_CAPTION) return "";
-  const flights = run
-    .flightsAt(time)
-    .filter(({ isRoutine, isDropped, droppedBy }) => !isRoutine && !isDropped && !droppedBy);
-  if (flights.length > 0)
-    return ` ${count(flights.length, "message")} ${flights.length === 1 ? "is" : "are"} in flight.`;
-  const [waiting] = run.pendingAt(time);
-  return waiting === undefined
-    ? ""
-    : ` ${at(run.view.clients, waiting.client)} is still waiting for a response.`;
-}
 
 export class Playground {
   readonly element: HTMLElement;
@@ -67,6 +60,7 @@ export class Playground {
   );
   private readonly canvas = htmlEl("div", { class: "canvas" });
   private readonly clock = htmlEl("p", { class: "clock" });
+  private readonly legend = htmlEl("p", { class: "key" });
   private readonly verdict = htmlEl("div", { class: "live-verdict", role: "status" });
   private readonly history = htmlEl("div", { class: "history", role: "group", "aria-label": "History" });
   private readonly goal = htmlEl("div", { class: "goal" });
@@ -81,6 +75,7 @@ export class Playground {
   private shown: { run: LiveRun; layout: Layout; targets: Targets; milestones: number[] } | undefined;
   private scene: Scene | undefined;
   private stepIndex = -1;
+  private hasSolved = false;
   /** A caption that replaces the step's while the time is unchanged. */
   private notice: { time: number; spans: Span[] } | undefined;
   /** The changes to the attempt, which are applied one at a time. */
@@ -122,6 +117,10 @@ export class Playground {
     this.change(async () => {
       try {
         await this.load(attempt, warning);
+        if (attempt.fingerprint !== undefined && attempt.fingerprint !== this.attempt.fingerprint)
+          this.setCaption(
+            plain("This link was made with another version or scenario, so its run may differ."),
+          );
       } catch (error) {
         if (attempt === host.start) throw error;
         await this.load(host.start, `This link cannot be opened. ${errorText(error)}`);
@@ -165,8 +164,20 @@ export class Playground {
       this.caption,
       this.canvas,
       this.popover.element,
-      htmlEl("div", { class: "record" }, this.verdict, this.history),
-      htmlEl("nav", { "aria-label": "Playback" }, back, play, next, speed, this.clock, undo),
+      this.legend,
+      htmlEl(
+        "div",
+        { class: "record" },
+        htmlEl(
+          "div",
+          { class: "status" },
+          htmlEl("span", { class: "title dim" }, "History"),
+          this.verdict,
+          this.clock,
+        ),
+        this.history,
+      ),
+      htmlEl("nav", { "aria-label": "Playback" }, back, play, next, speed, undo),
       this.panel.element,
     );
   }
@@ -182,9 +193,15 @@ export class Playground {
     return this.shown.run;
   }
 
+  /** Whether the window is small. On a phone, `innerWidth` would also depend on the zoom of the page behind. */
+  private get isNarrow(): boolean {
+    return needsNarrowLayout(document.documentElement.clientWidth, document.documentElement.clientHeight);
+  }
+
   /** The attempt on screen, at the current time. */
   private get attempt(): Attempt {
-    return { ...this.run.outcome.attempt, time: this.playback.time };
+    const { outcome, view } = this.run;
+    return { ...outcome.attempt, time: this.playback.time, fingerprint: view.fingerprint ?? undefined };
   }
 
   /** Runs `task` after the earlier changes. If it fails, the attempt stays as it was and the caption says why. */
@@ -228,8 +245,7 @@ export class Playground {
     this.popover.close();
     this.change(async () => {
       this.finishAnimation();
-      // The action follows everything that has happened, at the next whole microsecond.
-      const action: Action = { ...command, at: (Math.floor(this.playback.time / 1000) + 1) * 1000 };
+      const action: Action = { ...command, at: this.run.actionTime(this.playback.time) };
       const { actions } = this.attempt;
       const kept = actions.filter((other) => other.at < action.at);
       const run = await this.simulate(
@@ -271,17 +287,13 @@ export class Playground {
         );
         return;
       }
+      const before = this.run;
       const run = await this.simulate(attempt, true);
       const time = run.finalTime();
-      const title = this.strategy.selectedOptions[0]?.text ?? "";
-      const result =
-        run.violationAt(time) === null ? "the history is linearizable" : "the history is not linearizable";
-      const missed = run.missedActions();
-      const note =
-        missed === 0
-          ? ""
-          : ` ${count(missed, "message")} that you dropped or delayed ${missed === 1 ? "is" : "are"} not sent here.`;
-      this.notice = { time, spans: plain(`The same actions under ${title}: ${result}.${note}`) };
+      this.notice = {
+        time,
+        spans: plain(describeComparison(before, run, this.strategy.selectedOptions[0]?.text ?? "")),
+      };
       this.showDetails(false);
       this.playback.jumpTo(time);
     });
@@ -320,7 +332,10 @@ export class Playground {
     else {
       const next = run.nextEvent(playback.time);
       if (next !== undefined) playback.advanceTo(next);
-      else this.setCaption(plain("Nothing more happens until you act."));
+      else
+        this.setCaption(
+          plain(`Nothing happens in the next ${formatDuration(run.outcome.end - playback.time)}.`),
+        );
     }
   }
 
@@ -360,7 +375,7 @@ export class Playground {
 
   /** Switches to another run. The layout and its buttons are kept if the nodes and clients are in the same places. */
   private setRun(run: LiveRun): void {
-    const narrow = needsNarrowLayout(innerWidth, innerHeight);
+    const narrow = this.isNarrow;
     const layout = computeLayout(run, narrow);
     const signature = (of: LiveRun, { nodes }: Layout): string => JSON.stringify([of.view.nodes, [...nodes]]);
     const previous = this.shown;
@@ -396,7 +411,7 @@ export class Playground {
   }
 
   private relayout(): void {
-    if (this.shown !== undefined && needsNarrowLayout(innerWidth, innerHeight) !== this.shown.layout.narrow) {
+    if (this.shown !== undefined && this.isNarrow !== this.shown.layout.narrow) {
       this.popover.close();
       this.setRun(this.run);
       this.show(this.playback.time);
@@ -426,9 +441,11 @@ export class Playground {
     }
     this.scene?.seek(time, 1);
     targets.seek(run, time);
-    this.showCaption(time);
     const { target, isPlaying } = this.playback;
-    this.clock.textContent = formatTime(run.view, time) + (target === undefined ? " · paused" : "");
+    const caption =
+      this.notice?.time === time ? this.notice.spans : captionAt(run, time, target === undefined);
+    if (caption !== undefined) this.setCaption(caption);
+    this.clock.textContent = clockText(run, time, target === undefined, layout.narrow);
     this.buttons.play.textContent = isPlaying ? "Pause" : "Play";
     this.buttons.undo.disabled = this.undoStack.length === 0;
     const { end, latency } = run.outcome;
@@ -439,20 +456,6 @@ export class Playground {
       });
   }
 
-  private showCaption(time: number): void {
-    const { run, stepIndex, notice } = this;
-    const { say } = at(run.steps, stepIndex);
-    const violation = run.violationAt(time);
-    if (notice?.time === time) this.setCaption(notice.spans);
-    else if (violation !== null && run.showsAnomaly(stepIndex))
-      this.setCaption([{ text: "Not linearizable! ", tone: "got" }, ...violation.headline, ...plain(".")]);
-    else if (this.playback.target === undefined) {
-      this.setCaption([...say, ...plain(pauseNote(run, time, say[0]?.text ?? ""))]);
-    }
-    // Heartbeats would replace the caption before it could be read.
-    else if (!run.isRoutine(stepIndex)) this.setCaption(say);
-  }
-
   /** Draws the history, the verdict and the progress of the challenge. */
   private showRecord(time: number): void {
     const { run } = this;
@@ -460,67 +463,28 @@ export class Playground {
     this.history.replaceChildren(...renderHistory(run, time, (other) => this.playback.jumpTo(other)));
     this.history.scrollLeft = this.history.scrollWidth;
     if (hadFocus) this.buttons.next.focus();
-    const violation = run.violationAt(time);
-    const verdict =
-      violation !== null
-        ? "not-linearizable"
-        : run.view.verdict === "undecided"
-          ? "undecided"
-          : "linearizable";
-    if (this.verdict.dataset.verdict !== verdict) {
-      this.verdict.dataset.verdict = verdict;
-      const text = {
-        "not-linearizable": "✗ Not linearizable",
-        undecided: "? Undecided",
-        linearizable: "✓ Linearizable so far",
-      };
-      const why = violation === null ? [] : [button("Why?", () => this.showDetails(true), "more")];
-      this.verdict.replaceChildren(
-        htmlEl("span", { class: "dim" }, "History"),
-        htmlEl("b", {}, text[verdict]),
-        ...why,
-      );
-    }
-    const { progress, isSolution } = this.progressAt(time);
+    this.legend.replaceChildren(...renderLegend(run, this.stepIndex));
+    showVerdict(this.verdict, run, time, () => this.showDetails(true));
+    const progress = this.progressAt(time);
     const offersRaft =
       run.outcome.attempt.preset !== "raft" && this.choices.some(({ preset }) => preset === "raft");
-    this.panel.update({ run, time, progress, isSolution, offersRaft });
-    this.showGoal(progress, isSolution);
+    this.panel.update({ run, time, ...progress, offersRaft });
+    const { challenge } = this.host;
+    if (challenge === undefined) return;
+    showGoal(this.goal, challenge, run, progress, (withHint) => {
+      if (withHint) this.panel.showHint();
+      this.showDetails(true);
+    });
   }
 
-  private progressAt(time: number): { progress: number; isSolution: boolean } {
-    const solution = this.host.challenge?.solution ?? [];
+  private progressAt(time: number): Progress {
+    const [first] = this.host.challenge?.solution ?? [];
     return {
       progress: this.shown?.milestones.filter((reached) => reached <= time).length ?? 0,
-      isSolution:
-        solution.length > 0 && JSON.stringify(this.attempt.actions[0]) === JSON.stringify(solution[0]),
+      // Actions are compared by value, because the attempt may come from a link.
+      isSolution: first !== undefined && JSON.stringify(this.attempt.actions[0]) === JSON.stringify(first),
+      hasSolved: this.hasSolved,
     };
-  }
-
-  /** Shows the next milestone, for screens without room for the side panel. */
-  private showGoal(progress: number, isSolution: boolean): void {
-    const goal = this.host.challenge?.goal;
-    const key = `${progress} ${isSolution}`;
-    if (goal === undefined || this.goal.dataset.progress === key) return;
-    this.goal.dataset.progress = key;
-    const next = goal[progress];
-    this.goal.classList.toggle("solved", next === undefined);
-    const label =
-      next === undefined
-        ? isSolution
-          ? "That is one solution."
-          : "Solved!"
-        : goal.length > 1
-          ? `Goal ${progress + 1} of ${goal.length}:`
-          : "Goal:";
-    const open = (): void => {
-      if (next !== undefined) this.panel.showHint();
-      this.showDetails(true);
-    };
-    this.goal.replaceChildren(
-      htmlEl("p", { role: "status" }, htmlEl("b", {}, label), ` ${next?.says ?? ""}`),
-      button(next === undefined ? "Explain" : "Hint", open),
-    );
   }
 
   private onStop(): void {
@@ -530,7 +494,9 @@ export class Playground {
     const encoded = encodeAttempt(this.attempt);
     onChange?.(encoded);
     const { progress, isSolution } = this.progressAt(this.playback.time);
-    if (progress === challenge?.goal.length && !isSolution) onSolved?.(encoded);
+    if (progress !== challenge?.goal.length || isSolution) return;
+    this.hasSolved = true;
+    onSolved?.(encoded);
   }
 
   /** Handles a key press anywhere in the window. */

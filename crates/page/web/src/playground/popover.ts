@@ -6,6 +6,37 @@ import type { Menu } from "./menus";
 
 const MARGIN = 12;
 
+/** The parts of the playground that a menu should not cover. */
+const OBSTACLES =
+  ".top > *, .server, .link-target, .targets .label, nav > *, .history > *, .live-verdict > b, .side";
+/** The area that a menu may cover in order to be one pixel closer to its anchor. */
+const AREA_PER_PIXEL = 50;
+
+/** Returns the position, near `anchor`, at which a menu covers the least. */
+function choosePosition(menu: HTMLElement, anchor: Element): [number, number] {
+  const [{ width, height }, target] = [menu.getBoundingClientRect(), anchor.getBoundingClientRect()];
+  const obstacles = [...(menu.parentElement?.querySelectorAll(OBSTACLES) ?? [])].map((part) =>
+    part.getBoundingClientRect(),
+  );
+  let best = { left: MARGIN, top: MARGIN, cost: Infinity };
+  for (let left = MARGIN; left + width + MARGIN <= innerWidth; left += MARGIN) {
+    for (let top = MARGIN; top + height + MARGIN <= innerHeight; top += MARGIN) {
+      // Each value is the length of the overlap or, if it is negative, of the gap.
+      const overlap = (box: DOMRect): [number, number] => [
+        Math.min(left + width, box.right) - Math.max(left, box.left),
+        Math.min(top + height, box.bottom) - Math.max(top, box.top),
+      ];
+      const area = (box: DOMRect): number =>
+        overlap(box).reduce((product, length) => product * Math.max(length + MARGIN / 2, 0), 1);
+      const distance = Math.hypot(...overlap(target).map((length) => Math.min(length, 0)));
+      const cost =
+        obstacles.reduce((sum, box) => sum + area(box), 10 * area(target)) + AREA_PER_PIXEL * distance;
+      if (cost < best.cost) best = { left, top, cost };
+    }
+  }
+  return [best.left, best.top];
+}
+
 export class Popover {
   readonly element = htmlEl("div", { class: "popover", role: "dialog", hidden: "hidden" });
   /** The elements to focus on closing, in order of preference. */
@@ -27,12 +58,9 @@ export class Popover {
       closeButton("Close the menu", () => this.close()),
     );
     element.hidden = false;
-    const [target, { width, height }] = [anchor.getBoundingClientRect(), element.getBoundingClientRect()];
-    const clamp = (value: number, limit: number): number => Math.max(Math.min(value, limit - MARGIN), MARGIN);
-    const fitsLeft = target.left - width - 2 * MARGIN >= 0;
-    const left = fitsLeft ? target.left - width - MARGIN : target.right + MARGIN;
-    element.style.setProperty("--left", `${clamp(left, innerWidth - width)}px`);
-    element.style.setProperty("--top", `${clamp(target.top, innerHeight - height)}px`);
+    const [left, top] = choosePosition(element, anchor);
+    element.style.setProperty("--left", `${left}px`);
+    element.style.setProperty("--top", `${top}px`);
     (element.querySelector<HTMLElement>(".primary") ?? element.querySelector("button"))?.focus({
       preventScroll: true,
     });

@@ -121,7 +121,7 @@ export const CLUSTERS: Record<ClusterKind, ClusterSetup> = {
     },
   },
   locks: {
-    model: "list",
+    model: "key-value",
     nodes: ["l1", "l2", "l3", "resource", "w1", "w2"],
     keys: ["file"],
     first: { f: "read", key: "file", node: "w1" },

@@ -1,11 +1,14 @@
 // The panel beside the cluster: the challenge, the explanation of a violation, and the ways to keep an attempt.
 
 import { renderCaption } from "../animation/caption";
+import { opLabel } from "../describe";
 import { htmlEl, type Content } from "../dom";
-import { formatTime } from "../time";
+import { formatDuration, formatTime } from "../time";
 import type { Challenge } from "./challenge";
 import { button, closeButton } from "./controls";
 import type { LiveRun } from "./live-run";
+import { findPreset } from "./presets";
+import type { Progress } from "./status";
 
 export interface PanelActions {
   dismiss: () => void;
@@ -18,29 +21,26 @@ export interface PanelActions {
   usePreset: (id: string) => void;
 }
 
-export interface PanelState {
+export interface PanelState extends Progress {
   run: LiveRun;
   time: number;
-  /** The number of the challenge's milestones that have been reached. */
-  progress: number;
-  isSolution: boolean;
   /** Whether to suggest repeating the actions under Raft after a violation. */
   offersRaft: boolean;
 }
 
 const FILE_NAME = "playground.json";
 
-const GUIDE = [
-  "Select a node to send it a request, crash it or promote it.",
-  "Select Cut to break a link.",
-  "Select a message in flight to drop or delay it.",
-  "Time stands still between your actions. Next event and Play let messages arrive and timers fire.",
+const guide = ({ outcome }: LiveRun): string[] => [
+  "Select a node to send it a request or to make it fail, Cut to break a link, or a message to drop or delay it.",
+  `Time stands still, except that a request runs until its response. A message between nodes takes about ${formatDuration(outcome.latency)}, so it may still be in flight by then.`,
+  "Next event and Play let time pass. Back rewinds it, and Undo takes back your last action.",
+  ...(outcome.timers.length > 0 ? ["The bar above a node is its election timer."] : []),
 ];
 
 const section = (title: string, className: string, ...content: Content[]): HTMLElement =>
   htmlEl("section", { class: className }, htmlEl("h3", {}, title), ...content);
 const list = (tag: "ul" | "ol", items: string[]): HTMLElement =>
-  htmlEl(tag, {}, ...items.map((item) => htmlEl("li", {}, item)));
+  htmlEl(tag, {}, ...items.map((item) => htmlEl("li", {}, item.replaceAll("`", ""))));
 const row = (...content: Content[]): HTMLElement => htmlEl("div", { class: "row" }, ...content);
 
 function download(run: LiveRun): void {
@@ -79,13 +79,10 @@ export class SidePanel {
   private render(state: PanelState): void {
     const hadFocus = this.element.contains(document.activeElement);
     const why = this.renderViolation(state);
-    const guide = section("How to play", "guide", list("ul", GUIDE));
-    const hasTimers = state.run.outcome.timers.length > 0;
-    if (hasTimers) guide.append(htmlEl("p", { class: "dim" }, "The bar above a node is its election timer."));
     this.element.replaceChildren(
       closeButton("Close the details", this.actions.dismiss),
       ...(this.challenge === undefined ? [] : [this.renderChallenge(this.challenge, state)]),
-      why ?? guide,
+      why ?? section("How to play", "guide", list("ul", guide(state.run))),
       this.renderSharing(state.run),
     );
     if (hadFocus) (this.element.querySelector<HTMLElement>(".hint") ?? this.element).focus();
@@ -110,14 +107,25 @@ export class SidePanel {
       element.append(htmlEl("p", { class: "solved", role: "status" }, htmlEl("b", {}, heading), ` ${done}`));
       return element;
     }
-    element.append(htmlEl("p", {}, note ?? ""), htmlEl("ol", { class: "milestones" }, ...milestones));
     if (run.outcome.attempt.preset !== preset) {
+      const title = findPreset(preset)?.title ?? preset;
       element.append(
-        htmlEl("p", { class: "dim" }, "The challenge counts only under its own strategy."),
-        row(button("Switch back", () => this.actions.usePreset(preset))),
+        ...(state.hasSolved
+          ? [htmlEl("p", { class: "solved" }, htmlEl("b", {}, "Solved!"), ` You did it under “${title}”.`)]
+          : []),
+        htmlEl(
+          "p",
+          {},
+          `This is another strategy, for comparison.${state.hasSolved ? "" : ` The challenge uses “${title}”.`}`,
+        ),
+        row(
+          button("Watch what happens", this.actions.replay, "primary"),
+          button("Switch back", () => this.actions.usePreset(preset)),
+        ),
       );
       return element;
     }
+    element.append(htmlEl("p", {}, note ?? ""), htmlEl("ol", { class: "milestones" }, ...milestones));
     const nextHint = (): void => {
       this.hintCount++;
       this.render(this.state ?? state);
@@ -140,6 +148,10 @@ export class SidePanel {
     const causes = violation.cause.map(({ at, text }) =>
       at === null ? text : `${formatTime(run.view, at)}: ${text}`,
     );
+    const operations = violation.numbered.map((index, rank) => {
+      const operation = run.operations.find((other) => other.index === index);
+      return `${opLabel(rank)} = ${operation?.text ?? ""}`;
+    });
     const retry = offersRaft
       ? [row(button("Same actions under Raft", () => this.actions.usePreset("raft"), "primary"))]
       : [];
@@ -147,8 +159,9 @@ export class SidePanel {
       "Why this is not linearizable",
       "why",
       htmlEl("p", {}, htmlEl("b", {}, ...renderCaption(violation.headline), ".")),
-      ...retry,
+      htmlEl("p", { class: "dim" }, operations.join(" · ")),
       list("ol", violation.proof),
+      ...retry,
       ...(causes.length === 0 ? [] : [htmlEl("h4", {}, "What the nodes did"), list("ul", causes)]),
     );
   }
@@ -168,23 +181,25 @@ export class SidePanel {
         },
       );
     });
-    return section(
-      "This attempt",
-      "sharing",
-      row(
-        button("Replay", replay),
-        button("Start over", restart),
-        ...(link === undefined ? [] : [copy]),
-        button("Download", () => download(run)),
-      ),
-      htmlEl(
-        "p",
-        { class: "dim" },
-        htmlEl("code", {}, `anachron run ${FILE_NAME}`),
-        " replays the download. Its fingerprint is ",
-        htmlEl("code", { class: "fingerprint" }, run.view.fingerprint ?? ""),
-        ".",
-      ),
+    const command = htmlEl(
+      "p",
+      { class: "dim", role: "status", hidden: "hidden" },
+      htmlEl("code", {}, `anachron run ${FILE_NAME}`),
+      " replays this attempt, with the fingerprint ",
+      htmlEl("code", { class: "fingerprint" }, run.view.fingerprint ?? ""),
+      ".",
     );
+    const save = button("Download", () => {
+      download(run);
+      command.hidden = false;
+      command.scrollIntoView({ block: "nearest" });
+    });
+    const buttons = [
+      button("Replay", replay),
+      button("Start over", restart),
+      ...(link === undefined ? [] : [copy]),
+      save,
+    ];
+    return section("This attempt", "sharing", row(...buttons), command);
   }
 }

@@ -13,6 +13,8 @@ import { HEALTHY_START } from "../playground/presets";
 import type { WasmClient } from "../wasm-client";
 import { loadAnswers, saveAnswer } from "./answer-store";
 
+const OWN_ATTEMPT = "own attempt";
+
 /** Calls `open` whenever the URL fragment is `#prefix&play`, with the attempt if the fragment has one. */
 function openWhenLinked(prefix: string, open: (linked: string | undefined) => void): void {
   const check = (): void => {
@@ -55,39 +57,45 @@ export function examplePlayground(report: Report, wasm: WasmClient | undefined):
 export function initChallenge(root: HTMLElement, challenge: Challenge, wasm: WasmClient): void {
   const { id, preset, cluster, goal } = challenge;
   const badge = htmlEl("span", { class: "state" });
-  const open = (linked?: string): void =>
+  const open = (linked?: string): void => {
+    // Opening someone else's solution does not solve the challenge. After a reload, the user's own attempt is also in
+    // the URL, so the history entry records whose it is.
+    const wasOwn = history.state === OWN_ATTEMPT;
+    const actionsOf = (encoded: string): string => JSON.stringify(decodeAttempt(encoded)?.actions);
+    const isOwn = (attempt: string): boolean =>
+      wasOwn || linked === undefined || actionsOf(linked) !== actionsOf(attempt);
+    const fragment = fragmentOptions(root.id);
     openPlayground(wasm, {
       origin: { cluster },
       start: { preset, actions: [], reached: HEALTHY_START },
       challenge,
       linked,
-      ...fragmentOptions(root.id),
+      ...fragment,
+      onChange: (attempt) =>
+        history.replaceState(isOwn(attempt) ? OWN_ATTEMPT : null, "", fragment.link?.(attempt)),
       onSolved: (attempt) => {
-        // Opening someone else's solution does not solve the challenge.
-        const actionsOf = (encoded: string): string => JSON.stringify(decodeAttempt(encoded)?.actions);
-        if (linked !== undefined && actionsOf(linked) === actionsOf(attempt)) return;
+        if (!isOwn(attempt)) return;
         saveAnswer(id, attempt);
         document.dispatchEvent(new Event("solved"));
         showProgress();
       },
     });
+  };
+  const start = button("", () => open(), "button");
   const review = button("Open your solution", () => open(loadAnswers().get(id)), "button");
   const showProgress = (): void => {
     const isSolved = loadAnswers().has(id);
     badge.textContent = isSolved ? "✓ solved" : "";
-    root.classList.toggle("solved", isSolved);
+    badge.classList.toggle("want", isSolved);
+    start.classList.toggle("primary", !isSolved);
+    start.textContent = isSolved ? "Try again" : "Start the challenge";
     review.hidden = !isSolved;
   };
   root.querySelector("h3")?.after(badge);
   root.querySelector(".needs")?.remove();
   root.append(
     htmlEl("ol", { class: "goals" }, ...goal.map(({ says }) => htmlEl("li", {}, says))),
-    htmlEl(
-      "p",
-      { class: "actions" },
-      button("Start the challenge", () => open(), "button primary"),
-      review,
-    ),
+    htmlEl("p", { class: "actions" }, start, review),
   );
   showProgress();
   openWhenLinked(root.id, open);
