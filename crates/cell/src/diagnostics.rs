@@ -112,8 +112,9 @@ pub fn strip_colors(line: &str) -> Cow<'_, str> {
     plain.into()
 }
 
+/// Returns whether a line continues a stack. Python indents even the first line of a group of exceptions.
 fn is_indented(line: &str) -> bool {
-    line.starts_with([' ', '\t'])
+    line.starts_with([' ', '\t']) && !line.starts_with("  + Exception Group")
 }
 
 /// Returns the index of the first line from `start` on that is `wanted`, if a message could reach that far.

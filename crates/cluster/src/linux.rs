@@ -133,6 +133,7 @@ pub(crate) fn simulate(
     let run = with_interrupts(&cluster.hosts, interrupted, || {
         simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage)
     });
+    recorder.now.0 = recorder.now.0.max(cluster.progress.borrow().finish.unwrap_or_default());
     recorder.collect_last_words();
     // Apply any pending power loss to the disks of hosts that were still down when the run ended.
     for (index, host) in cluster.hosts.iter().enumerate() {

@@ -56,6 +56,14 @@ pub(super) fn is_sdk_record(line: &str) -> bool {
     line.strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with("\"antithesis_"))
 }
 
+/// Returns the text after [`FAILURE_PREFIX`], which may follow an unfinished line. A quotation does not count, nor does a
+/// shell's trace of a command.
+fn find_failure(line: &str) -> Option<&str> {
+    let (before, report) = line.split_once(FAILURE_PREFIX)?;
+    let is_quoted = before.ends_with(['\'', '`']) || before.matches('"').count() % 2 == 1;
+    (!is_quoted && !before.starts_with("+ ")).then_some(report)
+}
+
 impl Assertions {
     pub(super) fn find(outcome: &Outcome) -> Self {
         let mut assertions = Self::default();
@@ -67,7 +75,7 @@ impl Assertions {
 
     fn read(&mut self, time: VirtualTime, node: NodeId, line: &str) {
         let line = line.strip_prefix(ACTION_PREFIX).unwrap_or(line);
-        if let Some(report) = line.strip_prefix(FAILURE_PREFIX) {
+        if let Some(report) = find_failure(line) {
             let (name, details) = report.split_once(": ").unwrap_or((report, ""));
             return self.fail(FailedAssertion {
                 name: name.to_owned(),
@@ -78,7 +86,7 @@ impl Assertions {
         }
         let unfinished = line.strip_prefix(UNFINISHED_SDK_PREFIX);
         // An SDK may also be configured to write to the log.
-        let logged = || Some(line.trim_start()).filter(|line| record::has_assertion(line));
+        let logged = || record::find_in_log(line);
         let Some(records) = line.strip_prefix(SDK_PREFIX).or(unfinished).or_else(logged) else { return };
         let records = record::split(records);
         for (index, text) in records.iter().enumerate().filter(|(_, text)| !text.trim().is_empty()) {
@@ -135,12 +143,17 @@ impl Assertions {
         })
     }
 
+    /// Returns the number of records that could not be read in full.
+    pub(super) fn malformed_count(&self) -> u64 {
+        self.malformed.len() as u64
+    }
+
     /// Returns a warning if any record was malformed.
     pub(super) fn warning(&self, scenario: &Scenario) -> Option<String> {
         let MalformedRecord { node, text } = self.malformed.first()?;
         Some(format!(
             "warning: {} could not be read in full; the first is from {}: {}",
-            count(self.malformed.len() as u64, "assertion record"),
+            count(self.malformed_count(), "assertion record"),
             scenario.node_name(*node),
             quote(text)
         ))
@@ -206,6 +219,19 @@ mod tests {
         {
             assert_eq!(results(&always("false", details)), (1, 0, false), "{details}");
             assert_eq!(results(&always("true", details)), (0, 0, false), "{details}");
+        }
+    }
+
+    #[test]
+    fn a_failure_may_follow_an_unfinished_line_but_not_be_quoted() {
+        for report in ["anachron: assertion failed: one leader", &always("false", "{}")] {
+            assert_eq!(results(&format!("electing... {report}")), (1, 0, false), "{report}");
+            assert_eq!(results(&format!("waiting for `{report}`")), (0, 0, false), "{report}");
+            assert_eq!(
+                results(&serde_json::json!({ "text": report }).to_string()),
+                (0, 0, false),
+                "{report}"
+            );
         }
     }
 

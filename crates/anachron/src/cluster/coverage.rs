@@ -21,6 +21,7 @@ const OPERATION: &str = "operation:";
 const ASSERTION: &str = "assertion:";
 const REACHED: &str = "reached:";
 const UNSYNCED: &str = "unsynced-crashes";
+const MALFORMED: &str = "malformed-records";
 
 const POWER_LOSS: &str = "power-loss";
 
@@ -77,6 +78,7 @@ impl ClusterRun {
             add(ASSERTION, name, 1);
             add(REACHED, name, is_reached.into());
         }
+        add(MALFORMED, "", self.assertions.malformed_count());
         Coverage(counts)
     }
 }
@@ -133,6 +135,9 @@ impl Coverage {
                 lines.push(format!("Never reached: {omitted} more (see `--output jsonl`)"));
             }
         }
+        if let records @ 1.. = self.count(MALFORMED) {
+            lines.push(format!("Assertion records that could not be read in full: {}", thousands(records)));
+        }
         lines.iter().fold("Covered:\n".to_owned(), |text, line| {
             text + &paragraph("  ", &sanitize(line, style), style)
         })
@@ -145,6 +150,7 @@ impl Coverage {
             "operations": self.group(OPERATION),
             "assertions_reached": self.group(REACHED),
             "assertions_never_reached": self.unreached(),
+            "malformed_assertion_records": self.count(MALFORMED),
         })
     }
 

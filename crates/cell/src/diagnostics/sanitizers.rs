@@ -8,11 +8,11 @@ use super::{Match, ReportKind, find_near, is_indented, skip_while};
 const MAX_LENGTH: usize = 1_000;
 
 /// Parts of UndefinedBehaviorSanitizer's messages that other runtimes do not put after `runtime error:`.
-const UNDEFINED_BEHAVIOUR: [&str; 23] = [
+const UNDEFINED_BEHAVIOUR: [&str; 25] = [
     "signed integer overflow",
     "cannot be represented in type",
     "outside the range of representable values",
-    "shift exponent",
+    "shift exponent ",
     "left shift of",
     "implicit conversion from type",
     "null pointer of type",
@@ -25,13 +25,21 @@ const UNDEFINED_BEHAVIOUR: [&str; 23] = [
     "out of bounds for type",
     "not a valid value for type",
     "variable length array bound",
-    "execution reached",
+    "execution reached an unreachable program point",
+    "execution reached the end of a value-returning function",
     "which is not a valid argument",
-    "zero offset",
+    "applying zero offset to",
+    "applying non-zero offset",
     "of unsigned offset",
     "pointer index expression",
     "incorrect function type",
     "control flow integrity check",
+];
+
+/// The extensions of the files that C and C++ are compiled from.
+const C_EXTENSIONS: [&str; 20] = [
+    "c", "cc", "cpp", "cxx", "c++", "cu", "h", "hh", "hpp", "hxx", "h++", "inc", "inl", "ipp", "tcc", "def",
+    "m", "mm", "y", "l",
 ];
 
 /// Recognizes a report that starts in the first of `lines`.
@@ -84,9 +92,12 @@ fn undefined_behaviour(lines: &[&str]) -> Option<Match> {
     // Without debug information, the location is `<unknown>` or `(node+0x1f)`.
     let is_location =
         numbers > 0 && !is_time || file.ends_with("<unknown>") || file.ends_with(')') && file.contains("+0x");
-    let is_in_c = numbers == 2 && matches!(extension, "c" | "cc" | "cpp" | "cxx" | "h" | "hh" | "hpp");
+    // Interpreters report a division by zero in the same words. A file without an extension is a C++ header, or `<stdin>`.
+    let is_in_c = !file.contains('.')
+        || extension.contains(['/', '<'])
+        || C_EXTENSIONS.contains(&&*extension.to_lowercase());
     let is_report = UNDEFINED_BEHAVIOUR.iter().any(|phrase| message.contains(phrase))
-        || is_in_c && (message == "division by zero" || !file.contains(' '));
+        || numbers == 2 && is_in_c && message == "division by zero";
     // The sanitizer uses only single quotes, so any other ends a quotation.
     if !is_location || !is_report || message.contains(['"', '`']) {
         return None;

@@ -82,7 +82,9 @@ fn undefined_behaviour_may_have_any_location() {
         let line = format!("{location}: runtime error: shift exponent 32 is too large for 32-bit type 'int'");
         assert_eq!(find(&line), [(Sanitizer, line)]);
     }
-    assert_eq!(find("wait my lab/a.c:1:2: runtime error: division by zero").len(), 1);
+    for file in ["my lab/a.c", "d.C", "a.ipp", "<stdin>", "/usr/include/c++/12.2/chrono"] {
+        assert_eq!(find(&format!("wait... {file}:1:2: runtime error: division by zero")).len(), 1, "{file}");
+    }
 }
 
 #[test]
@@ -99,6 +101,8 @@ fn a_mention_is_not_a_report() {
         "at 12:30:01: runtime error: signed integer overflow",
         "main.go:12: runtime error: integer overflow",
         "recovered: runtime error: index out of range [5] with length 3",
+        "query.cc:42:7: runtime error: unknown variable x",
+        "handler.go:42: runtime error: execution reached the deadline",
         "query.sql:3:5: runtime error: division by zero",
         r#"received {"echo":"a.c:1:2: runtime error: signed integer overflow"}"#,
         "Exception in thread handling is enabled",

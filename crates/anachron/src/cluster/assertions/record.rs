@@ -106,9 +106,15 @@ fn decode(value: &str) -> String {
     serde_json::from_str(value).unwrap_or_else(|_| value.trim_matches('"').to_owned())
 }
 
-/// Returns whether a line is an object with an assertion, or the start of one.
-pub(super) fn has_assertion(line: &str) -> bool {
-    line.starts_with('{') && line.contains(KEY) && Object::split(line).get(KEY).is_some()
+/// Returns the record in a line of a log. One that follows other text counts only if it is complete and ends the line.
+pub(super) fn find_in_log(line: &str) -> Option<&str> {
+    let (line, key) = (line.trim_start(), line.trim_start().find(KEY)?);
+    if Object::split(line).get(KEY).is_some() {
+        return Some(line);
+    }
+    let rest = &line[line[..key].rfind('{')?..];
+    let object = Object::split(rest);
+    (object.is_complete && object.get(KEY).is_some()).then_some(rest)
 }
 
 /// Splits a line into its records. It has several if one of them was not finished.
@@ -142,16 +148,17 @@ fn to_record(object: &Object<'_>) -> Option<Record> {
         serde_json::from_str::<Json>(text).map_or_else(|_| text.to_owned(), |json| json.to_string())
     };
     let omits_condition = object.is_complete && object.get("condition").is_none();
+    let kind = match &*text("assert_type")? {
+        "always" => Kind::Always,
+        "sometimes" => Kind::Sometimes,
+        "reachability" => Kind::Reachability,
+        _ => return None,
+    };
     Some(Record {
-        kind: match &*text("assert_type")? {
-            "always" => Kind::Always,
-            "sometimes" => Kind::Sometimes,
-            "reachability" => Kind::Reachability,
-            _ => return None,
-        },
+        kind,
         name: text("message").or_else(|| text("id")).unwrap_or_default(),
         hit: flag("hit")?,
-        must_hit: flag("must_hit")?,
+        must_hit: flag("must_hit").or((kind != Kind::Reachability).then_some(false))?,
         condition: !omits_condition && flag("condition")?,
         details: details.map(compact).unwrap_or_default(),
     })

@@ -107,5 +107,6 @@ fn an_unreadable_record_breaks_the_test_unless_a_kill_has_cut_it_off() {
     };
     let Some(output) = run_with(r"\n") else { return };
     output.assert_code(2).assert_stderr_has("a wrote an assertion record that cannot be read");
-    run_with("").unwrap().assert_code(0).assert_stderr_has("could not be read in full");
+    let output = run_with("").unwrap().assert_code(0).assert_stderr_has("could not be read in full");
+    output.assert_stdout_has("could not be read in full: 1");
 }
