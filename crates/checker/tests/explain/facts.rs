@@ -180,6 +180,7 @@ fn read_of_several_written_values_is_a_sibling_read() {
         let lines = format!(
             r#"{{"client":0,"f":"write","arg":1,"call":0,"return":10}}
                {{"client":1,"f":"write","arg":2,"call":5,"return":15}}
+               {{"client":0,"f":"write","arg":4,"call":11,"return":15}}
                {{"client":2,"f":"read","ret":{result},"call":20,"return":25}}
                {{"client":0,"f":"write","arg":3,"call":30,"return":35}}"#
         );
@@ -192,6 +193,8 @@ fn read_of_several_written_values_is_a_sibling_read() {
     assert_eq!((siblings.kind, siblings.title()), (AnomalyKind::Phantom, "Sibling read"));
     let text = siblings.to_string();
     assert!(text.contains("2 concurrent versions") && !text.contains("never written"), "{text}");
+    let ordered = explain_read("[1,4]").headline;
+    assert!(ordered.ends_with("2 versions instead of one value"), "{ordered}");
     // An invented version, a future one, a repeated one, and too few.
     for garbage in ["[1,7]", "[1,3]", "[1,1]", "[1]", "[]"] {
         assert_eq!(explain_read(garbage).title(), "Garbage read", "{garbage}");

@@ -38,7 +38,21 @@ impl<'a> SiblingRead<'a> {
 
     pub(crate) fn headline(&self, renderer: &Renderer<'_>) -> String {
         let (read, count) = (renderer.operation(self.read), self.versions.len());
-        format!("Sibling read: {read}, which is {count} concurrent versions instead of one value")
+        let kind = if self.are_concurrent(renderer.subject) { "concurrent " } else { "" };
+        format!("Sibling read: {read}, which is {count} {kind}versions instead of one value")
+    }
+
+    /// Returns whether each version has a client of its own, which need not have seen the other versions. The initial
+    /// value precedes every write, and one client's writes follow each other.
+    fn are_concurrent(&self, subject: &Subject<'_>) -> bool {
+        let mut earlier_clients = Vec::new();
+        self.versions.iter().all(|version| {
+            let writes = subject.writers(version).into_iter().chain(subject.failed_writers(version));
+            let clients: Vec<_> = writes.map(|write| subject.record(write).client).collect();
+            let has_own_client = clients.iter().any(|client| !earlier_clients.contains(client));
+            earlier_clients.extend(clients);
+            has_own_client
+        })
     }
 
     /// Restates the argument for a garbage read: the read, the absence of a writer, and the conclusion.
