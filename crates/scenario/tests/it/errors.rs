@@ -89,7 +89,7 @@ const INVALID_EDITS: &[(&str, &str)] = &[
     ("{ \"name\": \"raft\" }", "{ \"nam\": \"raft\" }"),
     ("{ \"name\": \"raft\" }", "{ \"name\": \"raft\", \"options\": null }"),
     ("\"latency\": \"2ms\"", "\"drop\": \"3/2\""),
-    ("\"latency\": \"2ms\"", "\"drop\": 0.5"),
+    ("\"latency\": \"2ms\"", "\"drop\": 1.5"),
     ("\"arg\": 1 ", "\"arg\": 99999999999999999999 "),
     ("\"arg\": 1 ", "\"arg\": 1e999 "),
     ("\"arg\": 1 ", "\"arg\": [1] "),
