@@ -29,10 +29,13 @@ use anachron_scenario::{Scenario, ScenarioErrors};
 
 pub use anachron_scenario::{Change, ExpectedVerdict, ScenarioError, parse_duration};
 pub use delays::delay_files;
+#[doc(hidden)]
+pub use directory::is_path;
 pub use directory::scenario_files;
 pub use error::{Error, Suggestion};
 pub use names::{closest, did_you_mean, name_after_file, related};
-pub(crate) use number::Number;
+#[doc(hidden)]
+pub use number::Number;
 pub use shell::{quote, quote_path};
 #[cfg(feature = "programs")]
 pub(crate) use source::PROGRAM_STRATEGY;

@@ -67,7 +67,7 @@ impl From<Error> for CliError {
                 }
                 error.with_hint("run `anachron list` to see all scenarios, or `anachron list course` for the course's")
             }
-            Error::NoScenarios { .. } => Self::Message(Exit::Empty, error.to_string()),
+            Error::NoDirectory { .. } | Error::NoScenarios { .. } => Self::Message(Exit::Empty, error.to_string()),
             Error::Read { path, source } => Self::unreadable(&path, &source),
             Error::Invalid { name, .. }
                 if std::path::Path::new(&name).extension().is_some_and(|extension| extension == "toml") =>

@@ -8,22 +8,40 @@ use anachron_report::{Style, text};
 use anachron_scenario::strip_comments;
 use serde_json::{Deserializer, Value as Json};
 
-use super::Error;
+use super::{Error, built_in};
+
+const EXTENSIONS: [&str; 3] = ["json", "jsonc", "json5"];
 
 /// A JSON file is taken for a scenario if it has one of these fields. Every valid scenario has at least two, so a
 /// misspelled field does not hide the file.
 const SCENARIO_FIELDS: [&str; 6] = ["clients", "strategy", "variants", "cluster", "faults", "fault_plan"];
 
+/// Returns whether an argument of a catalogue is a path rather than a filter: it exists, or it is spelled as a directory.
+/// A missing directory must not pass as a filter, but `ID/` does select the variants of a built-in scenario.
+#[doc(hidden)]
+pub fn is_path(argument: &Path) -> bool {
+    argument.symlink_metadata().is_ok()
+        || directory_name(argument).is_some_and(|name| built_in(name).is_none())
+}
+
+/// Returns the part before a trailing separator, if there is one.
+fn directory_name(path: &Path) -> Option<&str> {
+    path.to_str()?.strip_suffix(std::path::is_separator)
+}
+
 /// Returns the scenario files in a directory and its subdirectories, sorted by path. Any other path is returned as the
 /// only file, in a form that [`Source::load`](super::Source::load) does not take for a built-in scenario.
 ///
-/// Only `.json` and `.jsonc` files are considered, and names that start with a dot are ignored. A JSON file with other
+/// Only `.json`, `.jsonc` and `.json5` files are considered, and names that start with a dot are ignored. A JSON file with other
 /// content, such as a schema, is skipped and reported to `warn`. A malformed file is included, so that loading it fails.
 ///
 /// # Errors
-/// Fails if an entry cannot be read, or if the directory has no scenario.
+/// Fails if an entry cannot be read, or if the directory is missing or has no scenario.
 pub fn scenario_files(path: &Path, mut warn: impl FnMut(&str)) -> Result<Vec<PathBuf>, Error> {
     if !path.is_dir() {
+        if directory_name(path).is_some() {
+            return Err(Error::NoDirectory { path: path.to_owned() });
+        }
         let is_bare = path.extension().is_none() && path.is_relative() && path.components().count() == 1;
         return Ok(vec![if is_bare { Path::new(".").join(path) } else { path.to_owned() }]);
     }
@@ -57,7 +75,7 @@ fn collect_json_files(
         if path.is_dir() {
             collect_json_files(&path, visited, files)?;
         // Reading a named pipe would block. A dangling link is kept, so that loading it fails.
-        } else if (extension == "json" || extension == "jsonc") && (path.is_file() || !path.exists()) {
+        } else if EXTENSIONS.iter().any(|known| extension == *known) && (path.is_file() || !path.exists()) {
             files.push(path);
         }
     }

@@ -4,15 +4,17 @@ use anachron_scenario::parse_duration;
 
 /// A number, a ratio or a duration.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(crate) struct Number {
+#[non_exhaustive]
+pub struct Number {
     /// The value. A duration is in milliseconds.
     pub value: f64,
+    /// Whether the text has a unit of time.
     pub is_duration: bool,
 }
 
 impl Number {
     /// Parses text such as `3`, `0.5`, `1/100` or `-25ms`.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+    pub fn parse(text: &str) -> Option<Self> {
         let (sign, magnitude) = match text.strip_prefix('-') {
             Some(magnitude) => (-1.0, magnitude),
             None => (1.0, text.strip_prefix('+').unwrap_or(text)),

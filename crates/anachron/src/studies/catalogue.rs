@@ -9,7 +9,7 @@ use anachron_experiment::catalogue::{Case, Mismatch, Plan, Verification, verify}
 use anachron_scenario::Variant;
 
 use super::{Error, Evaluator, Event, Status};
-use crate::scenarios::{CATALOGUE, INJECTED_BUGS, Source, scenario_files, strategy_warning};
+use crate::scenarios::{CATALOGUE, INJECTED_BUGS, Source, is_path, scenario_files, strategy_warning};
 use claims::ClaimResult;
 use render::{HardCodedResult, Header, ScenarioResult, describe_warning, warning_field};
 
@@ -116,12 +116,10 @@ impl Evaluator<'_> {
     /// which selects the built-in variants whose `SCENARIO/VARIANT` contains it.
     ///
     /// # Errors
-    /// Fails if a file is unreadable or invalid, or if a directory has no scenario.
+    /// Fails if a file is unreadable or invalid, or if a directory is missing or has no scenario.
     pub fn select(&self, filters: &[impl AsRef<str>]) -> Result<Selection, Error> {
-        let (paths, filters): (Vec<&str>, Vec<&str>) = filters
-            .iter()
-            .map(AsRef::as_ref)
-            .partition(|argument| Path::new(argument).symlink_metadata().is_ok());
+        let (paths, filters): (Vec<&str>, Vec<&str>) =
+            filters.iter().map(AsRef::as_ref).partition(|argument| is_path(Path::new(argument)));
         let mut selection = if filters.is_empty() && !paths.is_empty() {
             Selection::default()
         } else {

@@ -44,7 +44,7 @@ pub struct PlotStyle {
 const MAX_TITLE_LENGTH: usize = 40;
 
 impl PlotStyle {
-    /// Returns a warning for each label or axis that has no effect on the plot of these results.
+    /// Returns a warning for each label or axis that the plot of these results cannot follow.
     pub fn warnings(&self, results: &Results) -> Vec<String> {
         let (header, statistics) = (&results.header, plotted_names(results));
         let paths: Vec<&str> = header.parameters().collect();
@@ -82,7 +82,17 @@ impl PlotStyle {
                 text::sanitize(key, Style::default())
             )
         };
-        axes.chain(labels).map(warning).collect()
+        let is_logarithmic =
+            |path: &str| self.axis(|key| names_parameter(key, path)).is_logarithmic == Some(true);
+        let is_off_axis = |case: &Case| {
+            let [path] = paths[..] else { return false };
+            is_logarithmic(path)
+                && parameter_number(header, path, &case.parameters[path]).is_some_and(|x| x.value <= 0.0)
+        };
+        let off_axis = header.cases.iter().any(is_off_axis).then(|| {
+            "warning: a logarithmic axis has only positive values, so the others are drawn at its left end".to_owned()
+        });
+        axes.chain(labels).map(warning).chain(off_axis).collect()
     }
 
     /// Labels the variants with their titles, if those are short and distinct. Explicit labels take precedence.

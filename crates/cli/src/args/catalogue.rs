@@ -86,8 +86,9 @@ Exit codes: 0 all as expected, 1 unexpected result, 2 invalid input,
 pub(crate) struct CatalogueArgs {
     /// Scenario files, directories, or filters for the built-in scenarios [default: all built-in scenarios]
     ///
-    /// A directory stands for the scenario files in it and in its subdirectories. An argument that is not an existing path is
-    /// a filter, which selects each built-in variant whose full name, SCENARIO/VARIANT, contains it as a substring.
+    /// A directory stands for the scenario files in it and in its subdirectories. An argument that is not an existing path and
+    /// does not end in a slash is a filter, which selects each built-in variant whose full name, SCENARIO/VARIANT,
+    /// contains it as a substring.
     #[arg(value_name = "PATH|FILTER")]
     pub filter: Vec<OsString>,
     /// Also test each scenario's `claims` field

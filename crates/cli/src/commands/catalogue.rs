@@ -4,7 +4,9 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::Instant;
 
-use anachron::scenarios::{Error, Source, built_in, catalogue_ids, did_you_mean, quote, scenario_files};
+use anachron::scenarios::{
+    Error, Source, built_in, catalogue_ids, did_you_mean, is_path, quote, scenario_files,
+};
 use anachron::studies::{Selection, Status, UnmetExpectation};
 
 use super::format_throughput;
@@ -54,34 +56,20 @@ pub(crate) fn catalogue(args: &CatalogueArgs, output: &mut Output) -> Result<Exi
 fn select(args: &CatalogueArgs, output: &mut Output) -> Result<Selection, CliError> {
     let style = output.style;
     let (paths, filters): (Vec<&OsString>, Vec<&OsString>) =
-        args.filter.iter().partition(|argument| Path::new(argument).symlink_metadata().is_ok());
+        args.filter.iter().partition(|argument| is_path(Path::new(argument)));
     let texts: Vec<_> = filters.iter().map(|filter| filter.to_string_lossy()).collect();
     let mut selection = if filters.is_empty() && !paths.is_empty() {
         Selection::default()
     } else {
         study::run(args.budget.limits(), output, |evaluator| evaluator.select(&texts))?
     };
-    let (matched, unmatched): (Vec<_>, Vec<_>) =
-        filters.into_iter().zip(&texts).partition(|(_, text)| selection.matches(text));
-    for (filter, text) in matched {
-        // A missing directory would otherwise pass as a filter without notice.
-        if text.strip_suffix('/').is_some_and(|id| built_in(id).is_none()) {
-            note(&format!(
-                "warning: `{}` is not a directory, so it filters the built-in scenarios",
-                quote(filter, style)
-            ));
-        }
-    }
-    for (filter, text) in unmatched {
+    let unmatched: Vec<_> =
+        filters.into_iter().filter(|filter| !selection.matches(&filter.to_string_lossy())).collect();
+    for filter in unmatched {
         match source::open(filter, style) {
             Err(Error::NotFound { name, .. }) => {
                 let hint = did_you_mean(&name, &catalogue_ids());
-                let kinds = if text.ends_with('/') {
-                    "directory, scenario or variant"
-                } else {
-                    "scenario or variant"
-                };
-                let message = format!("no {kinds} matches `{}`{hint}", quote(filter, style));
+                let message = format!("no scenario or variant matches `{}`{hint}", quote(filter, style));
                 return Err(CliError::Message(Exit::Empty, message)
                     .with_hint("run `anachron list` to see all scenarios"));
             }

@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use std::path::{PathBuf, absolute};
 use std::time::Instant;
 
-use anachron::scenarios::{self, Source};
+use anachron::scenarios::{self, Change, Number, Source};
 use anachron::sweeps::{Error, PlotFiles, Results, Sweep};
 use anachron_report::number::{count, thousands};
 use anachron_report::{jsonl, verdict};
@@ -23,6 +23,7 @@ use crate::source;
 pub(super) use render::{dash, print_causes, print_results};
 
 pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliError> {
+    ensure_distinct_values(args)?;
     let source = with_overrides(&source::open(&args.scenario, output.style)?, args)?;
     // An output may be a named pipe, and opening one can block, so let a signal exit immediately.
     let (sweep, plot) = exit_on_signal(|| {
@@ -54,6 +55,21 @@ pub(crate) fn sweep(args: &SweepArgs, output: &mut Output) -> Result<Exit, CliEr
     }
     note(&format_throughput(results.runs() - stored_runs, start.elapsed()));
     Ok(Exit::of_search(&results))
+}
+
+/// Fails if two values of a field are the same number, such as `0.01` and `1/100`. Data files could not tell their rows apart.
+fn ensure_distinct_values(args: &SweepArgs) -> Result<(), CliError> {
+    let number = |change: &Change| Number::parse(change.value.to_string().trim_matches('"'));
+    for changes in args.vary.iter().map(|varied| &varied.changes) {
+        for (index, change) in changes.iter().enumerate().filter(|(_, change)| number(change).is_some()) {
+            if let Some(earlier) = changes[..index].iter().find(|earlier| number(earlier) == number(change)) {
+                let [earlier, change] =
+                    [earlier, change].map(|change| source::backticked(change.to_string().as_ref()));
+                return Err(CliError::usage(format!("duplicate value: {change} is the same as {earlier}")));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Applies `--set`. If the result is valid only together with a varied field, also applies each field's first value,

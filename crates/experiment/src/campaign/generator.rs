@@ -171,7 +171,11 @@ impl SwarmScenarios<'_> {
                 .clone();
         scenario.variants[0].seed = seed;
         let Some(plan) = template.fault_plan.as_ref().filter(|_| profile != Profile::Classic) else {
-            let faults_end = template.fault_plan.as_ref().map(|plan| plan.until);
+            // Clock skew alone says nothing about when faults end.
+            let plan = template.fault_plan.as_ref();
+            let plan =
+                plan.filter(|plan| !matches!(&plan.kinds[..], [only] if only.as_clock_skew().is_some()));
+            let faults_end = plan.map(|plan| plan.until);
             return (scenario, Conditions { meets_timing_assumptions: false, faults_end }, None);
         };
         scenario.fault_plan = None;

@@ -133,15 +133,19 @@ fn format_other_variants(report: &Report<'_>, seed: Option<u64>, style: Style) -
     for variant in others() {
         let expect = &variant.expect;
         let title = Some(variant.title.as_str()).filter(|title| !title.is_empty() && *title != variant.name);
-        let description =
-            title.into_iter().chain(expect.describe_unavailability()).collect::<Vec<_>>().join("; ");
         let other = report.run_variant(variant, seed.unwrap_or(variant.seed));
+        let notes = title
+            .into_iter()
+            .chain(expect.describe_unavailability())
+            .chain(other.is_none().then_some("not run"));
+        let description = notes.collect::<Vec<_>>().join("; ");
         let sign = match other.map(|other| (other.run().verdict(), other.status())) {
             Some((VerdictKind::NotLinearizable, _)) => style.verdict(false),
             Some((_, Status::Pass)) if expect.is_safe_but_unavailable() => style.no_response(),
             Some((_, Status::Pass)) => style.verdict(true),
             Some((_, Status::Failure | Status::Violation)) => "!",
-            _ => "?",
+            Some(_) => "?",
+            None => " ",
         };
         let prefix = format!("  {sign} --variant {:<name_width$}  ", text::escape(&variant.name, style));
         if !description.is_empty() && text::width(&prefix) + MIN_DESCRIPTION_WIDTH <= style.width {

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use anachron::check::AnomalyKind;
 use anachron::sweeps::{Results, Row, Summary, metrics};
 use anachron_report::Style;
 use anachron_report::number::{count, thousands, wilson};
@@ -13,8 +14,14 @@ pub(crate) fn print_results(results: &Results, output: &mut Output) -> io::Resul
     let style = output.style;
     results.rows().try_for_each(|row| output.json_line(|| row.to_json()))?;
     output.text(&format!("{}\n{}", verdict(results, style), summary_table(results, style)))?;
-    let remarks =
-        results.rows().flat_map(|row| remarks(results, row)).map(|text| paragraph("", &text, style));
+    let has_phantom = results.rows().any(|row| row.summary().kinds.contains_key(&AnomalyKind::Phantom));
+    let legend = has_phantom
+        .then(|| "(phantom: a sibling read, which returns several versions, or a garbage read)".to_owned());
+    let remarks = results
+        .rows()
+        .flat_map(|row| remarks(results, row))
+        .chain(legend)
+        .map(|text| paragraph("", &text, style));
     for section in [metrics_table(results, style), remarks.collect()] {
         if !section.is_empty() {
             output.text(&format!("\n{section}"))?;

@@ -74,7 +74,17 @@ fn file_is_neither_a_filter_nor_a_built_in_scenario() {
             dir.anachron(replay.lines().next().expect("a line")).run().assert_code(0);
         }
     }
-    dir.anachron("catalogue two-followers/ --max-seeds 0").run().assert_stderr_has("is not a directory");
+}
+
+#[test]
+fn missing_directory_is_not_a_filter() {
+    let dir = TestDir::new();
+    dir.anachron("catalogue two-followers/")
+        .run()
+        .assert_code(5)
+        .assert_stderr_has("directory `two-followers/` not found");
+    dir.anachron("catalogue back-in-time-two-followers/ --max-seeds 0").run().assert_code(0);
+    assert!(Evaluator::default().select(&["two-followers/"]).is_err());
 }
 
 #[cfg(unix)]

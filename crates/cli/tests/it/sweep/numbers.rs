@@ -34,6 +34,10 @@ fn decimals_and_ratios_give_the_same_run() {
     for decimal in ["0.2", "\"0.2\"", "2e-1", "0.20000000000000004"] {
         assert_eq!(with_drop(decimal), with_drop("1/5"), "{decimal}");
     }
+    dir.anachron("sweep s.json --vary cluster.network.drop=0.2,0,1/5")
+        .run()
+        .assert_code(2)
+        .assert_stderr_has("duplicate value");
     assert_ne!(with_drop("0.02"), with_drop("1/5"));
     let with_sigma = |sigma: &str| {
         fingerprint(
@@ -72,7 +76,7 @@ fn probabilities_are_numbers_on_axes_and_in_files() {
     assert_eq!(column("all.csv", ',', 1), ["0.2", "0", "0.01"]);
 
     // Zero is a decade to the left of the smallest positive value.
-    dir.anachron(&format!("{sweep} --axis drop=log")).run().assert_code(0);
+    dir.anachron(&format!("{sweep} --axis drop=log")).run().assert_code(0).assert_stderr_has("left end");
     assert!((ticks() - 1.0 / 200_f64.log10()).abs() < 0.001, "{}", ticks());
     dir.anachron(&format!("{sweep} --axis latency=log"))
         .run()
@@ -107,7 +111,7 @@ fn advice_about_a_metric_is_printed_once() {
     let options = r#"--set clients.c.workload={"operations":20} --vary cluster.network.latency=1ms,2ms,3ms"#;
     let output = dir.anachron(&format!("{sweep} {options}")).run();
     assert_eq!(output.stdout.matches("`--metric").count(), 1, "{}", output.stdout);
-    output.assert_stdout_has("2 other");
+    output.assert_stdout_has("2 other").assert_stdout_has("sibling read");
 }
 
 #[test]
