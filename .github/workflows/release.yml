@@ -35,7 +35,6 @@ jobs:
       ANACHRON_INSTALL: 1
       ANACHRON_STRICT_SKIPS: 1
       CARGO_INCREMENTAL: 0
-      CARGO_PROFILE_DEV_DEBUG: false
     steps:
       - uses: actions/checkout@v5
         with:
@@ -44,7 +43,7 @@ jobs:
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: clippy, rustfmt
-          targets: x86_64-pc-windows-msvc, aarch64-apple-darwin
+          targets: x86_64-pc-windows-msvc, aarch64-apple-darwin, aarch64-unknown-linux-gnu
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest
@@ -52,7 +51,8 @@ jobs:
       - name: Install the tools that tests use
         run: |
           sudo apt-get update
-          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y gdb librsvg2-bin strace tshark
+          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y gdb librsvg2-bin strace tshark \
+            gcc-aarch64-linux-gnu gcc-mingw-w64-x86-64-win32 libc6-dev-arm64-cross qemu-user wine wine64
       - run: cargo xtask test --release
 
   build:
