@@ -241,7 +241,7 @@ impl SubhistoryVerdict {
                 let end = returns.get(furthest as usize).copied().unwrap_or(i64::MAX);
                 let mut reached: Vec<_> =
                     events.iter().zip(ids).filter(|(event, _)| event.call <= end).collect();
-                reached.sort_by_key(|(event, _)| event.call);
+                anachron_sorted::by_key(&mut reached, |(event, _)| event.call);
                 let operations = reached.into_iter().map(|(event, &id)| {
                     let is_required = event.reply.is_some() && event.returned <= end;
                     CounterexampleOperation {

@@ -214,7 +214,7 @@ impl History {
             let record = self.record(*id);
             (record.client, record.call, record.end)
         };
-        by_client.sort_by_key(sort_key);
+        anachron_sorted::by_cached_key(&mut by_client, sort_key);
         for pair in by_client.windows(2) {
             let (first, second) = (self.record(pair[0]), self.record(pair[1]));
             if first.client == second.client

@@ -1,4 +1,4 @@
-//! Small maps and sets backed by sorted vectors, and a stable sort ([`by_key`]) that generates little code.
+//! Small maps and sets backed by sorted vectors, and stable sorts ([`by_key`], [`by_cached_key`]) that generate little code.
 //!
 //! ```
 //! use anachron_sorted::SortedMap;
@@ -20,5 +20,5 @@ mod order;
 mod set;
 
 pub use map::{Entry, SortedMap};
-pub use order::by_key;
+pub use order::{by, by_cached_key, by_key};
 pub use set::SortedSet;

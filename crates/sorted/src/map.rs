@@ -190,7 +190,7 @@ impl<K: Ord, V> SortedMap<K, V> {
     /// ```
     pub fn grouped(entries: impl IntoIterator<Item = (K, V)>) -> SortedMap<K, Vec<V>> {
         let mut entries: Vec<(K, V)> = entries.into_iter().collect();
-        order::sort_by(&mut entries, |(left, _), (right, _)| left.cmp(right));
+        order::by(&mut entries, |(left, _), (right, _)| left.cmp(right));
         let mut groups: Vec<(K, Vec<V>)> = Vec::new();
         for (key, value) in entries {
             match groups.last_mut().filter(|(last, _)| *last == key) {
@@ -266,7 +266,7 @@ impl<K: Ord, V> Extend<(K, V)> for SortedMap<K, V> {
 impl<K: Ord, V> FromIterator<(K, V)> for SortedMap<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
         let mut entries: Vec<(K, V)> = entries.into_iter().collect();
-        order::sort_by(&mut entries, |(left, _), (right, _)| left.cmp(right));
+        order::by(&mut entries, |(left, _), (right, _)| left.cmp(right));
         entries.dedup_by(|later, earlier| {
             let is_same = later.0 == earlier.0;
             if is_same {

@@ -1,6 +1,9 @@
-//! A replacement for [`slice::sort_by_key`] that generates little code.
+//! Replacements for [`slice::sort_by`] and its relatives that generate little code.
 
 use std::cmp::Ordering;
+
+/// The length up to which sorting in place is quicker than allocating.
+const MAX_INSERTION_SORT: usize = 8;
 
 /// Sorts a slice by a key. The sort is stable.
 ///
@@ -12,14 +15,46 @@ use std::cmp::Ordering;
 ///
 /// The standard library's sort is monomorphized for every key function. Here the sorting algorithm is
 /// compiled only once, because it sorts indices through a `dyn` comparator. It takes about twice as long, so
-/// avoid it on hot paths.
+/// prefer [`by_cached_key`] on hot paths.
 pub fn by_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
-    sort_by(items, |left, right| key(left).cmp(&key(right)));
+    by(items, |left, right| key(left).cmp(&key(right)));
 }
 
-/// Sorts a slice with a comparator. The sort is stable.
-pub(crate) fn sort_by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
-    let mut positions = sorted_positions(items.len(), &|left, right| compare(&items[left], &items[right]));
+/// Sorts a slice with a comparator. The sort is stable, and compiled only once, like [`by_key`].
+pub fn by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
+    if items.len() <= MAX_INSERTION_SORT {
+        return insertion_sort(items, compare);
+    }
+    let positions = sorted_positions(items.len(), &|left, right| compare(&items[left], &items[right]));
+    permute(items, positions);
+}
+
+/// Sorts a slice by a key, which is computed once per item unless the slice is short. The sort is stable.
+///
+/// The algorithm is compiled once for each type of key. With a key such as an integer or a timestamp, which many callers
+/// share, this is about as fast as [`slice::sort_by_key`].
+pub fn by_cached_key<T, K: Ord>(items: &mut [T], key: impl Fn(&T) -> K) {
+    if items.len() <= MAX_INSERTION_SORT {
+        return insertion_sort(items, |left, right| key(left).cmp(&key(right)));
+    }
+    let mut keyed = Vec::with_capacity(items.len());
+    for item in &*items {
+        keyed.push((key(item), keyed.len()));
+    }
+    permute(items, positions_by_key(keyed));
+}
+
+fn insertion_sort<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) {
+    for mut index in 1..items.len() {
+        while index > 0 && compare(&items[index - 1], &items[index]).is_gt() {
+            items.swap(index - 1, index);
+            index -= 1;
+        }
+    }
+}
+
+/// Moves each item to its position. An empty vector leaves the items in place.
+fn permute<T>(items: &mut [T], mut positions: Vec<usize>) {
     for index in 0..positions.len() {
         while positions[index] != index {
             let position = positions[index];
@@ -27,6 +62,20 @@ pub(crate) fn sort_by<T>(items: &mut [T], compare: impl Fn(&T, &T) -> Ordering) 
             positions.swap(index, position);
         }
     }
+}
+
+/// Like [`sorted_positions`], given each item's key and index.
+#[inline(never)]
+fn positions_by_key<K: Ord>(mut keyed: Vec<(K, usize)>) -> Vec<usize> {
+    if keyed.is_sorted() {
+        return Vec::new();
+    }
+    keyed.sort_by(|left, right| left.0.cmp(&right.0));
+    let mut positions = vec![0; keyed.len()];
+    for (position, (_, item)) in keyed.iter().enumerate() {
+        positions[*item] = position;
+    }
+    positions
 }
 
 /// Returns each item's position in sorted order, or an empty vector if the items are already sorted.
@@ -58,10 +107,13 @@ mod tests {
                     ((state >> 33) % 20, number)
                 })
                 .collect();
-            let (mut actual, mut expected) = (items.clone(), items);
+            let (mut actual, mut cached, mut expected) = (items.clone(), items.clone(), items);
             by_key(&mut actual, |&(key, _)| key);
+            by_cached_key(&mut cached, |&(key, _)| key);
             expected.sort_by_key(|&(key, _)| key);
-            assert_eq!(actual, expected);
+            assert_eq!((&actual, &cached), (&expected, &expected));
+            by_cached_key(&mut cached, |&(key, _)| key);
+            assert_eq!(cached, expected);
         }
     }
 }

@@ -119,7 +119,7 @@ impl<T: Ord> Extend<T> for SortedSet<T> {
 impl<T: Ord> FromIterator<T> for SortedSet<T> {
     fn from_iter<I: IntoIterator<Item = T>>(items: I) -> Self {
         let mut items: Vec<T> = items.into_iter().collect();
-        order::sort_by(&mut items, T::cmp);
+        order::by(&mut items, T::cmp);
         items.dedup();
         Self { items }
     }

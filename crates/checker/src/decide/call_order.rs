@@ -24,7 +24,7 @@ pub(crate) fn linearize(subhistory: &Subhistory<'_>) -> Option<Linearization> {
     }
     let is_ok = |id: &OperationId| matches!(subhistory.history.record(*id).outcome, Outcome::Ok(_));
     let mut order: Vec<OperationId> = subhistory.ids.iter().copied().filter(is_ok).collect();
-    order.sort_by_key(|&id| subhistory.history.record(id).call);
+    anachron_sorted::by_cached_key(&mut order, |&id| subhistory.history.record(id).call);
     let object = Object { model: subhistory.model, initial: subhistory.initial.clone() };
     let mut state = object.initial();
     for &id in &order {

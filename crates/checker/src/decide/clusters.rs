@@ -283,7 +283,9 @@ impl<'a> Clusters<'a> {
             }
         }
         for (cluster, end) in self.by_value.iter().zip(next_read) {
-            order[end - cluster.read_count()..end].sort_unstable_by_key(|&read| self.timed(read).call);
+            anachron_sorted::by_cached_key(&mut order[end - cluster.read_count()..end], |&read| {
+                self.timed(read).call
+            });
         }
         order
     }
@@ -296,7 +298,7 @@ impl<'a> Clusters<'a> {
         if failed.is_empty() {
             return Some(order);
         }
-        failed.sort_unstable_by_key(|&index| self.timed(index).call);
+        anachron_sorted::by_cached_key(&mut failed, |&index| self.timed(index).call);
 
         // Gap 0 is before the first operation of the order, gap 1 is after it, and so on. Each value is
         // listed with the first gap in which the register has it.
@@ -333,7 +335,7 @@ impl<'a> Clusters<'a> {
         }
         // The sort is stable, so an operation inserted into a gap precedes the one that follows the gap.
         inserted.extend((0..).zip(order));
-        inserted.sort_by_key(|&(gap, _)| gap);
+        anachron_sorted::by_cached_key(&mut inserted, |&(gap, _)| gap);
         Some(inserted.into_iter().map(|(_, index)| index).collect())
     }
 

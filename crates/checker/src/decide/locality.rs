@@ -140,7 +140,7 @@ pub(crate) fn combine(verdicts: impl Iterator<Item = Verdict>, call: impl Fn(Ope
     }
     undecided.unwrap_or_else(|| {
         // The sort is stable and times never decrease within a subhistory, so each one keeps its order.
-        timed.sort_by_key(|&(time, _)| time);
+        anachron_sorted::by_cached_key(&mut timed, |&(time, _)| time);
         Verdict::Linearizable(Linearization(timed.into_iter().map(|(_, id)| id).collect()))
     })
 }

@@ -88,7 +88,7 @@ fn element_filter(subject: &Subject<'_>, counterexample: &[CounterexampleOperati
     {
         involved.extend(initial.iter().cloned());
     }
-    involved.sort();
+    anachron_sorted::by(&mut involved, Ord::cmp);
     involved.dedup();
     let reads_others = ids()
         .filter_map(|id| read_elements(subject, id))

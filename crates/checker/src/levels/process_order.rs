@@ -17,6 +17,7 @@
 use std::collections::BTreeMap;
 
 use anachron_history::History;
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{ClientId, OperationId, Outcome};
 
 use crate::table::to_u32;
@@ -98,7 +99,7 @@ impl Sessions {
 /// response to a put that may have succeeded. The synthetic clients of Kafka-style polls (`c, poll 2`) are
 /// not mapped.
 fn callers(history: &History) -> BTreeMap<ClientId, ClientId> {
-    let clients: BTreeMap<&str, ClientId> = history.clients.iter().zip((0..).map(ClientId)).collect();
+    let clients: SortedMap<&str, ClientId> = history.clients.iter().zip((0..).map(ClientId)).collect();
     let caller = |name: &str| {
         let (caller, part) = name.rsplit_once(", ")?;
         let is_take = part.strip_prefix("take ").is_some_and(|number| number.parse::<u64>().is_ok());

@@ -151,7 +151,7 @@ impl Registers {
                 _ => ids.push(id),
             }
         }
-        ids.sort_unstable_by_key(|&id| {
+        anachron_sorted::by_cached_key(&mut ids, |&id| {
             let record = history.record(id);
             (record.call, record.returned().is_none(), record.returned(), id)
         });

@@ -63,7 +63,7 @@ impl Timeline {
         }
         let mut by_call: Vec<(i64, Option<i64>)> =
             writes().map(|index| (registers.op(index).call, registers.op(index).returned)).collect();
-        by_call.sort_unstable_by_key(|&(call, _)| call);
+        anachron_sorted::by_cached_key(&mut by_call, |&(call, _)| call);
         for position in 1..by_call.len() {
             let before = by_call[position - 1].1;
             let current = &mut by_call[position].1;

@@ -520,7 +520,7 @@ fn apply_to_sorted(
             Some(Reply::Value(Value::Null)) => elements.is_empty(),
             Some(Reply::Value(Value::List(seen))) => {
                 let mut seen = seen.to_vec();
-                seen.sort();
+                anachron_sorted::by(&mut seen, Ord::cmp);
                 seen == *elements
             }
             Some(_) => false,

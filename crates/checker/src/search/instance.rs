@@ -250,7 +250,7 @@ fn group_consumers(
             needed.push((state, enabled_at, index));
         }
     }
-    needed.sort_by_key(|&(state, ..)| state);
+    anachron_sorted::by_cached_key(&mut needed, |&(state, ..)| state);
     let consumers = |group: &[(u32, u32, u32)]| {
         let mut entries: Vec<(u32, u32)> =
             group.iter().map(|&(_, enabled_at, index)| (enabled_at, index)).collect();
@@ -306,7 +306,7 @@ fn group_pending(
             operations: group.iter().map(|&(_, enabled_at, id)| (enabled_at, id)).collect(),
         })
         .collect();
-    pending.sort_by_key(|pending| pending.operations[0]);
+    anachron_sorted::by_cached_key(&mut pending, |pending| pending.operations[0]);
     pending
 }
 
@@ -326,7 +326,7 @@ fn group_producers(
             writes.required.push((enabled_at, class));
         }
     }
-    produced.sort_by_key(|&(state, _)| state);
+    anachron_sorted::by_cached_key(&mut produced, |&(state, _)| state);
     let mut by_state: Vec<(u32, Producers)> = produced
         .chunk_by(|a, b| a.0 == b.0)
         .map(|group| {

@@ -355,7 +355,7 @@ impl Diagnose for Etcd<'_> {
     fn describe(&self, state: &State) -> String {
         let mut entries: Vec<_> = state.entries.iter().collect();
         // A long description is truncated, so start with the latest changes.
-        entries.sort_by_key(|(_, (entry, _))| -entry.modified);
+        anachron_sorted::by_key(&mut entries, |(_, (entry, _))| -entry.modified);
         let entries =
             entries.into_iter().map(|(key, (entry, _))| format!("{}={}", self.store.keys[key], entry.value));
         let compacted = (state.compacted >= 0).then(|| format!("compacted {}", state.compacted));

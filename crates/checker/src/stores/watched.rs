@@ -14,6 +14,7 @@ use std::ops::RangeInclusive;
 
 use anachron_history::History;
 use anachron_history::format::watch::{Access, Change, Watch, WatchHistory};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{OperationId, Value};
 
 use super::shared_map::SharedMap;
@@ -98,7 +99,7 @@ impl<'h> WatchedStore<'h> {
     /// Creates the specification of a store whose keys all start with `initial`.
     pub fn new(history: &'h History, decoded: &'h WatchHistory, initial: Value) -> Self {
         let key_of = |id| history.key_name(history.record(id).key);
-        let keys: BTreeSet<&str> = decoded.accesses.iter().map(|&(id, _)| key_of(id)).collect();
+        let keys: SortedSet<&str> = decoded.accesses.iter().map(|&(id, _)| key_of(id)).collect();
         let mut store = Self {
             history,
             decoded,

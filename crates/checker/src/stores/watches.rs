@@ -4,10 +4,11 @@
 //! skips none between its start and its last event or progress notification. Changes whose revision nobody observed
 //! are left to the search.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use anachron_history::format::watch::{Batch, Change, Watch};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::OperationId;
 
 use super::Anomaly;
@@ -87,7 +88,7 @@ pub(super) fn check(
     }
     for (watch, span) in watches.iter().zip(spans) {
         let Some(span) = span else { continue };
-        let delivered: BTreeSet<_> =
+        let delivered: SortedSet<_> =
             events(watch).filter_map(|(_, change)| Some((change.revision?, &*change.key))).collect();
         let mut due =
             log.range((*span.start(), "")..).take_while(|((revision, _), _)| revision <= span.end());

@@ -274,7 +274,7 @@ impl Elements {
         let Err(contradiction) = verdict else { return CheckResult::Passed };
         let mut window: Vec<StreamOperation> =
             contradiction.into_iter().map(|id| subhistory[id.index()].clone()).collect();
-        window.sort_by_key(|op| (return_time(op).unwrap_or(i64::MAX), op.mark));
+        anachron_sorted::by_key(&mut window, |op| (return_time(op).unwrap_or(i64::MAX), op.mark));
         let last = window
             .iter()
             .rfind(|op| op.answer.is_some())

@@ -289,14 +289,14 @@ impl Frontier {
         let culprit_return = end(&window[culprit]);
         let mut operations: Vec<StreamOperation> =
             window.iter().filter(|op| op.call <= culprit_return).cloned().collect();
-        operations.sort_by_key(|op| (end(op), op.mark));
+        anachron_sorted::by_key(&mut operations, |op| (end(op), op.mark));
         operations.extend(
             self.unknown.iter().flat_map(UnknownGroup::operations).filter(|op| op.call <= culprit_return),
         );
         operations.extend(open.iter().filter(|op| op.call <= culprit_return).cloned());
         let kind = self.since.map_or(ViolationKind::Alone, |since| {
             let mut from: Vec<ObjectState> = self.entries.iter().map(|entry| entry.state.clone()).collect();
-            from.sort();
+            anachron_sorted::by(&mut from, Ord::cmp);
             from.dedup();
             ViolationKind::NoOrder { from, since }
         });

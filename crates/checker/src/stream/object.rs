@@ -110,7 +110,9 @@ impl ObjectChecker {
     ) -> Option<Violation> {
         let Self::Clusters(clusters) = self else { return None };
         let (mut window, kind): Contradiction = clusters.on_end(key, id, now, discarded)?;
-        window.sort_by_key(|op| (op.answer.as_ref().map_or(i64::MAX, |&(end, _)| end), op.mark));
+        anachron_sorted::by_key(&mut window, |op| {
+            (op.answer.as_ref().map_or(i64::MAX, |&(end, _)| end), op.mark)
+        });
         self.abandon();
         Some(Violation { key, at: id, window, why: kind })
     }

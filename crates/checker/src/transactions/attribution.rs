@@ -156,7 +156,7 @@ impl<'h> Search<'_, 'h> {
         self.implicated = sorted_unique(self.implicated.iter().copied().chain(members));
         let mut free: Vec<u32> =
             conflict.iter().copied().filter(|&choice| !self.is_fixed[choice as usize]).collect();
-        free.sort_by_cached_key(|&choice| {
+        anachron_sorted::by_cached_key(&mut free, |&choice| {
             self.sources.next_candidate_distance(self.index, choice, self.ranks[choice as usize])
         });
         for (position, &choice) in free.iter().enumerate() {

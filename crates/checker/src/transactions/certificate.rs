@@ -49,7 +49,7 @@ pub(super) fn build_unverified(
 }
 
 fn operations(subhistory: &Subhistory<'_>, mut ids: Vec<OperationId>) -> Vec<CounterexampleOperation> {
-    ids.sort_unstable_by_key(|&id| (subhistory.history.record(id).call, id));
+    anachron_sorted::by_key(&mut ids, |&id| (subhistory.history.record(id).call, id));
     ids.dedup();
     let operation = |id| match subhistory.history.record(id).outcome {
         Outcome::Ok(_) => Some(CounterexampleOperation { id, kept: OperationForm::AsItWas }),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use anachron_history::{History, Record};
+use anachron_sorted::SortedMap;
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Step, Value};
 
 use super::last_writes::LastWrites;
@@ -128,7 +129,7 @@ impl<'h> Index<'h> {
             let record = history.record(transaction.id);
             objects.entry(record.key).or_default().push((transaction.id, record));
         }
-        let inferred: BTreeMap<_, _> = objects
+        let inferred: SortedMap<_, _> = objects
             .into_iter()
             .map(|(object, records)| (object, infer_initial_values(records.into_iter(), |_| true)))
             .collect();
@@ -222,7 +223,7 @@ pub(super) fn session_key(history: &History, id: OperationId) -> (i64, bool, Ope
 /// Sorts the transactions by call time, numbers them and assigns them to sessions.
 fn number_transactions(history: &History, mut ids: Vec<OperationId>) -> Vec<Transaction> {
     if !ids.is_sorted_by_key(|&id| session_key(history, id)) {
-        ids.sort_by_cached_key(|&id| session_key(history, id));
+        anachron_sorted::by_cached_key(&mut ids, |&id| session_key(history, id));
     }
     let mut clients = Interner::default();
     // For each client: its session, and the time at which its last committed transaction returned.

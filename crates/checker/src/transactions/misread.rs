@@ -6,9 +6,8 @@
 //!
 //! A [`Misread`] is a claim about the history alone, and [`Misread::holds`] checks it against the history.
 
-use std::collections::BTreeSet;
-
 use anachron_history::{History, Record};
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, OperationId, Outcome, Step, Value};
 
 use super::dependency::{as_elements, read_values, writes};
@@ -142,7 +141,7 @@ fn writers<'h>(
 /// Returns whether a read of `register` returned a value that no transaction wrote.
 fn reveals_initial_value(history: &History, key: Key, register: &str) -> bool {
     let records = || history.records.iter().filter(|record| record.key == key);
-    let written: BTreeSet<&Value> =
+    let written: SortedSet<&Value> =
         records().flat_map(|record| writes(record, register)).flat_map(as_elements).collect();
     records()
         .flat_map(|record| read_values(record, register))

@@ -186,7 +186,7 @@ impl<'h> Observed<'h> {
         }
         let old_position = |version: &u32| self.version(retained[*version as usize]).position as usize;
         for order in &mut list_orders {
-            order.sort_unstable_by_key(old_position);
+            anachron_sorted::by_cached_key(order, old_position);
         }
 
         let mut new_reads = Vec::new();

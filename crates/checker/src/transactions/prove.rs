@@ -113,7 +113,7 @@ impl<'a, 'h> Prover<'a, 'h> {
         };
         let identity =
             |edge: &Edge| (edge.from, edge.condition.is_some(), priority(edge), edge.to, edge.condition);
-        prover.edges.sort_by_key(|edge| match edge.relation {
+        anachron_sorted::by_key(&mut prover.edges, |edge| match edge.relation {
             Relation::ReadWrite { step, .. } if level.axioms == Axioms::MonotonicAtomicView => {
                 (identity(edge), usize::MAX - step)
             }
@@ -122,7 +122,9 @@ impl<'a, 'h> Prover<'a, 'h> {
         });
         prover.edges.dedup_by_key(|edge| identity(edge));
         let returned = |txn: u32| (observed.transactions[txn as usize].returned, txn);
-        prover.pairs.sort_by_key(|&((first, second), _)| returned(first) > returned(second));
+        anachron_sorted::by_key(&mut prover.pairs, |&((first, second), _)| {
+            returned(first) > returned(second)
+        });
         prover
     }
 

@@ -85,7 +85,8 @@ impl IsolationResults {
         // Snapshot isolation and prefix consistency are incomparable. Snapshot isolation comes first because
         // it is better known.
         let rank = |axioms| if axioms == Axioms::Prefix { (Axioms::Snapshot, 1) } else { (axioms, 0) };
-        self.counterexamples
-            .sort_by_key(|(entry, _)| (rank(entry.level.necessary.axioms), entry.level.necessary.respects));
+        anachron_sorted::by_key(&mut self.counterexamples, |(entry, _)| {
+            (rank(entry.level.necessary.axioms), entry.level.necessary.respects)
+        });
     }
 }

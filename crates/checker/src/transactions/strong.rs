@@ -242,7 +242,7 @@ impl<'a, 'h> Events<'a, 'h> {
                     earlier.chain(overwritten).max().unwrap_or(0)
                 };
         }
-        order.sort_by_key(|&node| anchors[node as usize]);
+        anachron_sorted::by_cached_key(&mut order, |&node| anchors[node as usize]);
         order
     }
 

@@ -176,7 +176,7 @@ impl<'a, 'h> Constraints<'a, 'h> {
         let observed = self.observed;
         let session = |transaction: u32| observed.transactions[transaction as usize].session;
         let mut by_session: Vec<u32> = (0..observed.len()).collect();
-        by_session.sort_by_key(|&transaction| session(transaction));
+        anachron_sorted::by_cached_key(&mut by_session, |&transaction| session(transaction));
         let mut last_writers = vec![NONE; observed.keys.len()];
         for transaction in by_session {
             for read in observed.reads_of(transaction) {

@@ -92,7 +92,7 @@ fn initial_total(mut reads: Vec<(Span, i64)>, transfers: &Transfers) -> Option<i
     if reads.iter().any(|&(_, total)| total != 0) {
         reads.retain(|&(_, total)| total != 0);
     }
-    reads.sort_by_key(|(span, _)| span.end);
+    anachron_sorted::by_cached_key(&mut reads, |(span, _)| span.end);
     reads.truncate(EARLY_READS);
     let votes = |reads: &[(Span, i64)], total: i64| reads.iter().filter(|read| read.1 == total).count();
     let before_transfers = &reads[..reads.partition_point(|(span, _)| transfers.count_before(span.end) == 0)];

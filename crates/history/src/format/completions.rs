@@ -16,7 +16,7 @@ pub(super) fn with_invocations(completions: Vec<ClientEvent>, order: Order) -> V
         Order::File => (0..).zip(completions).collect(),
         Order::Index(ranks) | Order::Time(ranks) => ranks.into_iter().zip(completions).collect(),
     };
-    sorted.sort_by_key(|(rank, _)| *rank);
+    anachron_sorted::by_cached_key(&mut sorted, |(rank, _)| *rank);
     let pair = |(_, completion): (i64, ClientEvent)| {
         let invocation = ClientEvent {
             kind: EventType::Invoke,

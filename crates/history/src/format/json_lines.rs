@@ -317,7 +317,7 @@ impl<'a> Reader<'a> {
         if self.has_ambiguous_results {
             notes.extend(disambiguate_results(&mut self.history, self.dialect.naming()));
         }
-        self.faults.sort_by_key(|fault| fault.at);
+        anachron_sorted::by_key(&mut self.faults, |fault| fault.at);
         let initial_hint =
             (self.dialect.is_porcupine && is_key_value(&self.history)).then(|| Value::from(""));
         if self.dialect.is_porcupine && initial_hint.is_none() {
@@ -354,7 +354,7 @@ pub(super) fn is_key_value(history: &History) -> bool {
 /// programs set them all to 0.
 pub(super) fn reassign_clients(history: &mut History) {
     let mut by_call: Vec<usize> = (0..history.records.len()).collect();
-    by_call.sort_by_key(|&index| history.records[index].call);
+    anachron_sorted::by_cached_key(&mut by_call, |&index| history.records[index].call);
     history.clients = Names::default();
     // The time at which each client becomes idle.
     let mut idle: BinaryHeap<Reverse<(Timestamp, u32)>> = BinaryHeap::new();

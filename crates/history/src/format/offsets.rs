@@ -291,7 +291,7 @@ fn assign_polled_offsets(
 ) {
     let mut sends: Vec<_> =
         accesses.iter_mut().filter(|(.., access)| matches!(access, LogAccess::Send(_, None))).collect();
-    sends.sort_by_key(|(index, ..)| {
+    anachron_sorted::by_cached_key(&mut sends, |(index, ..)| {
         let record = &history.records[*index];
         (record.outcome == Outcome::Failed, record.call)
     });

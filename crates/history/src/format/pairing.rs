@@ -538,7 +538,7 @@ impl EventCollector {
         if has_keys {
             self.notes.push(Note::IndependentKeys);
         }
-        faults.sort_by_key(|fault| fault.at);
+        anachron_sorted::by_key(&mut faults, |fault| fault.at);
         let mut paired =
             PairedHistory { history: History::default(), faults, notes: self.notes, initial_hint: None };
         let bank = (!self.transfers.is_empty()).then_some((&self.transfers, options.negative_balances));

@@ -13,9 +13,10 @@
 //!
 //! The reader makes one pass and two allocations per transaction.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{ClientId, Operation, Outcome, Step, Value};
 
 use super::Note;
@@ -269,7 +270,8 @@ impl Reader {
                     return false;
                 };
                 steps.iter().all(|step| matches!(step, Step::Write(_, value) if *value == INITIAL))
-                    && steps.iter().map(Step::register).collect::<BTreeSet<_>>().len() == self.registers.len()
+                    && steps.iter().map(Step::register).collect::<SortedSet<_>>().len()
+                        == self.registers.len()
             })
     }
 }

@@ -128,7 +128,7 @@ _ => None,
             let polls =
                 records.iter().enumerate().filter(|(_, record)| record.operation == Operation::Dequeue);
             self.log_operations.extend(polls.map(|(index, _)| (index, Verb::Dequeue)));
-            self.log_operations.sort_by_key(|(index, _)| *index);
+            anachron_sorted::by_cached_key(&mut self.log_operations, |(index, _)| *index);
         }
         if !self.log_operations.is_empty() {
             notes.extend(offsets::rewrite_logs(history, &self.log_operations, &self.consumers));

@@ -3,8 +3,9 @@
 //! An implausible result becomes a [`Note::Unchecked`]. It prevents a pass, but does not hide a violation that the
 //! model can prove and explain.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
 use super::Note;
@@ -40,8 +41,8 @@ pub(super) fn check_versions<'a>(
         }
     }
     sorted.first_key_value()?;
-    let versioned: BTreeSet<usize> = sorted.keys().map(|&(.., index)| index).collect();
-    let stored = |is_versioned: bool| -> BTreeSet<(Key, &Value)> {
+    let versioned: SortedSet<usize> = sorted.keys().map(|&(.., index)| index).collect();
+    let stored = |is_versioned: bool| -> SortedSet<(Key, &Value)> {
         let records =
             history.records.iter().enumerate().filter(|(index, _)| versioned.contains(index) == is_versioned);
         records.filter_map(|(_, record)| Some((record.key, written(record)?))).collect()

@@ -103,7 +103,7 @@ pub(super) fn validate(history: &History, names: &Naming) -> Result<(), (Operati
 
 fn decode(history: &History, names: Option<&Naming>) -> Result<WatchHistory, (OperationId, RawError)> {
     let mut ids: Vec<OperationId> = history.iter().map(|(id, _)| id).collect();
-    ids.sort_by_key(|&id| history.record(id).call);
+    anachron_sorted::by_cached_key(&mut ids, |&id| history.record(id).call);
     let mut decoder =
         Decoder { history, decoded: WatchHistory::default(), open: BTreeMap::new(), has_revisions: None };
     for id in ids {

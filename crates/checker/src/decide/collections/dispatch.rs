@@ -77,7 +77,7 @@ fn events(subhistory: &Subhistory<'_>) -> Vec<Event> {
     }
     if subhistory.model == Model::PriorityQueue {
         let mut ascending: Vec<u32> = (0..to_u32(elements.len())).collect();
-        ascending.sort_by_key(|&value_id| *elements.get(value_id));
+        anachron_sorted::by_key(&mut ascending, |&value_id| *elements.get(value_id));
         let mut ranks = vec![0; elements.len()];
         for (rank, &value_id) in (0..).zip(&ascending) {
             ranks[value_id as usize] = rank;

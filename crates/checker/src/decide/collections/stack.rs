@@ -175,12 +175,12 @@ fn find_crossed_pair(stuck: &[&Lifetime]) -> Option<[usize; 2]> {
     // range-minimum query. Sweep over the inserts' returns, adding each value to a segment tree that is
     // indexed by the call of its remove.
     let mut by_remove_call: Vec<&Lifetime> = stuck.to_vec();
-    by_remove_call.sort_unstable_by_key(|value| value.remove_call);
+    anachron_sorted::by_cached_key(&mut by_remove_call, |value| value.remove_call);
     let position = |time: i64| by_remove_call.partition_point(|value| value.remove_call <= time);
     let leaves = by_remove_call.len().next_power_of_two();
     let mut tree: Vec<Option<(i64, usize)>> = vec![None; 2 * leaves];
     let mut by_insert_return: Vec<usize> = (0..by_remove_call.len()).collect();
-    by_insert_return.sort_unstable_by_key(|&index| by_remove_call[index].insert_return);
+    anachron_sorted::by_cached_key(&mut by_insert_return, |&index| by_remove_call[index].insert_return);
     let mut by_insert_return = by_insert_return.into_iter().peekable();
     let mut by_insert_call: Vec<&Lifetime> = by_remove_call.clone();
     anachron_sorted::by_key(&mut by_insert_call, |value| value.insert_call);

@@ -63,7 +63,7 @@ impl CountViolation {
 fn quantities(subject: &Subject<'_>, counterexample: &[CounterexampleOperation]) -> Vec<Quantity> {
     let distinct_values = |extract: fn(&Subject<'_>, OperationId) -> Option<Value>| {
         let mut values: Vec<Value> = counterexample.iter().filter_map(|op| extract(subject, op.id)).collect();
-        values.sort();
+        anachron_sorted::by(&mut values, Ord::cmp);
         values.dedup();
         values
     };

@@ -42,7 +42,7 @@ pub(crate) fn involved_elements(
             elements.push(element.clone());
         }
     }
-    elements.sort();
+    anachron_sorted::by(&mut elements, Ord::cmp);
     elements.dedup();
     elements
 }

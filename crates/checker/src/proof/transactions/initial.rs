@@ -11,6 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anachron_history::Record;
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::{OperationId, Step, Value};
 
 use super::{canonical, precedes_in_session, session_rank, steps};
@@ -48,7 +49,7 @@ pub(crate) fn infer_initial_values<'h>(
     is_selected: impl Fn(&'h str) -> bool,
 ) -> BTreeMap<&'h str, &'h Value> {
     let mut transactions: Vec<Transaction<'h>> = transactions.collect();
-    transactions.sort_by_key(|&transaction| session_rank(transaction));
+    anachron_sorted::by_key(&mut transactions, |&transaction| session_rank(transaction));
     let mut by_key: BTreeMap<&'h str, Accesses<'h>> = BTreeMap::new();
     for transaction in transactions {
         for (step, result) in steps(transaction.1).filter(|(step, _)| is_selected(step.register())) {
@@ -95,7 +96,7 @@ impl<'h> Accesses<'h> {
     /// candidate, unless a read returned null. Returns `None` if there are no candidates, or if a read
     /// returned a non-null value that no transaction wrote.
     fn initial_value(&self) -> Option<&'h Value> {
-        let written: BTreeSet<&Value> = self.writes.iter().map(|write| write.value).collect();
+        let written: SortedSet<&Value> = self.writes.iter().map(|write| write.value).collect();
         if self.reads.iter().any(|read| *read.value != Value::Null && !written.contains(read.value)) {
             return None;
         }
@@ -120,7 +121,7 @@ impl<'h> Accesses<'h> {
             waiting.entry(read.value).or_default().push(index);
         }
         for reads in waiting.values_mut() {
-            reads.sort_by_key(|&index| self.reads[index].reader.1.returned());
+            anachron_sorted::by_key(reads, |&index| self.reads[index].reader.1.returned());
         }
         let (mut worklist, mut blocked) = (Vec::new(), vec![Vec::new(); self.reads.len()]);
         for write in self.writes.iter().rev() {

@@ -372,7 +372,7 @@ impl Domain for Sequence {
             let due = rest.filter(|insert| insert.to != NEVER && insert.to <= until);
             steps.extend(due.map(|insert| Step { id: insert.id, time: insert.from }));
         }
-        steps.sort_by_key(|step| step.time);
+        anachron_sorted::by_cached_key(&mut steps, |step| step.time);
         for shared in steps.chunk_by_mut(|a, b| a.time == b.time).filter(|shared| shared[0].time % 2 == 1) {
             shared.reverse();
         }

@@ -111,7 +111,7 @@ impl<'h> Sources<'h> {
         for updates in
             retained.chunk_by_mut(|left, right| update(left).transaction == update(right).transaction)
         {
-            updates.sort_unstable_by_key(|number| update(number).key);
+            anachron_sorted::by_cached_key(updates, |number| update(number).key);
         }
         let mut version_of = vec![NONE; index.updates.len()];
         retained.iter().zip(0..).for_each(|(&update, version)| version_of[update as usize] = version);

@@ -40,7 +40,7 @@ impl Details {
         }
         let mut fields = std::mem::take(&mut self.fields);
         // The outcome comes first, because the results of an unsuccessful operation mean nothing.
-        fields.sort_by_key(|detail| !matches!(detail.role, Role::Status | Role::Error));
+        anachron_sorted::by_key(&mut fields, |detail| !matches!(detail.role, Role::Status | Role::Error));
         for mut detail in fields {
             // Proxies mark the tag of a compressed response as weak.
             if matches!(detail.role, Role::Tag | Role::IfMatch | Role::Result)

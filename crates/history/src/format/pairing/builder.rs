@@ -155,7 +155,7 @@ impl HistoryBuilder {
             Order::File => (start_time..).zip(events).try_for_each(|(now, event)| add(event, now))?,
             Order::Index(ranks) | Order::Time(ranks) => {
                 let mut sorted: Vec<(i64, ClientEvent)> = ranks.into_iter().zip(events).collect();
-                sorted.sort_by_key(|(rank, _)| *rank);
+                anachron_sorted::by_cached_key(&mut sorted, |(rank, _)| *rank);
                 sorted.into_iter().try_for_each(|(rank, event)| add(event, start_time + rank))?;
             }
         }

@@ -410,7 +410,7 @@ fn assign_times(lines: &mut [Line<'_>]) -> ParseResult<(TimeUnit, i64)> {
         return Err(RawError::expected(line.at, "an event with a `type`, like the others"));
     }
     if lines.iter().all(|line| line.times[0].is_some() || line.kind == Kind::Remark) {
-        lines.sort_by_key(|line| line.times[0]);
+        anachron_sorted::by_cached_key(lines, |line| line.times[0]);
     }
     for (line, index) in lines.iter_mut().zip(0..) {
         line.times = [Some(index), (line.kind == Kind::Return).then_some(index)];
@@ -443,7 +443,7 @@ fn pair<'a>(lines: Vec<Line<'a>>, parsed: &mut Parsed) -> ParseResult<Vec<Line<'
             }
         }
     }
-    parsed.faults.sort_by_key(|fault| fault.at);
+    anachron_sorted::by_key(&mut parsed.faults, |fault| fault.at);
     parsed.notes.extend((remarks > 0).then_some(Note::Remarks(remarks)));
     Ok(operations)
 }

@@ -1,7 +1,8 @@
 //! Infers what the results of each kind of update mean, from their types and the values in the history.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::Returns;
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
@@ -48,7 +49,7 @@ pub(super) fn infer_all(
     has_batches: bool,
     notes: &mut Vec<Note>,
 ) -> ParseResult<BTreeMap<Group, Meaning>> {
-    let written: BTreeSet<Value> =
+    let written: SortedSet<Value> =
         history.records.iter().filter_map(|record| record.operation.arguments().pop()).collect();
     for (&index, entry) in entries.iter_mut() {
         for detail in &mut entry.details.fields {
@@ -59,7 +60,7 @@ pub(super) fn infer_all(
     }
     apply_statuses(history, entries, &written, notes)?;
     let tags = entries.values().filter_map(|entry| entry.find(Role::IfMatch));
-    let tags: BTreeSet<&Value> = tags.map(|detail| super::build::header_value(&detail.value)).collect();
+    let tags: SortedSet<&Value> = tags.map(|detail| super::build::header_value(&detail.value)).collect();
     let mut groups: BTreeMap<Group, Vec<(&Record, &Value)>> = BTreeMap::new();
     for (&index, entry) in entries.iter().filter(|(index, _)| is_ok(&history.records[**index])) {
         groups
@@ -126,7 +127,7 @@ fn describe(returns: Returns) -> &'static str {
 fn apply_statuses(
     history: &mut History,
     entries: &mut BTreeMap<usize, Entry>,
-    written: &BTreeSet<Value>,
+    written: &SortedSet<Value>,
     notes: &mut Vec<Note>,
 ) -> ParseResult<()> {
     let is_status = |value: &Value| matches!(value, Value::Integer(code) if STATUSES.contains(code));
@@ -179,7 +180,7 @@ pub(super) fn as_applied(result: &Value) -> Option<bool> {
 /// The results of one kind of update, and the history that they come from.
 struct Evidence<'a> {
     history: &'a History,
-    written: &'a BTreeSet<Value>,
+    written: &'a SortedSet<Value>,
     results: &'a [(&'a Record, &'a Value)],
 }
 
@@ -267,7 +268,7 @@ impl Evidence<'_> {
     /// Returns whether the results of insertions are sizes. They could also be sequence numbers, which never repeat
     /// and which differ from sizes only after a removal.
     fn are_sizes(&self) -> bool {
-        let distinct: BTreeSet<_> =
+        let distinct: SortedSet<_> =
             self.results.iter().map(|(record, result)| (record.key, *result)).collect();
         let last_return = self.results.iter().filter_map(|(record, _)| record.end).max();
         let removes =
@@ -291,7 +292,7 @@ impl Evidence<'_> {
             };
             // These results could also be the number of bytes written.
             let is_own_length = |(record, result): &(&Record, &Value)| matches!((&record.operation, result), (Operation::Append(Value::Text(suffix)), Value::Integer(length)) if usize::try_from(*length) == Ok(suffix.len()));
-            let keys: BTreeSet<Key> = self.results.iter().map(|(record, _)| record.key).collect();
+            let keys: SortedSet<Key> = self.results.iter().map(|(record, _)| record.key).collect();
             let is_ambiguous = self.results.iter().all(is_own_length)
                 && (keys.len() < self.results.len()
                     || records.iter().any(|record| matches!(record.operation, Operation::Write(_))));

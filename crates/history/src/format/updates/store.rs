@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use anachron_sorted::SortedSet;
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Key, Operation, Outcome, Reply, Value};
 
@@ -93,7 +94,7 @@ pub(super) fn has_batches(history: &History) -> bool {
             _ => &[],
         })
     };
-    let elements: std::collections::BTreeSet<&Value> = batches.flatten().collect();
+    let elements: SortedSet<&Value> = batches.flatten().collect();
     !observed().any(|element| matches!(element, Value::List(_)))
         && observed().any(|element| elements.contains(element))
 }
