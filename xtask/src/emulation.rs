@@ -53,6 +53,8 @@ pub(crate) fn check_arm(root: &Path, counts: &mut Counts) -> Result<(), String> 
     fingerprints::replay(root, &|| runner.command(), ARM_SAMPLE_INTERVAL, counts)?;
     let mut comparison = Comparison::new(root, ARM, &runner, counts)?;
     comparison.check_portable_commands();
+    let suite = "grade assignment/suite.json --no-store --timeout 1h --bin PYTHON -- assignment/solution.py";
+    comparison.expect(suite, 0, "100/100");
     // Unless the emulator is registered with the kernel, the binary cannot start itself.
     if Path::new("/proc/sys/fs/binfmt_misc/qemu-aarch64").exists() {
         comparison.check_artefacts();

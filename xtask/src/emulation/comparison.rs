@@ -117,7 +117,9 @@ impl<'a> Comparison<'a> {
 
     /// Tests every command but `artefact` and `reproduce`.
     pub(super) fn check_portable_commands(&mut self) {
-        COMMANDS.into_iter().for_each(|line| self.compare(line));
+        for line in COMMANDS {
+            self.compare(line);
+        }
         for name in ["resumed.jsonl", "resumed.csv"] {
             let result = self.resume_killed_sweep(name);
             self.record(name, result);
@@ -125,16 +127,14 @@ impl<'a> Comparison<'a> {
         let result = self.compare_files();
         self.record("files", result);
         self.expect("cluster cluster.toml", 2, "Linux");
-        self.expect(
-            "test -w lin-kv --live --nodes 3 --time-limit 2 --bin PYTHON -- assignment/solution.py",
-            0,
-            "",
-        );
-        self.expect(
-            "grade assignment/suite.json --no-store --bin PYTHON -- assignment/solution.py",
-            0,
-            "100/100",
-        );
+        for (line, text) in [
+            ("test -w lin-kv --live --nodes 3 --time-limit 2", "real time"),
+            // Virtual time lets this hour pass in seconds.
+            ("test -w lin-kv --nodes 3 --time-limit 3600 --rate 0.01 --no-store", "✓ LINEARIZABLE"),
+            ("grade assignment/suite.json --case write-back --no-store", "✓"),
+        ] {
+            self.expect(&format!("{line} --bin PYTHON -- assignment/solution.py"), 0, text);
+        }
         let result = self.serve_store();
         self.record("serve", result);
     }
