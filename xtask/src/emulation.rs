@@ -37,6 +37,8 @@ impl Runner {
     fn command(&self) -> Command {
         let mut command = Command::new(&self.words[0]);
         command.args(&self.words[1..]).envs(self.variables.iter().cloned());
+        // Wine would pass this on, and the binary would take it for a sign of Git Bash.
+        command.env_remove("SHELL");
         command
     }
 }

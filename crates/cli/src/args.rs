@@ -21,6 +21,8 @@ mod cluster;
 mod explore;
 mod grade;
 mod overview;
+#[cfg(windows)]
+mod patterns;
 mod run;
 mod search;
 mod serve;
@@ -71,6 +73,10 @@ pub(crate) fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Cli
     let mut cli = Cli::from_arg_matches(&matches)?;
     if let Some(Command::Test(args)) = &mut cli.command {
         args.expand_node_count()?;
+    }
+    #[cfg(windows)]
+    if let Some(command) = &mut cli.command {
+        patterns::expand_files(command);
     }
     Ok(cli)
 }

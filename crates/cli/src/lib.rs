@@ -24,7 +24,6 @@ mod progress;
 mod source;
 mod study;
 
-use std::ffi::OsString;
 use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -96,18 +95,8 @@ fn register_strategies(custom: &[StrategyEntry]) -> Result<(), CliError> {
     Ok(())
 }
 
-/// Returns the command-line arguments. The shells of Windows leave it to programs to expand `*` and `?`.
-fn arguments() -> Vec<OsString> {
-    // Brackets alone do not make a pattern, because file names may contain them.
-    #[cfg(windows)]
-    if std::env::args_os().any(|argument| argument.to_string_lossy().contains(['*', '?'])) {
-        return wild::args_os().collect();
-    }
-    std::env::args_os().collect()
-}
-
 fn parse_and_run() -> Result<Exit, CliError> {
-    let cli = match args::parse(arguments()) {
+    let cli = match args::parse(std::env::args_os()) {
         Ok(cli) => cli,
         Err(error) if error.use_stderr() => {
             // A failure to write to stderr cannot be reported.

@@ -57,6 +57,10 @@ const COMMANDS: [&str; 31] = [
     "new mine",
 ];
 
+/// The figures of an artefact. The second prints a command with a quoted word.
+const FIGURES: &str = "anachron sweep reading.json --seeds 0..2 --out figure.jsonl\r\n\
+                       anachron run lamport-1-5-1 --set 'title=a b'\r\n";
+
 /// The JSON fields that hold real times or rates.
 const TIMING_FIELDS: [&str; 2] = ["\"check_ms\":", "\"seconds\":"];
 
@@ -88,10 +92,7 @@ impl<'a> Comparison<'a> {
             for (from, to) in INPUTS {
                 run_command(Command::new("cp").arg("-R").arg(root.join(from)).arg(dir.join(to)))?;
             }
-            dist::write(
-                &dir.join("figures.txt"),
-                "anachron sweep reading.json --seeds 0..2 --out figure.jsonl\r\n",
-            )?;
+            dist::write(&dir.join("figures.txt"), FIGURES)?;
             let scenario =
                 String::from_utf8_lossy(&read(&root.join("scenarios/lamport-1-5-1.json"))?).into_owned();
             let utf16: Vec<u8> =
@@ -131,6 +132,7 @@ impl<'a> Comparison<'a> {
             ("test -w lin-kv --live --nodes 3 --time-limit 2", "real time"),
             // Virtual time lets this hour pass in seconds.
             ("test -w lin-kv --nodes 3 --time-limit 3600 --rate 0.01 --no-store", "✓ LINEARIZABLE"),
+            ("run assignment/scenarios/write-back.json", "✓ LINEARIZABLE"),
             ("grade assignment/suite.json --case write-back --no-store", "✓"),
         ] {
             self.expect(&format!("{line} --bin PYTHON -- assignment/solution.py"), 0, text);
@@ -146,7 +148,7 @@ impl<'a> Comparison<'a> {
             .into_iter()
             .try_for_each(|line| command_output(&mut self.on_linux(line)).map(drop));
         self.record("reproducing on Linux", result);
-        self.expect("reproduce ../linux/native", 0, "1 of 1 figure reproduced");
+        self.expect("reproduce ../linux/native", 0, "2 of 2 figures reproduced");
         self.expect("reproduce released", 0, "2 of 2 figures reproduced");
         let _ = fs::remove_dir_all(self.dir().with_file_name("foreign"));
     }

@@ -114,6 +114,7 @@ impl Sandbox {
             // An empty list would mean the working directory.
             Some((name, std::env::join_paths(entries).ok().filter(|list| !list.is_empty())?))
         });
-        inherited.chain([("LC_ALL", "C.UTF-8".into())])
+        // With `SHELL`, replay commands are quoted in the same way on every platform.
+        inherited.chain([("LC_ALL", "C.UTF-8".into()), ("SHELL", "/bin/sh".into())])
     }
 }

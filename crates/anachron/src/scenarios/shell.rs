@@ -3,12 +3,16 @@
 use std::ffi::OsStr;
 use std::path::Path;
 
-use anachron_report::{Style, text};
+use anachron_report::Style;
 
-/// Quotes a word for the platform's shells: cmd and PowerShell on Windows, and a POSIX shell elsewhere. The result has no
-/// control characters, so it is safe to display.
+/// Quotes a word for a POSIX shell or, on Windows, for cmd and PowerShell, unless `SHELL` is set, as it is in Git Bash. The
+/// result has no control characters, so it is safe to display.
 pub fn quote(word: &OsStr, style: Style) -> String {
-    if cfg!(windows) { quote_windows(word, style) } else { quote_posix(word, style) }
+    if cfg!(windows) && std::env::var_os("SHELL").is_none() {
+        quote_windows(word)
+    } else {
+        quote_posix(word, style)
+    }
 }
 
 /// Like [`quote`], but adds `./` if the path would look like an option.
@@ -19,15 +23,18 @@ pub fn quote_path(path: &Path, style: Style) -> String {
     quote(path.as_os_str(), style)
 }
 
+fn is_printable(c: char, style: Style) -> bool {
+    // Outside ASCII, `escape_debug` escapes only unprintable characters and combining marks.
+    c == ' ' || c.is_ascii_graphic() || !style.ascii && !c.is_ascii() && c.escape_debug().count() == 1
+}
+
 fn quote_posix(word: &OsStr, style: Style) -> String {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || "-_./,:=+@%".contains(c);
-    // Outside ASCII, `escape_debug` escapes only unprintable characters and combining marks.
-    let is_printable = |c: char| {
-        c == ' ' || c.is_ascii_graphic() || !style.ascii && !c.is_ascii() && c.escape_debug().count() == 1
-    };
     match word.to_str() {
         Some(word) if !word.is_empty() && word.chars().all(is_bare) => word.to_owned(),
-        Some(word) if word.chars().all(is_printable) => format!("'{}'", word.replace('\'', r"'\''")),
+        Some(word) if word.chars().all(|c| is_printable(c, style)) => {
+            format!("'{}'", word.replace('\'', r"'\''"))
+        }
         // Dollar-single-quotes can represent any byte (POSIX.1-2024, section 2.2.4).
         _ => {
             let escaped = word.as_encoded_bytes().iter().map(|&byte| match byte {
@@ -41,10 +48,14 @@ fn quote_posix(word: &OsStr, style: Style) -> String {
     }
 }
 
-/// Uses double quotes, because cmd has no others. Neither shell can spell a control character, so those are only displayed.
-fn quote_windows(word: &OsStr, style: Style) -> String {
+/// Uses double quotes, because cmd has no others. Neither shell has escape sequences, so all printable characters are kept,
+/// and the others can only be displayed.
+fn quote_windows(word: &OsStr) -> String {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || r"-_./\:=+".contains(c);
-    let word = text::sanitize(&word.to_string_lossy(), style);
+    let display = |c: char| {
+        if is_printable(c, Style::default()) { c.to_string() } else { c.escape_unicode().to_string() }
+    };
+    let word: String = word.to_string_lossy().chars().map(display).collect();
     if !word.is_empty() && word.chars().all(is_bare) {
         return word;
     }
@@ -66,11 +77,12 @@ mod tests {
             (r"my runs\", r#""my runs\\""#),
             (r#"name="a\""#, r#""name=""a\\""""#),
             ("drop=0,1/5", r#""drop=0,1/5""#),
+            ("José.json", r#""José.json""#),
             ("a&b", r#""a&b""#),
             ("", r#""""#),
         ] {
-            assert_eq!(quote_windows(word.as_ref(), Style::default()), quoted);
+            assert_eq!(quote_windows(word.as_ref()), quoted);
         }
-        assert!(!quote_windows("a\nb\u{1b}".as_ref(), Style::default()).contains(char::is_control));
+        assert!(!quote_windows("a\nb\u{1b}".as_ref()).contains(char::is_control));
     }
 }

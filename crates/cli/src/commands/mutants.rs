@@ -1,6 +1,5 @@
 //! `anachron mutants`: measures how quickly a campaign finds each injectable bug.
 
-use std::fs;
 use std::time::Instant;
 
 use anachron::Scenario;
@@ -25,7 +24,8 @@ pub(crate) fn mutants(args: &MutantsArgs, output: &mut Output) -> Result<Exit, C
     for &mutant in &mutants {
         let path =
             args.cases.as_ref().map(|dir| dir.join(format!("{}.json", mutant.id_in(crate::strategies()))));
-        let previous = path.as_ref().and_then(|path| Scenario::parse(&fs::read_to_string(path).ok()?).ok());
+        let previous =
+            path.as_ref().and_then(|path| Scenario::parse(&anachron::text_file::read(path).ok()?).ok());
         let Some(result) =
             study::run(limits, output, |evaluator| Ok(evaluator.test_mutant(mutant, budget, previous)))?
         else {
