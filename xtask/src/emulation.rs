@@ -62,7 +62,10 @@ pub(crate) fn check_arm(root: &Path, counts: &mut Counts) -> Result<(), String> 
         comparison.check_artefacts();
     } else {
         comparison.expect("artefact paper figures.txt", 70, "emulator");
+        comparison.omit("reproduce");
     }
+    // This takes too long under QEMU, and has no code for a particular processor.
+    comparison.omit("site");
     comparison.finish()
 }
 

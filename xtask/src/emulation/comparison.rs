@@ -23,7 +23,7 @@ const INPUTS: [(&str, &str); 6] = [
 ];
 
 /// The commands that must give the same results everywhere. Later ones read the files of earlier ones.
-const COMMANDS: [&str; 31] = [
+const COMMANDS: [&str; 30] = [
     "run lost-acked-write-on-failover --report run.html --history history.jsonl --trace trace.jsonl",
     "run lost-acked-write-on-failover --variant raft",
     "run utf-16.json",
@@ -48,7 +48,6 @@ const COMMANDS: [&str; 31] = [
     "mutants abd-async-write-back --seeds 1 --max-seeds 1",
     "catalogue lamport-1-5-1",
     "catalogue mine.json",
-    "site public --course 1",
     "completions powershell",
     "man --dir man",
     "help run",
@@ -116,7 +115,7 @@ impl<'a> Comparison<'a> {
         &self.subject.1
     }
 
-    /// Tests every command but `artefact` and `reproduce`.
+    /// Tests every command but `site`, `artefact` and `reproduce`.
     pub(super) fn check_portable_commands(&mut self) {
         for line in COMMANDS {
             self.compare(line);
@@ -190,10 +189,13 @@ impl<'a> Comparison<'a> {
         self.failures.extend(result.err().map(|error| format!("{name}: {error}")));
     }
 
+    /// Allows a subcommand to have no test.
+    pub(super) fn omit(&mut self, subcommand: &str) {
+        self.untested.remove(subcommand);
+    }
+
     /// Fails if a test has failed, or if a subcommand has none.
     pub(super) fn finish(mut self) -> Result<(), String> {
-        // `reproduce` needs an artefact, which the binary may have been unable to create.
-        self.untested.remove("reproduce");
         self.failures.extend(self.untested.iter().map(|name| format!("`{name}` was not tested")));
         if self.failures.is_empty() { Ok(()) } else { Err(self.failures.join("\n")) }
     }

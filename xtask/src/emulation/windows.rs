@@ -76,6 +76,7 @@ fn run_tests(root: &Path, runner: &Runner, counts: &mut Counts) -> Result<(), St
     run_command(runner.command().arg("--version"))?;
     fingerprints::replay(root, &|| runner.command(), 1, counts)?;
     let mut comparison = Comparison::new(root, WINDOWS, runner, counts)?;
+    comparison.compare("site public --course 1");
     comparison.check_portable_commands();
     comparison.compare("catalogue --max-seeds 1");
     comparison.check_artefacts();
