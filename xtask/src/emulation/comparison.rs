@@ -129,8 +129,8 @@ impl<'a> Comparison<'a> {
         self.expect("cluster cluster.toml", 2, "Linux");
         for (line, text) in [
             ("test -w lin-kv --live --nodes 3 --time-limit 2", "real time"),
-            // Virtual time lets this hour pass in seconds.
-            ("test -w lin-kv --nodes 3 --time-limit 3600 --rate 0.01 --no-store", "✓ LINEARIZABLE"),
+            // Without a supervisor, these three use lockstep.
+            ("test -w lin-kv --nodes 3 --time-limit 10 --rate 2 --no-store", "✓ LINEARIZABLE"),
             ("run assignment/scenarios/write-back.json", "✓ LINEARIZABLE"),
             ("grade assignment/suite.json --case write-back --no-store", "✓"),
         ] {
