@@ -72,6 +72,19 @@ impl Match {
     }
 }
 
+/// Returns the prefix of the files to which an environment variable sends sanitizer reports, if it does so.
+pub fn log_path<'a>(variable: &str, options: &'a str) -> Option<&'a str> {
+    if !variable.ends_with("SAN_OPTIONS") && variable != "GORACE" {
+        return None;
+    }
+    let (_, value) = options.rsplit_once("log_path=")?;
+    let path = match value.chars().next()? {
+        quote @ ('"' | '\'') => value[1..].split(quote).next(),
+        _ => value.split([':', ',', ' ', '\t', '\n']).next(),
+    };
+    path.filter(|&path| path != "stderr")
+}
+
 /// Returns the reports in the log of one program, in order.
 pub fn find_reports(log: &[&str]) -> Vec<Report> {
     let plain: Vec<Cow<'_, str>> = log.iter().map(|line| strip_colors(line)).collect();

@@ -10,6 +10,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use anachron_cell::PolicyViolation;
+use anachron_cell::diagnostics::log_path;
 use anachron_sim::Distribution;
 use anachron_vocabulary::{Key, NodeId, OperationId, Value, VirtualDuration, VirtualTime};
 use serde_json::Value as Json;
@@ -57,10 +58,14 @@ impl ProgramConfig {
     pub(crate) fn command(&self, node: &str, shared: &SharedState) -> Command {
         let mut command = Command::new(&self.program);
         command.args(&self.arguments);
-        for (name, _) in std::env::vars_os() {
+        for (name, mut value) in std::env::vars_os() {
             let is_session_variable = name.to_str().is_some_and(|name| SESSION_VARIABLES.contains(&name));
             if is_session_variable {
                 command.env_remove(name);
+            } else if log_path(&name.to_string_lossy(), &value.to_string_lossy()).is_some() {
+                // A sanitizer's report would go unnoticed in a file. The last setting of an option counts.
+                value.push(" log_path=stderr");
+                command.env(name, value);
             }
         }
         // Failing to create the directory is not an error, because the program may not need it.

@@ -12,6 +12,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use super::dispatch::{Context, Outcome};
 use super::paths::{LastLink, Location, Place, names_directory};
 use super::real_files::{PAGE, force_open, proc_fd_path, read_data, to_errno};
+use super::reports::is_sanitizer_log;
 use super::system::SystemEntry;
 use super::{DATA_FD, LIFELINE_FD};
 use crate::linux::arguments::{CWD, Fd, Pointer};
@@ -40,6 +41,10 @@ impl Context<'_> {
         let last =
             if is_exclusive || flags.contains(OFlag::O_NOFOLLOW) { LastLink::Keep } else { LastLink::Follow };
         let name = name.read_path()?;
+        if flags.contains(OFlag::O_CREAT) && is_sanitizer_log(self.process()?, &name) {
+            let stderr = self.file(Fd(libc::STDERR_FILENO))?;
+            return self.return_file(stderr, flags.contains(OFlag::O_CLOEXEC));
+        }
         let Location { path, place, is_redirected } = if flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC) {
             self.locate_for_change(base, &name, last)?
         } else {

@@ -6,7 +6,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
@@ -14,6 +14,8 @@ use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::real_files::{proc_fd_path, to_errno};
 use super::{Host, HostState};
+use crate::diagnostics::log_path;
+use crate::linux::threads::Process;
 
 /// The path of the file whose lines [`Host::take_sdk_output`] returns.
 pub const SDK_OUTPUT: &str = "/dev/shm/sdk.jsonl";
@@ -62,6 +64,20 @@ impl Reports {
         };
         Ok(proc_fd_path(self.sdk_file.insert(file)))
     }
+}
+
+/// Returns whether a sanitizer would write the process's reports to this file, `LOG_PATH.PID`, where nothing would read them.
+pub(super) fn is_sanitizer_log(process: &Process, path: &Path) -> bool {
+    let name = path.to_string_lossy();
+    if !name.contains(&format!(".{}", process.virtual_pid)) {
+        return false;
+    }
+    let environment = fs::read(format!("/proc/{}/environ", process.id)).unwrap_or_default();
+    String::from_utf8_lossy(&environment).split('\0').filter_map(|entry| entry.split_once('=')).any(
+        |(variable, options)| {
+            log_path(variable, options).is_some_and(|prefix| name.starts_with(&format!("{prefix}.")))
+        },
+    )
 }
 
 /// Returns the name of a process that has not been reaped yet.

@@ -27,7 +27,7 @@ fn a_sanitized_program_exits_and_reports_as_it_does_natively() {
     write_cluster(
         &dir,
         &[
-            "duration = '1s'\nschedule = []\nenv = { SETUP = 'none', RUN = 'none' }",
+            "duration = '1s'\nschedule = []\nenv = { SETUP = 'none', RUN = 'none', ASAN_OPTIONS = '' }",
             &servers("a", &setup, &server),
             &client(""),
         ],
@@ -40,6 +40,8 @@ fn a_sanitized_program_exits_and_reports_as_it_does_natively() {
         let output = run(&dir, &format!("--env {setting}")).unwrap().assert_code(6);
         output.assert_stdout_has("a reported a sanitizer error").assert_stdout_has(text);
     }
+    run(&dir, "--env ASAN_OPTIONS=log_path=report").unwrap().assert_code(0);
+    run(&dir, "--env ASAN_OPTIONS=log_path=report --env RUN=leak").unwrap().assert_code(6);
 }
 
 #[test]

@@ -121,6 +121,9 @@ fn race_detector_report_fails_the_test() {
         .assert_code(6)
         .assert_stdout_has("n0 reported a data race:")
         .assert_stdout_has("SUMMARY: ThreadSanitizer: data race");
+    let command =
+        anachron(&format!("test --no-store --rate 50 {flags} --bin")).arg(&program.to_string_lossy());
+    command.arg("race").env("TSAN_OPTIONS", "log_path=report").run().assert_code(6);
 }
 
 #[test]
