@@ -3,13 +3,14 @@
 //! Files from the same release must be identical, except for wall-clock times, layout and colours in the standard
 //! output of `check` and `run`. Wording and layout change between releases, so files from another release are compared by
 //! their results instead: see [`super::results`]. Its plots and HTML reports are not compared, and its CSV and `.dat` files
-//! must be identical.
+//! must hold the same values.
 
 use std::path::Path;
 
 use super::command::Run;
 use super::sandbox::read_inside;
 use super::{Artefact, Error, Figure, checksum, results};
+use crate::scenarios::Number;
 
 /// The differences between a rerun figure and the recorded one.
 #[derive(Clone, Debug, Default)]
@@ -78,7 +79,8 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
     match (extension.to_str(), texts) {
         // Plots and HTML reports only present results that the command also prints.
         (Some("svg" | "pdf" | "png" | "html"), _) => true,
-        (Some("csv" | "dat"), _) | (_, None) => false,
+        (_, None) => false,
+        (Some("csv" | "dat"), Some((old, new))) => table_values(old) == table_values(new),
         (_, Some((old, new))) => results::is_same_json(old, new).unwrap_or_else(|| {
             let extract = |text| {
                 if is_stdout {
@@ -92,6 +94,22 @@ fn has_same_results(name: &str, is_stdout: bool, subcommand: &str, texts: Option
             (!old.is_empty() || (is_stdout && subcommand == "shrink")) && old == extract(new)
         }),
     }
+}
+
+/// Returns the rows of a data file in a form that all releases share: sorted, with each ratio or duration as a number, and
+/// without the prefix of a metric's column.
+fn table_values(text: &str) -> Vec<Vec<String>> {
+    // An integer may be a seed that a float cannot hold.
+    let as_number =
+        |cell: &str| Number::parse(cell.trim_start_matches('\'')).filter(|_| cell.parse::<u64>().is_err());
+    let value = |cell: &str| match as_number(cell) {
+        Some(number) => number.value.to_string(),
+        None => cell.strip_prefix("metric.").unwrap_or(cell).to_owned(),
+    };
+    let mut rows: Vec<Vec<String>> =
+        text.lines().map(|line| line.split([',', '\t']).map(value).collect()).collect();
+    rows.sort_unstable();
+    rows
 }
 
 /// Describes the first line that differs by more than wall-clock times and layout, as a suffix for "FILE differs". Extra

@@ -8,7 +8,7 @@ use super::sweep::print_results;
 use crate::args::MergeArgs;
 use crate::exit::{CliError, Exit};
 use crate::interrupt::{INTERRUPTED, exit_on_signal};
-use crate::output::Output;
+use crate::output::{Output, note};
 
 pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliError> {
     // A path may be a named pipe, and opening one can block, so let a signal exit immediately.
@@ -31,6 +31,10 @@ pub(crate) fn merge(args: &MergeArgs, output: &mut Output) -> Result<Exit, CliEr
         output.style,
     ))?;
     print_results(&results, output)?;
-    plot.map_or(Ok(()), |plot| plot.write(&results, &args.style.to_style()))?;
+    let style = args.style.to_style();
+    for warning in style.warnings(&results) {
+        note(&warning);
+    }
+    plot.map_or(Ok(()), |plot| plot.write(&results, &style))?;
     Ok(Exit::Success)
 }
