@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 
-use crate::stores::Op;
+use super::stores::Op;
 
 pub(crate) const FORMATS: [&str; 10] =
     ["jsonl", "split", "porcupine", "porcupine-events", "csv", "json-events", "edn", "log", "plume", "dbcop"];

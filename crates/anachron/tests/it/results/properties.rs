@@ -3,8 +3,8 @@
 use anachron::check::{Checker, Error, Model, Verdict};
 use serde_json::{Value as Json, json};
 
-use crate::formats::{FORMATS, json_line, write};
-use crate::stores::{EXPLICIT, Op, Rng, Store, WORKLOADS};
+use super::formats::{FORMATS, json_line, write};
+use super::stores::{EXPLICIT, Op, Rng, Store, WORKLOADS};
 
 fn seeds(quick: u64) -> std::ops::Range<u64> {
     0..if std::env::var_os("ANACHRON_ALL_CASES").is_some() { 10 * quick } else { quick }

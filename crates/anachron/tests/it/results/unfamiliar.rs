@@ -3,7 +3,7 @@
 use anachron::check::{Checker, Verdict};
 use anachron_history::LineReader;
 
-use crate::examples::{check, history};
+use super::examples::{check, history};
 
 /// Reads sequential operations as a stream, and returns the first error.
 fn stream_error(operations: &str) -> Option<String> {
