@@ -246,7 +246,7 @@ pub fn scenario_files(directory: &Path) -> Result<Vec<PathBuf>, Error> {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         name.ends_with(".json") && !name.ends_with("schema.json") && !file.is_dir()
     });
-    files.sort();
+    anachron_sorted::by(&mut files, Ord::cmp);
     if files.is_empty() { Err(Error::NoScenarios(path)) } else { Ok(files) }
 }
 

@@ -195,7 +195,7 @@ impl<'a> ViewData<'a> {
             content.proof.clone_from(&property.sentences);
         }
         content.causes.extend(failure.iter().flat_map(|failure| failure.cause.iter().cloned()));
-        content.causes.sort_by_key(|line| line.at);
+        anachron_sorted::by_key(&mut content.causes, |line| line.at);
         let signals = match coverage.captions.as_ref().filter(|_| !content.moments.all.is_empty()) {
             Some(captions) => captions.apply(input, &mut content.moments),
             None => Ok(Vec::new()),

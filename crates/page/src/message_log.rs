@@ -78,7 +78,7 @@ pub(crate) fn log_json(log: &[LoggedMessage], timebase: Timebase) -> Json {
         neighbours.map(|other| other.abs_diff(index)).min().unwrap_or(index)
     };
     let mut kept: Vec<usize> = (0..log.len()).collect();
-    kept.sort_by_cached_key(|&index| distance(index));
+    anachron_sorted::by_cached_key(&mut kept, |&index| distance(index));
     kept.truncate(if relevant.is_empty() { MAX_MESSAGES } else { MAX_MESSAGES_WITH_VIOLATION });
     kept.sort_unstable();
     let indices: BTreeMap<usize, usize> = kept.iter().copied().zip(0..).collect();

@@ -102,7 +102,7 @@ impl<'a> ScenarioRun<'a> {
             || run.history.iter().filter(|(_, record)| !matches!(record.outcome, Outcome::Ok(_)));
         // Silence under a fault says less than a failure that outlasts the fault.
         let mut failures: Vec<&RunFailure> = result.failures().iter().collect();
-        failures.sort_by_key(|failure| matches!(failure, RunFailure::Silent { .. }));
+        anachron_sorted::by_key(&mut failures, |failure| matches!(failure, RunFailure::Silent { .. }));
         let failure = failures.into_iter().find_map(|failure| {
             let text = &failure.to_string();
             Some(match failure {

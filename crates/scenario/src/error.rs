@@ -56,7 +56,7 @@ impl ScenarioErrors {
     /// Panics if `errors` is empty.
     pub(crate) fn new(mut errors: Vec<ScenarioError>) -> Self {
         assert!(!errors.is_empty(), "a scenario was rejected without an error");
-        errors.sort();
+        anachron_sorted::by(&mut errors, Ord::cmp);
         errors.dedup();
         Self(errors)
     }

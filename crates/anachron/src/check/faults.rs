@@ -51,7 +51,7 @@ pub(super) fn events(
         events
             .extend(operation_events(parsed, nodes, id).into_iter().map(|(at, kind)| event(at, step, kind)));
     }
-    events.sort_by_key(|event| event.time);
+    anachron_sorted::by_key(&mut events, |event| event.time);
     events
 }
 

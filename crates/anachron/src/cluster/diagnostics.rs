@@ -41,9 +41,9 @@ impl SanitizerReport {
             let reports = find_reports(&lines).into_iter().filter(|report| report.kind.is_bug());
             found.extend(reports.map(|report| Self { node, time: times[report.start], report }));
         }
-        found.sort_by_key(|found| (found.rule(), found.time));
+        anachron_sorted::by_key(&mut found, |found| (found.rule(), found.time));
         found.dedup_by_key(|found| found.rule());
-        found.sort_by_key(|found| found.time);
+        anachron_sorted::by_key(&mut found, |found| found.time);
         found
     }
 

@@ -120,7 +120,7 @@ pub(super) fn plan(file: &ClusterFile, seed: u64) -> Plan {
         scheduled.label = scheduled.fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
     }
     faults.extend(sampled);
-    faults.sort_by_key(|fault| fault.scheduled.at);
+    anachron_sorted::by_key(&mut faults, |fault| fault.scheduled.at);
     scenario.variants[0].seed = seed;
     Plan { scenario, faults }
 }

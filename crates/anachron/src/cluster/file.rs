@@ -242,7 +242,7 @@ impl ClusterFile {
                 errors.add(span, format!("{}{hint}", error.message()));
             }
         }
-        errors.errors.sort_by_key(|error| (error.line, error.column));
+        anachron_sorted::by_key(&mut errors.errors, |error| (error.line, error.column));
         Err(errors.errors)
     }
 
@@ -324,7 +324,7 @@ fn resolve_servers(
     errors: &mut Diagnostics<'_>,
 ) -> Vec<Server> {
     let mut groups: Vec<_> = groups.iter().collect();
-    groups.sort_by_key(|(name, _)| name.span().start);
+    anachron_sorted::by_key(&mut groups, |(name, _)| name.span().start);
     let mut servers: Vec<Server> = Vec::new();
     for (group, RawServer { count, setup, cache_setup, run, restart }) in groups {
         let in_range = |&count: &usize| {

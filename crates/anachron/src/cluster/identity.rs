@@ -56,7 +56,7 @@ impl ClusterRun {
     pub fn binaries_hash(&self) -> String {
         let mut hashes: Vec<String> =
             self.outcome.binaries.iter().filter_map(|path| hash_file(path)).collect();
-        hashes.sort();
+        anachron_sorted::by(&mut hashes, Ord::cmp);
         hashes.dedup();
         sha256(hashes.concat().as_bytes())[..12].to_owned()
     }

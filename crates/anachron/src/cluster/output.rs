@@ -62,7 +62,7 @@ pub(super) fn merged_log<'a>(
         changes.iter().map(move |change| (*time, "FAULT", printable(&format!("{host} loses {change}"))))
     });
     let mut lines: Vec<_> = events.chain(losses).collect();
-    lines.sort_by_key(|(time, ..)| *time);
+    anachron_sorted::by_key(&mut lines, |(time, ..)| *time);
     lines.into_iter().map(move |(time, source, text)| {
         format!("{:>9}  {source:width$}  {text}", seconds(time.0.cast_signed() - start))
     })

@@ -71,7 +71,7 @@ impl ClusterRun {
             }
         }
         // The report relates events by their steps, which the added ones lack.
-        events.sort_by_key(|event| event.time);
+        anachron_sorted::by_key(&mut events, |event| event.time);
         (0..).zip(&mut events).for_each(|(step, event)| event.step = step);
         operations::join_steps(&mut events);
         (events, hosts)

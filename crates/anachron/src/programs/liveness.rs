@@ -92,9 +92,9 @@ impl TestRun<'_> {
                 None => groups.push((message, 1, is_effect)),
             }
         }
-        groups.sort_by_key(|(_, _, is_effect)| !is_effect);
+        anachron_sorted::by_key(&mut groups, |(_, _, is_effect)| !is_effect);
         let omitted: u64 = groups.drain(groups.len().min(MAX_MESSAGES)..).map(|(_, size, _)| size).sum();
-        groups.sort_by_key(|(first, ..)| first.sent);
+        anachron_sorted::by_key(&mut groups, |(first, ..)| first.sent);
         let mut lines: Vec<String> = groups
             .iter()
             .map(|&(first, size, _)| match size {

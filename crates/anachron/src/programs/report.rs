@@ -133,7 +133,7 @@ impl TestRun<'_> {
             events.extend(message.received.filter(|_| received).map(|time| (time, "received", message)));
         }
         // The sort is stable, and a message is sent after those that caused it, so causes stay first.
-        events.sort_by_key(|&(time, ..)| time);
+        anachron_sorted::by_key(&mut events, |&(time, ..)| time);
         let lines = events.iter().map(|(time, action, message)| {
             let loss = message.loss.map(|loss| match loss {
                 Loss::Dropped => "  (dropped at random)".to_owned(),
@@ -277,7 +277,7 @@ impl TestRun<'_> {
         if faults.is_empty() {
             return String::new();
         }
-        faults.sort_by_key(|fault| fault.at);
+        anachron_sorted::by_key(&mut faults, |fault| fault.at);
         let lines = faults.iter().take(MAX_FAULTS).map(|fault| match fault.until {
             Some(until) => format!("{} to {until}  {}", fault.at, fault.label),
             None => format!("{}  {}", fault.at, fault.label),

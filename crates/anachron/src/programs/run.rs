@@ -221,7 +221,7 @@ impl<'a> TestRun<'a> {
         };
         test_run.check_reported_states();
         test_run.check_sanitizer_reports();
-        test_run.violations.sort_by_key(|violation| violation.at);
+        anachron_sorted::by_key(&mut test_run.violations, |violation| violation.at);
         Ok((test_run, experiment.options))
     }
 

@@ -45,7 +45,7 @@ pub fn related(topic: &str) -> Vec<&'static str> {
         Some(((texts.iter().position(|text| mentions(text))?, !course), built_in.id))
     });
     let mut ranked: Vec<_> = ranked.collect();
-    ranked.sort_by_key(|&(rank, _)| rank);
+    anachron_sorted::by_key(&mut ranked, |&(rank, _)| rank);
     ranked.into_iter().map(|(_, id)| id).collect()
 }
 

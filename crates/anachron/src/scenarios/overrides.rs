@@ -42,8 +42,8 @@ impl Source {
     pub(super) fn changed_text(&self, changes: &[Change]) -> Result<String, Error> {
         let mut texts = vec![self.text.clone()];
         for (index, change) in changes.iter().enumerate() {
-            let changed = change.apply_to_text(&texts[index]);
-            texts.push(changed.map_err(|reason| Error::Change { change: change.to_string(), reason })?);
+            let edited = change.apply_to_text(&texts[index]);
+            texts.push(edited.map_err(|reason| Error::Change { change: change.to_string(), reason })?);
         }
         let text = texts.pop().expect("the list starts with the original text");
         let Some(errors) = (!changes.is_empty()).then(|| Scenario::parse(&text).err()).flatten() else {

@@ -54,7 +54,7 @@ impl<'a> Catalogue<'a> {
             let theme = source.scenario.theme.as_deref().unwrap_or(default_theme);
             cards.push((theme, Card { source, is_custom, thumbnail }));
         }
-        cards[site.custom.len()..].sort_by_key(|(theme, _)| theme_index(theme));
+        anachron_sorted::by_key(&mut cards[site.custom.len()..], |(theme, _)| theme_index(theme));
         Ok(Self(group(cards)))
     }
 

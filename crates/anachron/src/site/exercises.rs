@@ -84,7 +84,7 @@ impl Exercises {
 fn all_exercises() -> Vec<Json> {
     let parse = |text| serde_json::from_str::<Vec<Json>>(text).expect("the exercises are JSON");
     let mut exercises = [EXERCISES, CHALLENGES].map(parse).concat();
-    exercises.sort_by(|a, b| id(a).cmp(id(b)));
+    anachron_sorted::by(&mut exercises, |a, b| id(a).cmp(id(b)));
     exercises
 }
 

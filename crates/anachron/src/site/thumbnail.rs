@@ -97,7 +97,7 @@ fn select_operations<'a>(input: &ReportInput<'a>) -> Vec<Operation<'a>> {
         tone => tone,
     };
     let mut candidates: Vec<(OperationId, &Record)> = history.iter().collect();
-    candidates.sort_by_key(|&(id, record)| {
+    anachron_sorted::by_key(&mut candidates, |&(id, record)| {
         (tone(id) == Tone::Plain, !counterexample.contains(&id), record.call.0.abs_diff(focus_time))
     });
     let mut clients = BTreeSet::new();

@@ -69,7 +69,7 @@ impl Engine {
     fn violation_history(&self, found: &FoundViolation) -> History {
         let mut operations = violation_operations(found);
         // Position in the input orders a client's operations when their timestamps are equal.
-        operations.sort_by_key(|(request, ..)| (request.call, request.mark));
+        anachron_sorted::by_key(&mut operations, |(request, ..)| (request.call, request.mark));
         let mut history = History::default();
         let key = Key(history.keys.intern(self.keys.name(found.violation.key.0)));
         for (request, end, outcome) in &operations {

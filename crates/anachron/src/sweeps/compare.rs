@@ -142,7 +142,7 @@ fn select_modes(
         let mut modes: Vec<_> = all_modes(strategies)
             .filter(|(_, mode)| mode.object == Object::Register && mode.cluster == Cluster::Alike)
             .collect();
-        modes.sort_by_key(|(_, mode)| !mode.is_linearizable());
+        anachron_sorted::by_key(&mut modes, |(_, mode)| !mode.is_linearizable());
         return Ok(modes);
     }
     let distinct = names.iter().enumerate().filter(|&(index, name)| !names[..index].contains(name));

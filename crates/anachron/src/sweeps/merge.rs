@@ -29,7 +29,7 @@ impl Merge {
     pub fn new(inputs: &[impl AsRef<Path>], output: &Path, replace: bool) -> Result<Self, Error> {
         let inputs: Vec<&Path> = inputs.iter().map(AsRef::as_ref).collect();
         let mut shards = inputs.iter().map(|path| StoredSweep::open(path)).collect::<Result<Vec<_>, _>>()?;
-        shards.sort_by_key(|shard| (shard.header.first_seed, shard.header.end_seed));
+        anachron_sorted::by_key(&mut shards, |shard| (shard.header.first_seed, shard.header.end_seed));
         let results = merge_totals(&shards)?;
         if !replace {
             ensure_superseded(output, &results.header).map_err(Error::occupied)?;

@@ -393,8 +393,10 @@ fn sort_by_parameters(header: &Header, cases: &mut [&Case]) {
     for path in header.parameters().collect::<Vec<_>>().into_iter().rev() {
         let mut values = distinct(header.cases.iter().map(|case| &case.parameters[path]));
         let number = |value| parameter_number(header, path, value).map_or(0.0, |number| number.value);
-        values.sort_by(|&a, &b| number(a).total_cmp(&number(b)));
-        cases.sort_by_key(|case| values.iter().position(|&value| *value == case.parameters[path]));
+        anachron_sorted::by(&mut values, |&a, &b| number(a).total_cmp(&number(b)));
+        anachron_sorted::by_key(cases, |case| {
+            values.iter().position(|&value| *value == case.parameters[path])
+        });
     }
 }
 

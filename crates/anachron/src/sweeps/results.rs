@@ -221,7 +221,7 @@ impl<'a> Row<'a> {
     pub fn causes(self) -> Vec<(&'a str, u64, u64)> {
         let mut causes: Vec<_> =
             self.tally().causes.iter().map(|(cause, &(runs, seed))| (&**cause, runs, seed)).collect();
-        causes.sort_by_key(|&(.., seed)| seed);
+        anachron_sorted::by_key(&mut causes, |&(.., seed)| seed);
         causes
     }
 

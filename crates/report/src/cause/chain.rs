@@ -37,9 +37,11 @@ impl<'a> Chain<'a> {
     /// Keeps the most important lines, up to the limit for the level of detail, and sorts them by time.
     pub(super) fn finish(mut self) -> Vec<CauseLine> {
         self.lines.retain(|(priority, _)| self.detail == Detail::Full || *priority != Priority::Background);
-        self.lines.sort_by_key(|(priority, line)| (*priority, line.at));
+        anachron_sorted::by_key(&mut self.lines, |(priority, line)| (*priority, line.at));
         self.lines.truncate(if self.detail == Detail::Brief { BRIEF_LINES } else { MAX_CAUSE_LINES });
-        self.lines.sort_by_key(|(priority, line)| (line.at, *priority == Priority::Response));
+        anachron_sorted::by_key(&mut self.lines, |(priority, line)| {
+            (line.at, *priority == Priority::Response)
+        });
         self.lines.into_iter().map(|(_, line)| line).collect()
     }
 

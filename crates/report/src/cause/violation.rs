@@ -275,7 +275,7 @@ impl Chain<'_> {
         let route = format!("carrying {label} from {from} to {to}");
         if let Some(&(at, _)) = losses.first() {
             let mut reasons: Vec<String> = losses.iter().map(|(_, reason)| reason.to_string()).collect();
-            reasons.sort();
+            anachron_sorted::by(&mut reasons, Ord::cmp);
             reasons.dedup();
             let reasons = reasons.join(", ");
             let text = match (losses.len(), sent.len()) {

@@ -269,7 +269,7 @@ impl FailureTrace {
             let sentence = format!("{}.", capitalize_word(&line.text));
             steps.push(step(line.at, &sentence, node.iter().copied().collect(), drawn.into_iter().collect()));
         }
-        steps.sort_by_key(|step| step.at);
+        anachron_sorted::by_key(&mut steps, |step| step.at);
         let text = self.failure.text.trim_end().trim_end_matches(['.', ':']);
         steps.push(step(end, &format!("{}: {text}.", self.failure.title()), self.nodes.clone(), Vec::new()));
         let mut from = VirtualTime::ZERO;

@@ -58,7 +58,7 @@ pub(super) fn select<'a>(input: &ReportInput<'_>, phrases: &'a Phrases<'a>, fail
         Kind::Divergence | Kind::LostWrite => selector.divergence(failure),
     }
     selector.add_context();
-    selector.selection.lines.sort_by_key(|line| (line.at, line.number));
+    anachron_sorted::by_key(&mut selector.selection.lines, |line| (line.at, line.number));
     selector.selection
 }
 
@@ -239,7 +239,9 @@ impl<'a> Selector<'a> {
         self.add(steps.iter().rposition(is_role_change));
         let mut others = first_of_each(others.into_iter());
         others.retain(|&(index, _)| !steps[index].is_idle());
-        others.sort_by_key(|&(index, _)| !steps[index].has_effect() && !steps[index].has_note());
+        anachron_sorted::by_key(&mut others, |&(index, _)| {
+            !steps[index].has_effect() && !steps[index].has_note()
+        });
         others.into_iter().take(MAX_ALIKE).for_each(|(index, repeats)| self.add_repeated(index, repeats));
         (self.selection.at, self.selection.interval) = (call.time, (call.time, until));
     }

@@ -93,7 +93,7 @@ impl Phrases<'_> {
         };
         let missing = keys.iter().filter(|&&key| values.iter().all(|(other, _)| *other != key));
         values.extend(missing.map(|&key| (key, None)).collect::<Vec<_>>());
-        values.sort_by_key(|(key, _)| (!keys.contains(key), *key));
+        anachron_sorted::by_key(&mut values, |(key, _)| (!keys.contains(key), *key));
         parts.extend(values.iter().take(MAX_LISTED).map(|(key, datum)| match datum {
             Some(datum) => format!("{} = {}", self.property(Property::Value(*key)), self.datum(datum)),
             None => format!("no {}", self.property(Property::Value(*key))),

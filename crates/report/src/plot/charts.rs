@@ -178,7 +178,7 @@ fn draw_curves(
     // The parameter values may be in descending order.
     let mut labels: Vec<(f64, &str)> =
         ticks.iter().zip(&numbers).map(|((name, _), number)| (x_scale.position(*number), &**name)).collect();
-    labels.sort_by(|a, b| a.0.total_cmp(&b.0));
+    anachron_sorted::by(&mut labels, |a, b| a.0.total_cmp(&b.0));
     for (x, name) in labels {
         drawing.line("axis", [x, bottom], [x, bottom + 4.0]);
         let name = fit_label(name, label_width.max(48.0));

@@ -62,7 +62,7 @@ fn rejected_requests(input: &TimelineInput<'_>) -> SortedSet<RequestId> {
 
 /// Merges overlapping bands with the same label, so that nodes that agree on a holder produce one band.
 fn merge_bands(mut bands: Vec<Band>) -> Vec<Band> {
-    bands.sort_by(|a, b| (&a.label, a.from).cmp(&(&b.label, b.from)));
+    anachron_sorted::by(&mut bands, |a, b| (&a.label, a.from).cmp(&(&b.label, b.from)));
     let mut merged: Vec<Band> = Vec::new();
     for band in bands {
         match merged.last_mut() {

@@ -186,7 +186,7 @@ impl Summarizer<'_> {
     /// Describes two results from diverged nodes, each of which was missing the value that the other had.
     fn divergence(&self) -> Option<String> {
         let mut anomalies: [_; 2] = self.anomalies().try_into().ok()?;
-        anomalies.sort_by_key(|(source, _)| source.operation);
+        anachron_sorted::by_key(&mut anomalies, |(source, _)| source.operation);
         let [first, second] = anomalies.map(|(source, note)| {
             Some(format!(
                 "{} was served by {}, which {}",

@@ -33,7 +33,7 @@ pub(crate) fn resolve(
     }
     check_overlapping_crashes(cx, &faults);
     let mut faults: Vec<ScheduledFault> = faults.into_iter().map(|(_, fault)| fault).collect();
-    faults.sort_by_key(|fault| fault.at);
+    anachron_sorted::by_key(&mut faults, |fault| fault.at);
     faults
 }
 

@@ -76,7 +76,7 @@ fn resolve_variant(
             node_choices.push((client, choice.clone()));
         }
     }
-    node_choices.sort_by_key(|(client, _)| *client);
+    anachron_sorted::by_key(&mut node_choices, |(client, _)| *client);
     let operator_path = path.field("operator");
     let operator =
         raw.operator.map(|actions| resolve_operator(cx, &operator_path, names, duration, &actions));
@@ -154,7 +154,7 @@ pub(crate) fn resolve_operator(
             command: command.clone(),
         }));
     }
-    actions.sort_by_key(|action| action.at);
+    anachron_sorted::by_key(&mut actions, |action| action.at);
     actions
 }
 

@@ -98,7 +98,7 @@ impl Isolation {
             (counterexample.clone(), explain_counterexample(history, options, counterexample))
         };
         let mut explained: Vec<_> = results.counterexamples().map(explain).collect();
-        explained.sort_by_key(|(counterexample, _)| {
+        anachron_sorted::by_key(&mut explained, |(counterexample, _)| {
             expected.is_some_and(|level| !level.implies(counterexample.level()))
         });
         let first_call = history.records.first().map(|record| record.call);

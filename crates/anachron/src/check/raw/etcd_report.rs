@@ -19,7 +19,7 @@ fn client_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
             }
         }
     }
-    files.sort();
+    anachron_sorted::by(&mut files, Ord::cmp);
     Ok(files)
 }
 

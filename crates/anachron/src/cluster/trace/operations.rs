@@ -45,7 +45,7 @@ pub(super) fn annotations(text: &str, history: &History) -> Vec<Annotation> {
         let Some(recorded) = clients.remove(client).filter(|recorded| recorded.len() == ids.len()) else {
             continue;
         };
-        ids.sort_by_key(|&id| history.records[id].call);
+        anachron_sorted::by_key(&mut ids, |&id| history.records[id].call);
         for (id, mut annotation) in ids.into_iter().zip(recorded) {
             annotation.error.take_if(|_| matches!(history.records[id].outcome, Outcome::Ok(_)));
             annotations[id] = annotation;

@@ -135,7 +135,7 @@ pub(crate) fn explain<S: Specification>(
 
     // The report marks the last numbered operation as the anomaly, so put the one that returned first at the end.
     let mut blocked = order.candidates();
-    blocked.sort_by_key(|&id| (details.rank(id), events[&id].returned));
+    anachron_sorted::by_key(&mut blocked, |&id| (details.rank(id), events[&id].returned));
     let omitted = blocked.len().saturating_sub(MAX_BLOCKED);
     blocked.truncate(MAX_BLOCKED);
     blocked.reverse();

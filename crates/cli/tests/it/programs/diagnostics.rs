@@ -1,7 +1,7 @@
 //! What `anachron test` shows of a node's own output: tracebacks, sanitizer reports, log lines and invalid messages.
 
 use super::{PYTHON, compile, run_or_skip, test_binary};
-use crate::harness::{TestDir, TestOutput};
+use crate::harness::{TestDir, TestOutput, anachron};
 
 /// A node that answers echoes and transactions. Its argument makes it misbehave.
 const NODE: &str = r#"
