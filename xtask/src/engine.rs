@@ -1,6 +1,7 @@
 //! `cargo xtask engine`: builds the simulator and checker as the WebAssembly module that HTML reports embed.
 
 use std::path::Path;
+use std::process::Command;
 
 use crate::step::run_command;
 use crate::{cargo, remap_flags, target_dir};
@@ -24,14 +25,17 @@ pub(crate) fn build(root: &Path, quick: bool) -> Result<(), String> {
     ]);
     compile.env("CARGO_TARGET_DIR", &build_dir).env("CARGO_ENCODED_RUSTFLAGS", remap_flags(root));
     let module = build_dir.join(TARGET).join(profile).join("anachron_wasm.wasm");
-    let mut pack = cargo(root);
-    pack.args(["run", "--quiet", "--locked", "-p", "anachron-page", "--example", "pack", "--"]);
+    // With `--workspace`, Cargo selects the same features as for the tests, and reuses their build.
+    let mut build_packer = cargo(root);
+    build_packer.args(["build", "--quiet", "--locked", "--workspace", "--example", "pack"]);
     // `RUSTC` may select a different compiler for the WebAssembly target, so unset it for the native build.
-    pack.env_remove("RUSTC").arg(module).arg("crates/page/engine");
+    build_packer.env_remove("RUSTC");
     run_command(&mut compile).map_err(|error| {
         format!("{error}\nhint: if the target is not installed, run `rustup target add {TARGET}`")
     })?;
-    run_command(&mut pack)?;
+    run_command(&mut build_packer)?;
+    let mut pack = Command::new(target_dir(root).join("debug/examples/pack"));
+    run_command(pack.current_dir(root).arg(module).arg("crates/page/engine"))?;
     println!("updated crates/page/engine/; commit the result");
     Ok(())
 }

@@ -13,12 +13,13 @@ use crate::step::{Counts, command_output, run_command};
 use crate::{binary, create_empty_dir, dist, target_dir};
 
 /// The files of the repository that the commands read, and their names in the working directory.
-const INPUTS: [(&str, &str); 6] = [
+const INPUTS: [(&str, &str); 7] = [
     ("docs/sweeps/reading.json", "reading.json"),
     ("docs/examples/doctors.edn", "doctors.edn"),
     ("examples/clusters/etcd/cluster.toml", "cluster.toml"),
     ("assignments/abd", "assignment"),
     ("crates/cli/tests/data/assignments/abd_solution.py", "assignment/solution.py"),
+    ("crates/cli/tests/data/assignments/raft_solution.py", "assignment/raft_node.py"),
     ("crates/cli/tests/data/artefact-0.1.0", "released"),
 ];
 
@@ -127,14 +128,14 @@ impl<'a> Comparison<'a> {
         let result = self.compare_files();
         self.record("files", result);
         self.expect("cluster cluster.toml", 2, "Linux");
-        for (line, text) in [
-            ("test -w lin-kv --live --nodes 3 --time-limit 2", "real time"),
+        for (line, node, text) in [
+            ("test -w lin-kv --nodes 3 --time-limit 8 --rate 5 --live", "raft_node", "✓ LINEARIZABLE"),
             // Without a supervisor, these three use lockstep.
-            ("test -w lin-kv --nodes 3 --time-limit 10 --rate 2 --no-store", "✓ LINEARIZABLE"),
-            ("run assignment/scenarios/write-back.json", "✓ LINEARIZABLE"),
-            ("grade assignment/suite.json --case write-back --no-store", "✓"),
+            ("test -w lin-kv --nodes 3 --time-limit 8 --rate 5 --no-store", "raft_node", "✓ LINEARIZABLE"),
+            ("run assignment/scenarios/write-back.json", "solution", "✓ LINEARIZABLE"),
+            ("grade assignment/suite.json --case write-back --no-store", "solution", "✓"),
         ] {
-            self.expect(&format!("{line} --bin PYTHON -- assignment/solution.py"), 0, text);
+            self.expect(&format!("{line} --bin PYTHON -- assignment/{node}.py"), 0, text);
         }
         let result = self.serve_store();
         self.record("serve", result);
