@@ -189,13 +189,19 @@ pub(super) fn copy_runs(
     out: &mut LineWriter<impl Write>,
 ) -> io::Result<()> {
     let mut reader = BufReader::with_capacity(1 << 20, File::open(path)?.take(prefix.bytes));
-    let (mut line, header_row) = (Vec::new(), records::csv_header_row(header));
+    let (mut line, upgrade, mut has_header_row) = (Vec::new(), records::csv_upgrader(header), false);
     while read_line(&mut reader, &mut line)?.is_some() {
         let is_run = match format {
             Format::JsonLines => line.starts_with(RUN_LINE_START),
-            Format::Csv => header.every_run && !line.starts_with(b"# {") && line != header_row.as_bytes(),
+            // The first line that is not a comment is the header row.
+            Format::Csv => {
+                header.every_run && !line.starts_with(b"# {") && std::mem::replace(&mut has_header_row, true)
+            }
         };
         if is_run {
+            if format == Format::Csv {
+                upgrade(&mut line);
+            }
             out.write_line(&line)?;
         }
     }
