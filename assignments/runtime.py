@@ -4,6 +4,8 @@ Subclass `Node` and define a method `on_TYPE(message)` for each type of message.
 one at a time, so they need no locks, but they must not block, sleep or start threads.
 """
 
+from __future__ import annotations
+
 import heapq
 import itertools
 import json
@@ -87,6 +89,7 @@ class Node:
         self._timers: list[tuple[float, int, Timer]] = []
         self._timer_ids = itertools.count()
         self.__last_report = "{}"
+        self.__outbox: list[str] | None = None
 
     def start(self) -> None:
         """Runs once the node knows its name, before any handler. It also runs after each restart."""
@@ -152,15 +155,24 @@ class Node:
             lines = _input.receive(max(0, self._timers[0][0] - time.monotonic()) if self._timers else None)
             if lines is None:
                 return
-            for line in lines:
-                envelope = json.loads(line)
-                self._handle(Message(envelope["src"], envelope["body"]))
-            while self._timers and self._timers[0][0] <= time.monotonic():
-                _, _, timer = heapq.heappop(self._timers)
-                if not timer.is_cancelled:
-                    timer.callback()
-            self.__report()
+            # Messages wait for the report of the state that they depend on, even if a handler takes time.
+            self.__outbox = []
+            try:
+                self.__step(lines)
+            finally:
+                sys.stdout.write("".join(self.__outbox))
+                self.__outbox = None
             sys.stdout.flush()
+
+    def __step(self, lines: list[bytes]) -> None:
+        for line in lines:
+            envelope = json.loads(line)
+            self._handle(Message(envelope["src"], envelope["body"]))
+        while self._timers and self._timers[0][0] <= time.monotonic():
+            _, _, timer = heapq.heappop(self._timers)
+            if not timer.is_cancelled:
+                timer.callback()
+        self.__report()
 
     def __report(self) -> None:
         state = self.reported_state() if hasattr(self, "majority") else {}
@@ -180,7 +192,11 @@ class Node:
         self.start()
 
     def _write(self, src: str, dest: str, body: Body) -> None:
-        sys.stdout.write(json.dumps({"src": src, "dest": dest, "body": body}) + "\n")
+        line = json.dumps({"src": src, "dest": dest, "body": body}) + "\n"
+        if self.__outbox is None:
+            sys.stdout.write(line)
+        else:
+            self.__outbox.append(line)
 
     def _state_file(self) -> Path:
         return Path(os.environ["ANACHRON_DISK"]) / "state.json"
@@ -315,6 +331,14 @@ class _Lockstep:
         def in_seconds(clock: int) -> Callable[[], float]:
             return lambda: self.read_clock(clock) / 1e9
 
+        def at_now(convert: Callable[[float], object]) -> object:
+            class Converter:
+                # Unlike a function, this does not become a method where a class stores it, as in `logging`.
+                def __call__(self, seconds: float | None = None) -> object:
+                    return convert(time.time() if seconds is None else seconds)
+
+            return Converter()
+
         entropy, original_seed = random.Random(seed), random.Random.seed
         replacements: list[tuple[object, str, object]] = [
             (time, "sleep", self.sleep),
@@ -324,16 +348,25 @@ class _Lockstep:
             (random.Random, "seed", reseed),
             (random, "seed", reseed.__get__(vars(random)["_inst"])),
         ]
-        for name in ("time", "monotonic", "perf_counter", "process_time"):
+        if hasattr(time, "clock_gettime"):
+            replacements += [
+                (time, "clock_gettime_ns", lambda clock: self.read_clock(int(clock == time.CLOCK_REALTIME))),
+                (time, "clock_gettime", lambda clock: time.clock_gettime_ns(clock) / 1e9),
+            ]
+        replacements += [
+            (time, name, at_now(getattr(time, name))) for name in ("gmtime", "localtime", "ctime")
+        ]
+        for name in ("time", "monotonic", "perf_counter", "process_time", "thread_time"):
             clock = self.WALL if name == "time" else self.MONOTONIC
             replacements += [(time, name, in_seconds(clock)), (time, name + "_ns", in_ns(clock))]
-        originals = [getattr(owner, name) for owner, name, _ in replacements]
-        by_identity = {id(old): new for old, (_, _, new) in zip(originals, replacements, strict=True)}
+        # Holding the originals keeps their IDs from being reused.
+        originals = [(getattr(owner, name, object()), new) for owner, name, new in replacements]
+        by_identity = {id(old): new for old, new in originals}
         for owner, name, new in replacements:
             setattr(owner, name, new)
         # The program may already have run `from time import monotonic`.
         for name, module in list(sys.modules.items()):
-            if name.partition(".")[0] not in sys.stdlib_module_names:
+            if name.partition(".")[0] not in getattr(sys, "stdlib_module_names", ()):
                 variables = getattr(module, "__dict__", {})
                 for variable, value in list(variables.items()):
                     if id(value) in by_identity:

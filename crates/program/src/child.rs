@@ -58,6 +58,25 @@ impl Drop for PipedChild {
     }
 }
 
+/// Allows this process more open files. Each node needs four, and the default limit on macOS is 256.
+pub(crate) fn raise_file_limit() {
+    #[cfg(unix)]
+    {
+        use nix::sys::resource::{Resource, getrlimit, setrlimit};
+        /// The highest limit that macOS accepts.
+        const MAX_OPEN_FILES: u16 = 10_240;
+        if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+            let _ = setrlimit(Resource::RLIMIT_NOFILE, hard.min(MAX_OPEN_FILES.into()).max(soft), hard);
+        }
+    }
+}
+
+/// Returns whether an error is due to a limit on open files, rather than to the program.
+pub(crate) fn is_out_of_files(error: &io::Error) -> bool {
+    // `ENFILE` and `EMFILE` have these values on every Unix.
+    cfg!(unix) && matches!(error.raw_os_error(), Some(23 | 24))
+}
+
 /// Spawns a thread that writes to `stream`, so that a full pipe cannot block the run.
 pub(crate) fn spawn_writer(mut stream: impl Write + Send + 'static) -> Sender<Vec<u8>> {
     let (sender, receiver) = channel::<Vec<u8>>();

@@ -50,7 +50,7 @@ mod test;
 mod topology;
 mod workload;
 
-pub use anachron_cell::check_support;
+pub use anachron_cell::{StartError, check_support};
 pub use awaited::awaited_messages;
 pub use causality::{causal_messages, summarize_message};
 pub use check::{

@@ -14,13 +14,15 @@
 
 use std::io;
 use std::process::Command;
-use std::sync::mpsc::{Receiver, Sender, sync_channel};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel, sync_channel};
 use std::time::{Duration, Instant};
 use std::{env, mem, thread};
 
 use anachron_cell::{CPU_LIMIT_SECS, Clocks, KillReason, MAX_OUTPUT_BYTES, RunStatus};
 
-use crate::child::{MAX_BUFFERED_LINES, PipedChild, lines, spawn_writer};
+use crate::child::{MAX_BUFFERED_LINES, PipedChild, lines, raise_file_limit, spawn_writer};
 use crate::message::{Envelope, truncate};
 use crate::process::RunOutput;
 
@@ -84,7 +86,28 @@ pub(crate) struct Lockstep {
     has_been_idle: bool,
     is_stdout_closed: bool,
     short_sleeps: u32,
+    interrupt: Interrupt,
     pub(crate) breach: Option<Breach>,
+}
+
+/// A copy of a run's interrupt flag, which ends a step that is in progress.
+#[derive(Clone, Default)]
+pub(crate) struct Interrupt(Arc<AtomicBool>);
+
+impl Interrupt {
+    /// Calls `work`, and meanwhile sets this flag if `original` is set.
+    pub(crate) fn follow<T>(&self, original: &AtomicBool, work: impl FnOnce() -> T) -> T {
+        thread::scope(|scope| {
+            // Dropping the sender ends the thread, even if `work` panics.
+            let (_running, finished) = channel::<()>();
+            scope.spawn(move || {
+                while finished.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                    self.0.fetch_or(original.load(Ordering::Relaxed), Ordering::Relaxed);
+                }
+            });
+            work()
+        })
+    }
 }
 
 /// A limit on real time. It excludes the time for which Anachron itself is suspended, as when a laptop sleeps.
@@ -106,7 +129,13 @@ impl Watchdog {
 }
 
 impl Lockstep {
-    pub(crate) fn start(mut command: Command, seed: u64, now: Clocks) -> io::Result<Self> {
+    pub(crate) fn start(
+        mut command: Command,
+        seed: u64,
+        now: Clocks,
+        interrupt: Interrupt,
+    ) -> io::Result<Self> {
+        raise_file_limit();
         command.env(VARIABLE, format!("{seed} {} {}", now.monotonic, now.wall));
         // Python decides these before a program's first line runs. The hash seed determines the order of a set.
         command.env("PYTHONDONTWRITEBYTECODE", "1").env("PYTHONIOENCODING", "utf-8");
@@ -138,6 +167,7 @@ impl Lockstep {
             has_been_idle: false,
             is_stdout_closed: false,
             short_sleeps: 0,
+            interrupt,
             breach: None,
         })
     }
@@ -231,10 +261,16 @@ impl Lockstep {
                 _ if self.output_bytes > MAX_OUTPUT_BYTES => {
                     return End::Status(RunStatus::Restless(KillReason::Writes));
                 }
+                _ if self.interrupt.0.load(Ordering::Relaxed) => {
+                    return End::Status(RunStatus::Restless(KillReason::Stuck));
+                }
                 _ if !has_expired => {}
                 _ if self.has_greeted => return End::Status(RunStatus::Restless(KillReason::Stuck)),
                 _ => {
-                    let observation = format!("it did not write `{GREETING}` within {} s", limit.as_secs());
+                    let observation = format!(
+                        "it did not write and flush the line `{GREETING}` within {} s",
+                        limit.as_secs()
+                    );
                     return End::Breach(Breach::Unsupported(observation));
                 }
             }

@@ -245,7 +245,7 @@ impl Program {
             }
             RunStatus::Restless(reason) => {
                 self.shared.lock().is_cpu_limit_reduced = true;
-                let is_lockstep = self.shared.lock().is_lockstep;
+                let is_lockstep = self.shared.lock().lockstep.is_some();
                 self.terminate(describe_kill(reason, is_lockstep), IDLE_INVARIANT, cx);
             }
         }

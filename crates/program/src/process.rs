@@ -5,7 +5,7 @@ use std::process::Command;
 use anachron_cell::{Clocks, PolicyViolation, RunStatus, StartError, Supervisor};
 
 use crate::live::{Live, Recording};
-use crate::lockstep::{Breach, Lockstep};
+use crate::lockstep::{Breach, Interrupt, Lockstep};
 
 /// The process of a node program.
 pub(crate) enum Process {
@@ -26,24 +26,24 @@ pub(crate) struct RunOutput {
 }
 
 impl Process {
-    /// Starts a program, in real time if a `recording` is given. `incarnation` is its key in the recording: the node's
+    /// Starts a program, in real time if a `recording` is given, and else in lockstep if that is. `incarnation` is its key in the recording: the node's
     /// name and number of earlier starts.
     pub(crate) fn start(
         command: Command,
         recording: Option<&Recording>,
-        is_lockstep: bool,
+        lockstep: Option<Interrupt>,
         incarnation: (String, usize),
         seed: u64,
         now: Clocks,
     ) -> Result<Self, StartError> {
-        match recording {
-            None if is_lockstep => Lockstep::start(command, seed, now)
+        match (recording, lockstep) {
+            (None, Some(interrupt)) => Lockstep::start(command, seed, now, interrupt)
                 .map(|lockstep| Self::Lockstep(Box::new(lockstep)))
                 .map_err(StartError::Program),
-            None => {
+            (None, None) => {
                 Supervisor::start(command, seed, now).map(|supervisor| Self::Supervised(Box::new(supervisor)))
             }
-            Some(recording) => {
+            (Some(recording), _) => {
                 Live::start(command, recording, incarnation).map(Self::Live).map_err(StartError::Program)
             }
         }

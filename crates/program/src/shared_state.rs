@@ -20,6 +20,7 @@ use crate::client::Clients;
 use crate::disruption::Disruptions;
 use crate::journal::{Journal, JournalEntry, NetStats};
 use crate::live::Recording;
+use crate::lockstep::Interrupt;
 use crate::node::Startup;
 use crate::service::Services;
 use crate::stderr::{Diagnostic, LogLine, diagnostics};
@@ -131,8 +132,8 @@ pub(crate) struct Inner {
     pub(crate) keeps_order: bool,
     /// Whether a message to a service is a protocol error.
     pub(crate) forbids_services: bool,
-    /// Whether the programs use the [lockstep protocol](crate::lockstep) instead of a supervisor.
-    pub(crate) is_lockstep: bool,
+    /// Set if the programs use the [lockstep protocol](crate::lockstep) instead of a supervisor.
+    pub(crate) lockstep: Option<Interrupt>,
     pub(crate) is_aborted: bool,
     /// The policy violations that have been reported.
     pub(crate) violations: BTreeSet<(NodeId, PolicyViolation)>,

@@ -11,6 +11,7 @@ use anachron_vocabulary::{NodeId, OperationId, VirtualDuration, VirtualTime};
 
 use crate::check::{first_commit_regression, fixed_node};
 use crate::disruption::Disruptions;
+use crate::lockstep::Interrupt;
 use crate::node::{MAX_SETUP_TIME, SetupMode, Startup};
 use crate::{Program, ProgramConfig, Recording, SharedState, Workload};
 
@@ -101,13 +102,21 @@ fn run_once(
 ) -> Run {
     shared.lock().keeps_order = environment.network.fifo;
     shared.lock().forbids_services = forbid_services;
-    shared.lock().is_lockstep = lockstep;
+    let interrupt = lockstep.then(Interrupt::default);
+    shared.lock().lockstep.clone_from(&interrupt);
     shared.lock().journal.free_bytes = journal_bytes;
     shared.lock().disruptions = Disruptions::new(environment);
     let replica_config = (Arc::clone(config), shared.clone());
+    let simulate = |observer: &mut dyn Observer| {
+        let mut run = || simulate_until::<Program>(environment, &replica_config, observer, interrupted);
+        match &interrupt {
+            Some(interrupt) => interrupt.follow(interrupted, run),
+            None => run(),
+        }
+    };
     let needs_messages = journal_bytes > 0 || progress.is_some();
     if !needs_messages && environment.faults.is_empty() {
-        return simulate_until::<Program>(environment, &replica_config, observer, interrupted);
+        return simulate(observer);
     }
     let mut tracker = Tracker {
         inner: observer,
@@ -117,7 +126,7 @@ fn run_once(
         events: 0,
         skipped_roles: BTreeMap::new(),
     };
-    simulate_until::<Program>(environment, &replica_config, &mut tracker, interrupted)
+    simulate(&mut tracker)
 }
 
 /// Runs the setup without clients and faults, and returns a time by which it is complete or has failed.

@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 
 use anachron_experiment::strategy::Simulate;
 use anachron_program::{
-    ProgramConfig, Recording, RunOptions, START_INVARIANT, check_support, simulate_with, variant,
+    ProgramConfig, Recording, RunOptions, START_INVARIANT, StartError, check_support, simulate_with, variant,
 };
 use anachron_report::Style;
 use anachron_scenario::Scenario;
@@ -104,8 +104,10 @@ impl Program {
         if self.is_live || self.prefers_lockstep || !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
             return None;
         }
-        let error = check_support().err()?.to_string();
-        let cause = error.split_once("here: ").map_or(&*error, |(_, cause)| cause);
+        let cause = match check_support().err()? {
+            StartError::NoCell(cause) => cause,
+            error => error.to_string(),
+        };
         Some(format!("warning: using `--lockstep`, because the supervisor is unavailable: {cause}"))
     }
 

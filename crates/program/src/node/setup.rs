@@ -18,6 +18,7 @@ use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use serde_json::json;
 
 use super::{Message, Program, START_INVARIANT, Timer};
+use crate::child::is_out_of_files;
 use crate::disruption::stopped_node;
 use crate::json::Raw;
 use crate::lockstep::Breach;
@@ -169,12 +170,16 @@ impl Program {
         let incarnation = (self.me.to_string(), self.shared.count_start(self.id));
         (self.incarnation, self.log_start) = (incarnation.1 + 1, self.shared.lock().logs.len());
         let seed = cx.random().bits();
-        let (recording, is_lockstep) = (self.config.tape.as_ref(), self.shared.lock().is_lockstep);
-        match Process::start(command, recording, is_lockstep, incarnation, seed, Self::clocks(cx)) {
+        let (recording, lockstep) = (self.config.tape.as_ref(), self.shared.lock().lockstep.clone());
+        match Process::start(command, recording, lockstep, incarnation, seed, Self::clocks(cx)) {
             Ok(process) => self.process = Some(process),
             Err(error) => {
                 self.shared.lock().start_error = Some(describe_start_error(&error));
-                self.shared.lock().lacks_virtual_time = matches!(error, StartError::NoCell(_));
+                self.shared.lock().lacks_virtual_time = match &error {
+                    StartError::NoCell(_) => true,
+                    StartError::Program(cause) => is_out_of_files(cause),
+                    StartError::Clocks => false,
+                };
                 return self.fail(START_INVARIANT, format!("failed to start: {error}"), cx);
             }
         }
@@ -379,6 +384,7 @@ fn describe_start_error(error: &StartError) -> String {
         io::ErrorKind::PermissionDenied => {
             "permission denied\nhint: make the file executable with `chmod +x`".to_owned()
         }
+        _ if is_out_of_files(cause) => format!("{error}\nhint: raise `ulimit -n`, or lower `--threads`"),
         _ => error.to_string(),
     }
 }

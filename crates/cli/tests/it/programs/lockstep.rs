@@ -37,14 +37,14 @@ fn unwrapped(text: &str) -> String {
 #[test]
 fn seed_determines_clocks_and_randomness() {
     let dir = node(
-        "import random, uuid\nfrom time import monotonic, sleep\nfrom datetime import datetime, timezone",
+        "import random, time, uuid\nfrom time import monotonic, sleep\nfrom datetime import datetime, timezone",
         "def start(self):\n start = monotonic(); sleep(0.5)\n \
-         log('slept', round(monotonic() - start, 3), datetime.now(timezone.utc).date())\n \
+         log('slept', round(monotonic() - start, 3), datetime.now(timezone.utc).date(), time.gmtime().tm_yday)\n \
          log('drew', random.random(), random.Random().random(), uuid.uuid4(), hash('a'), monotonic())",
     );
     let draw = |seed| {
         let output = lockstep(&dir, &format!("--log-stderr --seed {seed}")).assert_code(0);
-        output.assert_stdout_has("slept 0.5 2026-01-01").stdout.lines().find_map(|line| {
+        output.assert_stdout_has("slept 0.5 2026-01-01 1").stdout.lines().find_map(|line| {
             Some(line.split_once("drew ")?.1.split(' ').map(str::to_owned).collect::<Vec<_>>())
         })
     };
@@ -183,4 +183,15 @@ fn example_in_rust_runs_in_virtual_time() {
     let records = command.arg(&program.to_string_lossy()).run().assert_code(0).json_objects();
     let median = records.last().and_then(|record| record["latencies_ns"]["median"].as_u64());
     assert!(median.is_some_and(|ns| (100_000_000..102_000_000).contains(&ns)), "{records:?}");
+}
+
+#[test]
+fn timeout_of_a_case_ends_a_step_in_progress() {
+    let dir = node("", "def start(self): self.after(0.2, lambda: os.read(0, 1))");
+    let suite =
+        json!({ "cases": [{ "name": "a", "points": 1, "workload": "echo", "test": { "nodes": 1 } }] });
+    dir.write("suite.json", suite.to_string());
+    run(&dir, "grade suite.json --no-store --lockstep --timeout 500ms")
+        .assert_code(1)
+        .assert_stdout_has("was stopped after");
 }
