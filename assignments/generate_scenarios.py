@@ -84,7 +84,7 @@ class Schedule:
             self.faults.append({"at": ms(self.now), "until": ms(self.now + duration), "partition": sides})
         self.now += duration
 
-    def links(self, kind: str, sources: str, targets: str, period: tuple[int, int], **fields: str) -> None:
+    def links(self, kind: str, sources: str, targets: str, period: tuple[int, int], **fields: object) -> None:
         """Schedules a fault of links, for a period that is relative to the current time."""
         start, end = (ms(self.now + time) for time in period)
         links = {"from": self.names(sources), "to": self.names(targets), **fields}
@@ -310,6 +310,36 @@ def delayed_phases() -> str:
     return s.render()
 
 
+def racing_writes() -> str:
+    """Two writes choose their timestamps without seeing each other, or a write chooses one from old news."""
+    s = Schedule(
+        3,
+        "Writes choose their timestamps at the same time",
+        "In the first trials, two new clients write at almost the same time, and one node misses one of the updates. Pairs "
+        "of nodes then read. In the others, everything that a writer hears is 200 ms old.",
+    )
+    clients = (f"c{number}" for number in itertools.count(3))
+    for second, lost in [("a", (27, 32)), ("a", (32, REQUEST)), ("a", (27, 32)), ("c", (27, 32))]:
+        s.trial()
+        s.call(next(clients), "a", 1)
+        s.call(next(clients), second, 2, delay=6)
+        s.links("cut", "a", "b", lost)
+        s.links("cut", "a", "c", (27, REQUEST + 5))
+        s.connect("abc", REQUEST + 5)
+        for group in ("bc", "ab", "bc", "ac", "ba"):
+            s.probe(group)
+    for offset in (0, 50):
+        s.trial()
+        s.links("slow-link", "bc", "a", (0, 450), extra="200ms")
+        s.now += 300 + offset
+        s.request("b", "abc", 1)
+        s.request("b", "abc", 2)
+        s.call("c3", "a", 3)
+        s.now += 350
+        s.probe("bc")
+    return s.render()
+
+
 def long_outage() -> str:
     """Clients wait on the minority side for longer than any plausible timeout."""
     s = Schedule(
@@ -480,6 +510,156 @@ def forwarded_requests() -> str:
     return s.render("c", wait=700)
 
 
+def sudden_delay(writes: int) -> str:
+    """The primary's last update is slower than any message before it, or precedes them all."""
+    s = Schedule(
+        3,
+        "The primary crashes just after a write",
+        f"After {writes} writes with delays of 1 ms, n1 receives another, and crashes while its messages are still in "
+        "flight. Then a client reads from n2.",
+        latency="1ms",
+    )
+    for value in range(writes):
+        s.call("c1", "a", value)
+    s.now = 1500 if writes else 2
+    s.links("slow-link", "a", "bc", (-1, 50), extra="48ms")
+    s.call("c1", "a", writes)
+    s.now += 47
+    lose_last_messages(s, "bc", 0, "a")
+    return s.render("b", wait=2010)
+
+
+# Raft.
+
+# The time for two attempts at an election.
+ELECTION = 1400
+
+
+class Elections(Schedule):
+    """A scenario that decides who stands for election, by almost stopping the clocks of the others."""
+
+    def __init__(self, size: int, title: str, setup: str) -> None:
+        super().__init__(size, title, setup, latency="5ms", timeout=3000)
+        self.free_at: list[int] = []
+
+    def ask(self, node: str, value: object = None, delay: int = 0, key: str = "") -> None:
+        """Schedules a request from a client that is certainly not waiting for another."""
+        start = self.now + delay
+        index = next((index for index, time in enumerate(self.free_at) if time < start), len(self.free_at))
+        self.free_at[index : index + 1] = [start + self.timeout]
+        self.call(f"c{index + 1}", node, value, delay, self.key + key)
+
+    def run(self, active: str, group: str, duration: int) -> None:
+        """Lets time pass, in which only `group` is connected, and only the clocks of `active` run."""
+        drift = {"nodes": self.names(self.others(active)), "drift_ppm": -999_000}
+        self.faults.append({"at": ms(self.now), "until": ms(self.now + duration), "clock-drift": drift})
+        self.connect(group, duration)
+
+    def lead(self, leader: str, group: str, value: object = None, key: str = "") -> None:
+        """Has `group` elect a leader if its log allows that, and sends it a request."""
+        self.ask(leader, value, ELECTION, key)
+        self.run(leader, group, ELECTION + 250)
+
+    def begin(self) -> None:
+        """Starts a trial in which a is the leader, and every node has committed the value 1."""
+        self.trial()
+        self.now += 800 if self.trials > 1 else 0
+        self.lead("a", self.letters, 1)
+
+    def restart(self, node: str) -> None:
+        """Restarts a node at once."""
+        self.faults.append(
+            {"at": ms(self.now), "crash": {"nodes": self.names(node), "restart": ms(self.now + 5)}}
+        )
+        self.now += 10
+
+
+def deposed_leaders() -> str:
+    """A deposed leader receives each kind of request that it might think needs no new entry."""
+    s = Elections(
+        3,
+        "A deposed leader receives requests that change nothing",
+        "In each trial, a leader is cut off, idle or with a write in progress, and the others overwrite a key. The old leader "
+        "then receives a read, a `cas` that would fail or a write of its own value, and finally its delayed responses.",
+    )
+    for is_busy, value in [(False, [2, 3]), (False, 1), (True, None), (True, [2, 3])]:
+        s.begin()
+        if is_busy:
+            s.ask("a", 1, key="-other")
+        s.links("cut", "a", "bc", (8, 2400))
+        s.links("slow-link", "bc", "a", (0, 2400), extra="2s")
+        s.run("a", "abc", 10)
+        s.lead("b", "abc", 2)
+        s.ask("a", value, delay=100)
+        s.ask("b", delay=500)
+        s.run("b", "abc", 750)
+    return s.render(wait=7500)
+
+
+def uncommitted_tails() -> str:
+    """Logs differ in their last entries when the leader changes."""
+    s = Elections(
+        3,
+        "Leaders change while the logs differ",
+        "In the first trials, an isolated leader appends entries, which the next leader replaces. The old one then restarts, or "
+        "is elected again. In the others, a node that lacks the last write stands, and a new leader receives an old request.",
+    )
+    for length, restarts in [(1, True), (2, True), (3, False), (3, False), (3, False), (3, False)]:
+        s.begin()
+        for _ in range(length):
+            s.ask("a", 9, key="-lost")
+        s.run("b", "bc", ELECTION)
+        s.ask("b", 2)
+        if restarts:
+            # The write commits with the help of a alone.
+            s.run("b", "b", 10)
+            s.run("b", "ab", 400)
+            s.restart("a")
+            s.lead("c", "ac")
+        else:
+            s.run("b", "bc", 50)
+            s.links("slow-link", "b", "a", (0, 400), extra={"uniform": {"low": "0ms", "high": "60ms"}})
+            s.run("b", "abc", 600)
+            s.lead("a", "abc")
+    s.begin()
+    s.ask("a", 2)
+    s.run("a", "ab", 12)
+    s.lead("c", "bc")
+    s.begin()
+    # A copy of a forwarded write arrives after the votes for a, but before the first responses to its entries.
+    s.links("delayed-duplicates", "c", "a", (0, 2120), duplicate="1")
+    s.ask("c", 2)
+    s.ask("a", 3, delay=100)
+    s.run("a", "abc", 210)
+    s.restart("a")
+    s.links("slow-link", "bc", "a", (0, 2000), extra="1s")
+    s.run("a", "abc", 610)
+    s.run("", "abc", 1400)
+    s.lead("a", "abc")
+    return s.render(wait=5500)
+
+
+def second_term() -> str:
+    """What a leader learned about a follower in one term is false in its next."""
+    s = Elections(
+        5,
+        "A leader of five nodes is elected again",
+        "n1 replicates writes to n2 alone, and the next leader removes them. n1 is elected again, and replicates a write to "
+        "n3 alone. The other three then elect a leader, and a client reads from it.",
+    )
+    s.begin()
+    for _ in range(6):
+        s.ask("a", 9, key="-lost")
+    s.run("a", "ab", 200)
+    s.lead("c", "cde", 2)
+    s.run("c", "abcde", 400)
+    s.run("a", "abcde", ELECTION)
+    s.ask("a", 3)
+    s.run("a", "ac", 200)
+    s.lead("d", "bde")
+    return s.render(wait=5500)
+
+
 def main() -> None:
     """Writes the files."""
     root = Path(sys.argv[1]) if len(sys.argv) > 1 else Path(__file__).parent
@@ -493,6 +673,7 @@ def main() -> None:
             "minority-of-three": partial_writes(3),
             "minority-of-five": partial_writes(5),
             "delayed-phases": delayed_phases(),
+            "racing-writes": racing_writes(),
             "long-outage": long_outage(),
             "one-way-links": one_way_links(),
         },
@@ -503,6 +684,13 @@ def main() -> None:
             "orphans-at-successor": orphaned_updates("b"),
             "orphans-at-backup": orphaned_updates("c"),
             "busy-takeover": busy_takeover(),
+            "sudden-delay": sudden_delay(10),
+            "first-write": sudden_delay(0),
+        },
+        "raft": {
+            "deposed-leaders": deposed_leaders(),
+            "uncommitted-tails": uncommitted_tails(),
+            "second-term": second_term(),
         },
     }
     for assignment, scenarios in files.items():

@@ -134,7 +134,7 @@ fn generated_scenarios_are_up_to_date() {
     let status =
         Command::new(&*PYTHON).arg(root().join("assignments/generate_scenarios.py")).arg(dir.path()).status();
     assert!(status.expect("Python runs").success());
-    for scenarios in ["abd/scenarios", "primary-backup/scenarios"] {
+    for scenarios in ["abd/scenarios", "primary-backup/scenarios", "raft/scenarios"] {
         for file in fs::read_dir(dir.path().join(scenarios)).expect("a directory") {
             let file = file.expect("a file");
             let committed = root().join("assignments").join(scenarios).join(file.file_name());
@@ -314,4 +314,13 @@ fn traceback_is_printed_once() {
     };
     let stdout = output.assert_code(1).assert_stdout_has("`own-copy` also occurs in: clocks").stdout;
     assert_eq!(stdout.matches("TypeError").count(), 1, "{stdout}");
+}
+
+#[test]
+fn slow_handler_breaks_no_invariant() {
+    let dir = TestDir::new();
+    let program =
+        edited("abd", &dir, "self.answer(update)", "self.answer(update); __import__('time').sleep(0.02)");
+    let Some(cases) = grade("abd", "--lockstep --case clocks", &program, "") else { return };
+    assert_eq!(cases[0]["passed"], true, "{cases:#?}");
 }
