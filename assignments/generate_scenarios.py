@@ -522,7 +522,7 @@ def sudden_delay(writes: int) -> str:
     for value in range(writes):
         s.call("c1", "a", value)
     s.now = 1500 if writes else 2
-    s.links("slow-link", "a", "bc", (-1, 50), extra="48ms")
+    s.links("slow-link", "abc", "abc", (-2, 50), extra="48ms")
     s.call("c1", "a", writes)
     s.now += 47
     lose_last_messages(s, "bc", 0, "a")
@@ -571,7 +571,7 @@ class Elections(Schedule):
         self.faults.append(
             {"at": ms(self.now), "crash": {"nodes": self.names(node), "restart": ms(self.now + 5)}}
         )
-        self.now += 10
+        self.connect(node, 10)
 
 
 def deposed_leaders() -> str:
