@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::policy::{Approved, ParsedCommand, approve};
 use super::sandbox::{Sandbox, delay_files};
 use super::{Error, checksum};
+use crate::scenarios::scenario_files;
 
 /// The exit codes that are results. Any other code is an error.
 const RESULT_CODES: [i32; 6] = [0, 1, 3, 4, 5, 6];
@@ -81,9 +82,10 @@ impl Command {
     /// Fails if a scenario refers to a file outside `root`.
     pub(super) fn inputs(&self, root: &Path) -> Result<Vec<String>, Error> {
         let Approved { scenarios, inputs, .. } = &self.approved;
+        let scenarios: Vec<String> = scenarios.iter().flat_map(|name| expand_directory(root, name)).collect();
         let mut files: Vec<String> = scenarios.iter().chain(inputs).cloned().collect();
         files.retain(|name| root.join(name).is_file());
-        for scenario in scenarios {
+        for scenario in &scenarios {
             files.extend(delay_files(root, scenario)?);
         }
         Ok(files)
@@ -132,6 +134,18 @@ impl Command {
             .then(|| String::from_utf8_lossy(&output.stderr).trim_end().to_owned());
         Ok(Run { subcommand: &self.approved.subcommand, code, stderr, stdout_file, files })
     }
+}
+
+/// Returns the scenarios of a catalogue's directory, relative to `root`. Any other name is returned unchanged.
+fn expand_directory(root: &Path, name: &str) -> Vec<String> {
+    let directory = root.join(name);
+    let Some(Ok(files)) = directory.is_dir().then(|| scenario_files(&directory, |_| {})) else {
+        return vec![name.to_owned()];
+    };
+    files
+        .iter()
+        .map(|file| file.strip_prefix(root).unwrap_or(file).to_string_lossy().replace('\\', "/"))
+        .collect()
 }
 
 /// Splits a line into words, much as a shell does. Quotes group words, and a backslash outside single quotes escapes the

@@ -81,8 +81,15 @@ const COMMANDS: [(&str, Arguments); 11] = [
         ],
     ),
     ("mutants", &[(Output, "--cases --report"), (Value, "BUG --seeds --max-seeds --max-runs --generator")]),
-    ("shrink", &[(Scenario, "SCENARIO"), (Output, "--out"), (Value, "--seed --variant --max-runs")]),
-    ("catalogue", &[(Scenario, "FILTER"), (Output, "--junit"), (Value, "--max-seeds --claims")]),
+    (
+        "shrink",
+        &[
+            (Scenario, "SCENARIO"),
+            (Output, "--out"),
+            (Value, "--seed --variant --max-runs --set --inject-bug"),
+        ],
+    ),
+    ("catalogue", &[(Scenario, "FILTER PATH|FILTER"), (Output, "--junit"), (Value, "--max-seeds --claims")]),
 ];
 
 /// The canonical name of an argument, such as `--seeds` or `SCENARIO`, and its values.

@@ -108,3 +108,12 @@ fn library_selects_directories() {
     assert_eq!(evaluator.verify(&selection, None).expect("valid variants").status(), Status::Violation);
     assert!(select("empty").is_err());
 }
+
+#[test]
+fn artefact_includes_a_directory() {
+    let dir = project();
+    dir.write("figures.txt", "anachron catalogue raft\n");
+    dir.anachron("artefact paper figures.txt --without-binary").run().assert_code(0);
+    assert!(dir.read("paper/output-1.txt").contains("2 scenarios, 2 variants: 1 passed, 1 failed"));
+    dir.anachron("reproduce paper").run().assert_code(0);
+}
