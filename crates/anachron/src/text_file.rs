@@ -5,7 +5,7 @@ use std::{fs, io};
 
 use anachron_history::Decoder;
 
-/// Reads a file, and converts it with [`decode`].
+/// Reads a file in UTF-8 or UTF-16, with or without a byte order mark.
 ///
 /// # Errors
 /// Fails if the file cannot be read, or is not Unicode text.

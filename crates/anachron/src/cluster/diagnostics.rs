@@ -31,7 +31,7 @@ pub(super) struct SanitizerReport {
 impl SanitizerReport {
     /// Returns the first data race and the first report of any other sanitizer, in order of time.
     pub(super) fn find(outcome: &Outcome) -> Vec<Self> {
-        let mut logs: BTreeMap<(NodeId, bool), (Vec<VirtualTime>, Vec<&str>)> = BTreeMap::new();
+        let mut logs: BTreeMap<_, (Vec<VirtualTime>, Vec<&str>)> = BTreeMap::new();
         for (time, node, line) in log_lines(outcome).filter(|(.., line)| !is_sdk_record(line)) {
             let of_action = line.strip_prefix(ACTION_PREFIX);
             logs.entry((node, of_action.is_some())).or_default().extend([(time, of_action.unwrap_or(line))]);

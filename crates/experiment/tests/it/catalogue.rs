@@ -49,7 +49,10 @@ fn verify_all(scenarios: &[Scenario], plan: Plan) -> Vec<(String, Verification)>
         results.iter().map(|(case, _)| *case).eq(0..cases.len()),
         "every case must be reported once, in order"
     );
-    assert_eq!(results.iter().map(|(_, verification)| verification.runs).sum::<u64>(), runs.into_inner());
+    // Several threads may run seeds beyond the first match, which do not count.
+    let (counted, run) =
+        (results.iter().map(|(_, verification)| verification.runs).sum::<u64>(), runs.into_inner());
+    assert!(counted == run || counted < run && plan.threads.get() > 1, "{counted} of {run} runs");
     names.into_iter().zip(results.into_iter().map(|(_, verification)| verification)).collect()
 }
 

@@ -28,7 +28,9 @@ fn chapters() -> impl Iterator<Item = (String, String)> {
 fn flatten(path: &str, json: &Json, settings: &mut Settings) {
     match json.as_object() {
         Some(fields) => {
-            fields.iter().for_each(|(name, field)| flatten(&format!("{path}.{name}"), field, settings))
+            for (name, field) in fields {
+                flatten(&format!("{path}.{name}"), field, settings);
+            }
         }
         None => drop(
             settings.insert(path.to_owned(), json.as_str().map_or_else(|| json.to_string(), str::to_owned)),

@@ -259,7 +259,7 @@ const WRONG_DESIGNS: [(&str, &str, &str, &str); 12] = [
         "if register['value'] != self.registers.get(key, UNWRITTEN)['value'] and register['timestamp'] >",
         "repeated-values",
     ),
-    ("primary-backup", "FAILURE_TIMEOUT = 0.5", "FAILURE_TIMEOUT = 0.12", "slow-network"),
+    ("primary-backup", "FAILURE_TIMEOUT = 0.5", "FAILURE_TIMEOUT = 0.09", "slow-network"),
     (
         "primary-backup",
         "        response = execute(self.store, request.body)\n",

@@ -154,14 +154,15 @@ fn failure_shrinks_and_replays_in_lockstep() {
     );
     let flags = "--nodes 2 --time-limit 1 --rate 10 --key-count 1 --operations read,write";
     let output =
-        run(&dir, &format!("test --no-store --lockstep {flags} --shrink small.json --report r.html"));
+        run(&dir, &format!("test --no-store --lockstep {flags} --shrink small.json --report report.html"));
     let output = output.assert_code(1);
     assert!(
         output.stdout.lines().any(|line| line.contains("small.json --lockstep --bin")),
         "{}",
         output.stdout
     );
-    assert!(dir.read("r.html").to_lowercase().contains("not linearizable"));
+    let (report, _) = crate::reports::report_data(&dir);
+    assert!(report.to_string().contains("not-linearizable"));
     run(&dir, "run small.json --lockstep").assert_stdout_has("NOT LINEARIZABLE");
 }
 
