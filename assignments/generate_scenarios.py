@@ -189,11 +189,11 @@ def partial_writes(size: int) -> str:
         s.links("cut", "a", majority, (31, REQUEST))
         s.connect(s.letters, REQUEST)
         s.probe(majority)
-    for value in (2, None) if size > 3 else ():
+    for written in (2, None) if size > 3 else ():
         # A request waits in its update phase, and its node receives a later write that reaches no other.
         s.trial()
         s.request("c", s.letters, 1)
-        s.call("c4", "b", value)
+        s.call("c4", "b", written)
         s.connect(s.letters, QUERY)
         s.connect("b", UPDATE_SENT - QUERY)
         s.call("c3", "a", 3)

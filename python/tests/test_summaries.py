@@ -10,6 +10,7 @@ import subprocess
 from datetime import timedelta
 from fractions import Fraction
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pandas as pd
@@ -48,7 +49,7 @@ def anachron(*arguments: object) -> str:
 
 
 def number(cell: object) -> float | None:
-    return None if cell is None or pd.isna(cell) or cell == "" else float(cell)
+    return None if cell is None or pd.isna(cell) or cell == "" else float(str(cell))
 
 
 def assert_printed(text: str, value: float | None) -> None:
@@ -127,7 +128,7 @@ def test_formats_agree_on_every_metric(variant: str, scenario: Path, tmp_path: P
 
 def test_varied_fields_sort_numerically(scenario: Path) -> None:
     drop, timeout = "cluster.network.drop", "clients.c.timeout"
-    vary = {
+    vary: dict[str, Any] = {
         drop: [Fraction(1, 5), np.float64(0.1) * 3, "1/100", 0],
         timeout: ["1s", timedelta(milliseconds=100), "20ms"],
         "cluster.nodes": np.array([3]),
