@@ -28,6 +28,7 @@ RESULT_CODES = (0, 1, 3, 5, 6)
 """Exit codes that report a result. Any other code is an error."""
 
 BAD_INPUT = 2
+DIVERGED = 4
 INTERRUPTED = 130
 
 POLL_INTERVAL = 0.5
@@ -80,11 +81,12 @@ def call(
     directory: str | None = None,
     environment: Mapping[str, str] | None = None,
     on_poll: Callable[[], bool] | None = None,
+    result_codes: Sequence[int] = RESULT_CODES,
 ) -> Output:
     """Runs the executable to completion, in `directory` and `environment` if given.
 
     `on_poll` is called twice per second, and terminates the process by returning `False`. Ctrl-C also stops
-    the process. Raises `AnachronError` unless the exit code is one of `RESULT_CODES`.
+    the process. Raises `AnachronError` unless the exit code is one of `result_codes`.
     """
     process = subprocess.Popen(
         [find(), *arguments],
@@ -101,7 +103,7 @@ def call(
     except BaseException:
         _stop(process)
         raise
-    if process.returncode in RESULT_CODES:
+    if process.returncode in result_codes:
         return Output(process.returncode, stdout, stderr)
     raise _parse_error(process.returncode, stderr)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import warnings
 from collections.abc import Sequence
 from datetime import timedelta
 from decimal import Decimal
@@ -61,7 +62,10 @@ def convert_column(frame: pd.DataFrame, path: str, values: Sequence[object]) -> 
     elif all(_milliseconds(value) is not None for value in values):
         categories = sorted(dict.fromkeys(map(str, values)), key=lambda text: _milliseconds(text) or 0)
         frame[path] = pd.Categorical(cells, categories=categories, ordered=True)
-        frame[f"{path}_ms"] = pd.Series([_milliseconds(cell) for cell in cells], dtype="float64")
+        with warnings.catch_warnings():
+            # pandas warns about adding even one column to a frame with many metrics.
+            warnings.simplefilter("ignore", pd.errors.PerformanceWarning)
+            frame[f"{path}_ms"] = pd.Series([_milliseconds(cell) for cell in cells], dtype="float64")
 
 
 def _number(value: object) -> float | None:

@@ -101,7 +101,10 @@ class Simulation:
         file.write_text(self._cluster_file(), encoding="utf-8")
         arguments = ["cluster", str(file), f"--seed={self._seed}", f"--data={self._disk.parent}"]
         output = _executable.call(
-            [*arguments, f"--log={self._log}", "--output=jsonl"], environment=INITIAL_ENVIRONMENT
+            [*arguments, f"--log={self._log}", "--output=jsonl"],
+            environment=INITIAL_ENVIRONMENT,
+            # A failure that does not repeat is still the test's result, and `_describe` adds a warning.
+            result_codes=(*_executable.RESULT_CODES, _executable.DIVERGED),
         )
         record = next(record for record in output.records() if record["kind"] == "cluster")
         if record["failure"] is not None:
