@@ -21,12 +21,6 @@ pub enum Error {
     /// The scenario or one of its delay files cannot be read.
     #[error("cannot read `{}`: {source}", escape(path.display()))]
     Read { path: PathBuf, source: io::Error },
-    /// A path that ends in a separator is not a directory.
-    #[error("directory `{}` not found\nhint: to filter the built-in scenarios, omit the final slash", escape(path.display()))]
-    NoDirectory { path: PathBuf },
-    /// A directory has no scenario files.
-    #[error("no scenario files in `{}`\nhint: a scenario file's name ends in `.json`\nhint: an existing path is never a filter; to select a built-in scenario, give its full name", escape(path.display()))]
-    NoScenarios { path: PathBuf },
     /// The file is not valid UTF-8.
     #[error("{name}:{line}:{column}: invalid UTF-8")]
     Encoding { name: String, line: usize, column: usize },
@@ -62,6 +56,12 @@ pub enum Error {
         count(*operations as u64, "operation"), bytes >> 20
     )]
     OutOfMemory { runs: usize, operations: usize, bytes: usize },
+    /// A path that ends in a separator is not a directory.
+    #[error("directory `{}` not found\nhint: to filter the built-in scenarios, omit the final slash", escape(path.display()))]
+    NoDirectory { path: PathBuf },
+    /// A directory has no scenario files.
+    #[error("no scenario files in `{}`\nhint: a scenario file's name ends in `.json`\nhint: an existing path is never a filter; to select a built-in scenario, give its full name", escape(path.display()))]
+    NoScenarios { path: PathBuf },
 }
 
 /// A suggestion for an unknown scenario name.
