@@ -107,8 +107,10 @@ class Simulation:
             result_codes=(*_executable.RESULT_CODES, _executable.DIVERGED),
         )
         record = next(record for record in output.records() if record["kind"] == "cluster")
-        if record["failure"] is not None:
-            raise AnachronError(f"it did not finish within {TIME_LIMIT} s of virtual time")
+        if record["failure"] is not None and output.code != _executable.DIVERGED:
+            if not (self._disk / RESULTS_FILE).exists():
+                raise AnachronError(f"it did not finish within {TIME_LIMIT} s of virtual time")
+            raise AnachronError(record["failure"])
         # Files outside the host's disk carry state from one run to the next.
         if paths := ", ".join(f"`{path}`" for path in record.get("outside_writes", [])[:5]):
             message = (
