@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { openReport, launchBrowser } from "./browser.mjs";
-import { initialHeadline, initialView, VIOLATION } from "./report.mjs";
+import { initialHeadline, initialView, nextFrame, VIOLATION } from "./report.mjs";
 
 const directory = mkdtempSync(join(tmpdir(), "anachron-"));
 // Resolve the real interpreter, because `python3` may be a wrapper script.
@@ -88,7 +88,7 @@ test("a lin-kv report shows the anomalous read and the command that reproduces i
   await close();
 });
 
-test("a kafka report lists its checker's violations and shows node state", async (context) => {
+test("a kafka report lists its checker's violations, and no state that its nodes never reported", async (context) => {
   const opened = await openFailureReport(context, "kafka", "logs.py", "loses");
   if (!opened) return;
   const { page, errors, close, file } = opened;
@@ -97,7 +97,8 @@ test("a kafka report lists its checker's violations and shows node state", async
   assert.deepEqual(violations, initialView(file).proof);
   assert.match(violations.join(" "), /has two messages/);
   await page.keyboard.press("ArrowRight");
-  await page.waitForSelector(".state");
+  await nextFrame(page);
+  assert.equal(await page.locator(".state").count(), 0);
   assert.deepEqual(errors, []);
   await close();
 });

@@ -320,7 +320,8 @@ test("a failing run can be shrunk, saved and restored", async () => {
     /^anachron run lost-acked-write-on-failover-smallest\.json /,
   );
   const download = page.waitForEvent("download");
-  await page.locator(".banner").getByText("Save scenario").click();
+  // A redraw between pressing and releasing the mouse would replace the button.
+  await page.locator(".banner").getByText("Save scenario").dispatchEvent("click");
   assert.equal((await download).suggestedFilename(), "lost-acked-write-on-failover-smallest.json");
   await page.click("text=Back to the original run");
   await waitForViolation(page);

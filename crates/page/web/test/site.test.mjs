@@ -408,13 +408,13 @@ test("Copy embed code produces an iframe that shows only the run", async () => {
   await page.close();
 });
 
-test("a chapter figure starts with one control, and labels its variants with titles", async () => {
+test("a chapter figure starts with few controls, and labels its variants with titles", async () => {
   const { page, errors } = await openPage("course/2-single-leader.html");
   const figure = page.locator(".figure").first();
   await figure.scrollIntoViewIfNeeded();
   await figure.locator(".timeline > svg").waitFor();
   const controls = await figure.locator(":is(button, summary, input):visible").allTextContents();
-  assert.equal(controls.length, 2, `the walkthrough and the button that reveals the rest: ${controls}`);
+  assert.equal(controls.length, 3, `two players and the button that reveals the rest: ${controls}`);
   await figure.getByRole("button", { name: "Explain and explore" }).press("Enter");
   const id = await figure.locator("[data-story]").first().getAttribute("data-story");
   const titles = builtInScenarios.find((scenario) => scenario.id === id).variants.map(({ title }) => title);

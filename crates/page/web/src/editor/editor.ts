@@ -19,7 +19,7 @@ import {
   type Json,
 } from "./source";
 import type { Origin } from "../playground/attempt";
-import { htmlEl, type Content } from "../dom";
+import { downloadJson, htmlEl, type Content } from "../dom";
 import { formatTime, type Axis } from "../time";
 
 /** The interface through which the editor accesses its page. */
@@ -458,10 +458,7 @@ export class Editor {
 
   private saveScenario(): void {
     if (!(this.session.source instanceof ScenarioSource)) return;
-    const text = `${JSON.stringify(this.session.source.toFile(this.session.edits), null, 2)}\n`;
-    const url = URL.createObjectURL(new Blob([text], { type: "application/json" }));
-    htmlEl("a", { href: url, download: `${this.fileStem}.json` }).click();
-    setTimeout(() => URL.revokeObjectURL(url), 1000);
+    downloadJson(`${this.fileStem}.json`, this.session.source.toFile(this.session.edits));
   }
 
   /**

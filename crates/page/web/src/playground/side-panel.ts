@@ -2,7 +2,7 @@
 
 import { renderCaption } from "../animation/caption";
 import { opLabel } from "../describe";
-import { htmlEl, type Content } from "../dom";
+import { downloadJson, htmlEl, type Content } from "../dom";
 import { formatDuration, formatTime } from "../time";
 import type { Challenge } from "./challenge";
 import { button, closeButton } from "./controls";
@@ -42,13 +42,6 @@ const section = (title: string, className: string, ...content: Content[]): HTMLE
 const list = (tag: "ul" | "ol", items: string[]): HTMLElement =>
   htmlEl(tag, {}, ...items.map((item) => htmlEl("li", {}, item.replaceAll("`", ""))));
 const row = (...content: Content[]): HTMLElement => htmlEl("div", { class: "row" }, ...content);
-
-function download(run: LiveRun): void {
-  const text = `${JSON.stringify(run.outcome.file, null, 2)}\n`;
-  const url = URL.createObjectURL(new Blob([text], { type: "application/json" }));
-  htmlEl("a", { href: url, download: FILE_NAME }).click();
-  setTimeout(() => URL.revokeObjectURL(url), 1000);
-}
 
 export class SidePanel {
   readonly element = htmlEl("div", { class: "side", role: "region", "aria-label": "Details", tabindex: 0 });
@@ -193,7 +186,7 @@ export class SidePanel {
       ".",
     );
     const save = button("Download", () => {
-      download(run);
+      downloadJson(FILE_NAME, run.outcome.file);
       command.hidden = false;
       command.scrollIntoView({ block: "nearest" });
     });
