@@ -284,7 +284,8 @@ fn output(command: &mut Command) -> Result<Output, String> {
     command.output().map_err(|error| error.to_string())
 }
 
-fn expect_output(command: &mut Command, code: i32, text: &str) -> Result<(), String> {
+/// Runs a command, and requires an exit code and some text in either stream.
+pub(super) fn expect_output(command: &mut Command, code: i32, text: &str) -> Result<(), String> {
     let Output { status, stdout, stderr } = output(command)?;
     let printed = String::from_utf8_lossy(&[stdout, stderr].concat()).into_owned();
     if status.code() == Some(code) && printed.contains(text) {

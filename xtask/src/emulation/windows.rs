@@ -3,8 +3,9 @@
 use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
+use super::comparison::expect_output;
 use super::{Comparison, Runner, build, prerequisites};
 use crate::portability::WINDOWS;
 use crate::step::{Counts, command_output, run_command};
@@ -24,9 +25,8 @@ const LIBRARIES: [&str; 6] = ["dbghelp", "kernel32", "ntdll", "user32", "userenv
 const EXTRA_IMPORTS: [(&str, &str); 2] =
     [("ucrtbase", "ceil floor fmod fmodf log pow"), ("ntdll", "__chkstk")];
 
-const PYTHON_SWEEP: &str = "import anachron as an
-sweep = an.sweep('reading.json', seeds=range(20), variant='lease')
-assert 'No violations' in str(sweep), str(sweep)";
+const PYTHON_SWEEP: &str =
+    "import anachron; print(ascii(str(anachron.sweep('reading.json', seeds=range(60), variant='lease'))))";
 
 pub(crate) fn check(root: &Path, counts: &mut Counts) -> Result<(), String> {
     let Some(sysroot) = prerequisites(root, WINDOWS, &TOOLS, counts)? else { return Ok(()) };
@@ -102,8 +102,9 @@ fn run_tests(root: &Path, runner: &Runner, counts: &mut Counts) -> Result<(), St
     );
     let mut python = Command::new(WINE[0]);
     python.args(&WINE[1..]).arg(&runner.python).args(["-c", PYTHON_SWEEP]).envs(runner.variables.clone());
-    let result = command_output(python.current_dir(comparison.dir()));
-    comparison.record("a sweep from Python", result.map(drop));
+    // Under Wine, Python rejects a standard stream that is inherited from Linux and is not a pipe.
+    let result = expect_output(python.current_dir(comparison.dir()).stdin(Stdio::null()), 0, "No violations");
+    comparison.record("a sweep from Python", result);
     comparison.finish()
 }
 
