@@ -35,7 +35,7 @@
 //! The supervisor is not a security boundary: the program runs with the user's privileges, and can use any of
 //! the user's files. A run may differ on another machine or with another version of the program.
 //!
-//! The `rdrand` and `rdseed` instructions, which C++'s `std::random_device` uses, are not intercepted. A race
+//! The `rdrand` and `rdseed` instructions are not intercepted, except in libstdc++'s `std::random_device`. A race
 //! is not found if its window contains none of the preemption points.
 //!
 //! The supervisor requires Linux 5.9 or later on x86-64. [`check_support`] tells whether it works on a machine, and why not.
@@ -44,14 +44,15 @@
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | The set of intercepted system calls | `linux/filter.rs` |
-//! | System call emulation | `linux/syscalls.rs`, which dispatches to `futex.rs`, `poll.rs`, `reads.rs`, `signals.rs`, `sockets.rs` and `timers.rs` |
+//! | The class and handler of each system call | `linux/table.rs`, from which `filter.rs` is derived |
+//! | System call emulation | `linux/syscalls.rs`, `futex.rs`, `poll.rs`, `reads.rs`, `signals.rs`, `sockets.rs` and `timers.rs` |
+//! | The differences between node programs and hosts | `linux/policy.rs` |
 //! | Starting a program | `linux/startup.rs` |
 //! | The main loop and process exit | `linux/supervisor.rs` |
 //! | Networks, disks and process trees for servers | `linux/host.rs` |
 //! | Thread scheduling and preemption | `linux/scheduler.rs`, `linux/call_counter.rs` |
 //! | Virtual clocks | `linux/clock.rs`, `linux/exec.rs` |
-//! | The CPU's cycle counter | `linux/cycles.rs` |
+//! | Patches to machine code | `linux/patches.rs`, then `cycles.rs`, `random_device.rs`, `go.rs` and `mutex_loops.rs` |
 //! | Sanitizer reports and stack traces in a log | `diagnostics.rs` |
 //! | All `unsafe` code | `linux/kernel.rs` |
 

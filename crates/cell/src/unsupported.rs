@@ -65,6 +65,10 @@ impl Supervisor {
         std::iter::empty()
     }
 
+    pub fn take_failed_patches(&mut self) -> Vec<String> {
+        match self.0 {}
+    }
+
     pub fn syscall_count(&self) -> u64 {
         match self.0 {}
     }

@@ -211,6 +211,12 @@ impl Program {
         let (is_stalled, input_depth) = (process.is_stalled(), self.depth.min(MAX_BATCHED_DEPTH));
         let breach = process.take_breach();
         self.steps += 1;
+        for warning in process.take_failed_patches() {
+            let warnings = &mut self.shared.lock().warnings;
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
+        }
         for violation in process.violations() {
             self.report_policy_violation(violation, cx);
         }

@@ -100,6 +100,11 @@ impl Process {
         matches!(self, Self::Supervised(supervisor) if supervisor.is_stalled())
     }
 
+    /// Returns the patches that the supervisor has failed to apply since the last call.
+    pub(crate) fn take_failed_patches(&mut self) -> Vec<String> {
+        if let Self::Supervised(supervisor) = self { supervisor.take_failed_patches() } else { Vec::new() }
+    }
+
     /// Returns the policy violations that the supervisor has recorded.
     pub(crate) fn violations(&self) -> Vec<PolicyViolation> {
         match self {

@@ -198,7 +198,8 @@ impl SharedState {
         self.lock().journal.entries.clone()
     }
 
-    /// Returns descriptions of likely bugs that do not affect the verdict, because Maelstrom tolerates them.
+    /// Returns descriptions of likely bugs that do not affect the verdict, because Maelstrom tolerates them, and of
+    /// the supervisor's patches that did not apply.
     pub fn warnings(&self) -> Vec<String> {
         self.lock().warnings.clone()
     }

@@ -62,6 +62,14 @@ impl Argument for Option<Pointer> {
 }
 
 impl Pointer {
+    pub(crate) fn thread(self) -> u32 {
+        self.thread
+    }
+
+    pub(crate) fn address(self) -> u64 {
+        self.address
+    }
+
     pub(crate) fn offset(self, bytes: u64) -> Self {
         Self { address: self.address.wrapping_add(bytes), ..self }
     }
@@ -88,7 +96,15 @@ impl Pointer {
     }
 
     pub(crate) fn read_timespec(self) -> Result<u64, Errno> {
-        memory::read_time(self.thread, self.address, Resolution::Nanoseconds)
+        self.read_time(Resolution::Nanoseconds)
+    }
+
+    pub(crate) fn read_time(self, resolution: Resolution) -> Result<u64, Errno> {
+        memory::read_time(self.thread, self.address, resolution)
+    }
+
+    pub(crate) fn write_time(self, time: u64, resolution: Resolution) -> Result<(), Errno> {
+        memory::write_time(self.thread, self.address, time, resolution)
     }
 
     pub(crate) fn write(self, bytes: &[u8]) -> Result<(), Errno> {

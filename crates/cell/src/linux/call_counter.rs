@@ -20,11 +20,11 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
 
 use crate::linux::cycles::is_go;
-use crate::linux::filter::SYS_PREEMPT;
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::memory;
 use crate::linux::proc::{Mapping, has_fixed_addresses, mappings};
 use crate::linux::prologue::{self, JUMP_LENGTH, Prologue};
+use crate::linux::table::SYS_PREEMPT;
 use crate::linux::trace::StoppedThread;
 
 const PAGE: u64 = 4_096;
@@ -37,7 +37,7 @@ const MAX_CODE_BYTES: u64 = 16 << 20;
 const TRAMPOLINE_BYTES: u64 = 40;
 
 /// The function call counter of a process.
-#[derive(Default)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct CallCounter {
     was_attempted: bool,
     address: Option<u64>,

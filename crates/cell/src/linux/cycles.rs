@@ -13,7 +13,7 @@ use std::os::unix::fs::FileExt as _;
 
 use memchr::memmem;
 
-use crate::linux::proc::{Mapping, mappings};
+use crate::linux::proc::{Mapping, mappings, open_memory};
 use crate::linux::random_device;
 
 /// The type and name of the ELF note on the first page of every Go executable.
@@ -34,27 +34,30 @@ const CONSTANT_PATH: &[u8] = b"/proc/sys/kernel/ngroups_max\0";
 /// The number of bytes that are searched at a time.
 const CHUNK_BYTES: u64 = 1 << 18;
 
-/// Applies the patches for Go, Abseil and [`random_device`], as needed, to a program that has not started yet.
-pub(crate) fn hide_counter(process: i32, memory: &File) -> std::io::Result<()> {
-    let mappings = mappings(process.cast_unsigned());
+/// Applies the patches for Go, Abseil and [`random_device`], as needed, to a new program. Returns false if the program is written
+/// in Go and its code is not recognized.
+pub(crate) fn hide_counter(process: u32) -> std::io::Result<bool> {
+    let (mappings, memory) = (mappings(process), &open_memory(process)?);
     // The executable is mapped below the dynamic loader, and starts with its ELF headers. If it is a static PIE, the vDSO
     // is lower still.
-    let Some(headers) = mappings.iter().find(|mapping| mapping.path.starts_with('/')) else { return Ok(()) };
+    let Some(headers) = mappings.iter().find(|mapping| mapping.path.starts_with('/')) else {
+        return Ok(true);
+    };
     let mut page = [0; 4_096];
     memory.read_exact_at(&mut page, headers.start)?;
     let (in_code, pattern, replacement) = if is_go(&page) {
         (true, CPUTICKS_TAIL, RETURN_ZERO)
     } else {
         for code in mappings.iter().filter(|mapping| mapping.path == headers.path && mapping.is_executable) {
-            random_device::patch(memory, code)?;
+            random_device::patch(process, memory, code)?;
         }
         (false, FREQUENCY_PATH, CONSTANT_PATH)
     };
     let mut segments =
         mappings.iter().filter(|mapping| mapping.path == headers.path && mapping.is_executable == in_code);
     match segments.find_map(|segment| find_all(memory, segment, pattern).next()) {
-        Some(address) => memory.write_all_at(replacement, address),
-        None => Ok(()),
+        Some(address) => memory.write_all_at(replacement, address).map(|()| true),
+        None => Ok(!in_code),
     }
 }
 

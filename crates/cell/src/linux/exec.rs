@@ -6,7 +6,7 @@
 //! and its `AT_RANDOM` bytes are overwritten.
 
 use std::ffi::OsStr;
-use std::fs::{self, File};
+use std::fs;
 use std::os::fd::AsFd as _;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::FileExt as _;
@@ -22,10 +22,9 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::Rng as _;
 
 use crate::linux::clock::Clock;
-use crate::linux::cycles;
 use crate::linux::kernel::{self, FdSlot, Listener, ListenerEvent, Response, Syscall};
 use crate::linux::memory;
-use crate::linux::proc::{Activity, activity};
+use crate::linux::proc::{Activity, activity, open_memory};
 use crate::linux::trace::detach;
 
 /// The result of an `exec`.
@@ -111,8 +110,7 @@ fn poll_ptrace_event(pid: Pid) -> Option<(Signal, i32)> {
 /// Fails with `ENOEXEC` if the layout of the vDSO is not recognized.
 fn patch_program(pid: Pid, page_fd: i32, random: &mut ChaCha8Rng) -> Result<(), Errno> {
     let to_errno = |error: std::io::Error| Errno::from_raw(error.raw_os_error().unwrap_or(libc::EIO));
-    // Unlike `process_vm_writev`, this file can write to pages that are read-only for the program.
-    let memory = File::options().read(true).write(true).open(format!("/proc/{pid}/mem")).map_err(to_errno)?;
+    let memory = open_memory(pid.as_raw().cast_unsigned()).map_err(to_errno)?;
     let auxv = fs::read(format!("/proc/{pid}/auxv")).map_err(to_errno)?;
     let aux_value = |wanted: u64| {
         let (pairs, _) = auxv.as_chunks::<16>();
@@ -127,7 +125,6 @@ fn patch_program(pid: Pid, page_fd: i32, random: &mut ChaCha8Rng) -> Result<(), 
         random.fill_bytes(&mut bytes);
         memory.write_all_at(&bytes, address).map_err(to_errno)?;
     }
-    cycles::hide_counter(pid.as_raw(), &memory).map_err(to_errno)?;
     let Some(vdso) = aux_value(libc::AT_SYSINFO_EHDR) else { return Ok(()) };
     let mut image = vec![0; 4_096];
     memory.read_exact_at(&mut image, vdso).map_err(to_errno)?;

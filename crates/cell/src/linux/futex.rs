@@ -3,15 +3,13 @@
 use nix::errno::Errno;
 
 use crate::Supervisor;
+use crate::linux::arguments::Pointer;
 use crate::linux::kernel::{Response, Syscall};
-use crate::linux::memory::{self, Resolution};
+use crate::linux::memory;
 use crate::linux::proc::mappings;
-use crate::linux::syscalls::{Decision, succeed};
+use crate::linux::syscalls::{Decision, Outcome, succeed};
 use crate::linux::threads::{State, Thread};
 use crate::linux::wait::{Condition, Deadline, Wait};
-
-const PRIVATE_FLAG: u64 = 128;
-const CLOCK_REALTIME_FLAG: u64 = 256;
 
 /// `FUTEX_BITSET_MATCH_ANY`
 const MATCH_ANY: u32 = u32::MAX;
@@ -45,77 +43,67 @@ fn apply_operation(thread: u32, address: u64, encoded: i32) -> Result<bool, Errn
 }
 
 impl Supervisor {
-    pub(crate) fn futex(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, args, .. } = *call;
-        let [address, operation, value, timeout_or_count, second_address, val3] = args;
-        let value = value as u32;
-        let is_shared = operation & PRIVATE_FLAG == 0;
-        let has_value = |expected: u32| Ok(memory::read_u32(thread, address)? == expected);
-        let mismatch = Ok(Decision::Respond(Response::Error(Errno::EAGAIN)));
-        let command = i32::try_from(operation & 127).expect("a 7-bit command fits in an i32");
+    /// Handles `futex`. Some operations take a count in place of `timeout`.
+    pub(crate) fn futex(
+        &mut self,
+        word: Pointer,
+        operation: i32,
+        value: u32,
+        timeout: Option<Pointer>,
+        second_address: u64,
+        val3: u32,
+    ) -> Outcome {
+        let (thread, address, command) = (word.thread(), word.address(), operation & 127);
+        let count = timeout.map_or(0, Pointer::address) as u32 as usize;
+        let is_shared = operation & libc::FUTEX_PRIVATE_FLAG == 0;
+        let is_wall = operation & libc::FUTEX_CLOCK_REALTIME != 0 || command == libc::FUTEX_LOCK_PI;
+        let deadline = |now| -> Result<_, Errno> {
+            Ok(match timeout.map(Pointer::read_timespec).transpose()? {
+                None => Deadline::Never,
+                Some(time) if command == libc::FUTEX_WAIT => Deadline::after(now, time),
+                Some(time) => Deadline::at((!is_wall).into(), time),
+            })
+        };
         match command {
             libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
-                if !has_value(value)? {
-                    return mismatch;
+                if word.read_u32()? != value {
+                    return Err(Errno::EAGAIN);
                 }
-                let deadline = if timeout_or_count == 0 {
-                    Deadline::Never
-                } else {
-                    let time = memory::read_time(thread, timeout_or_count, Resolution::Nanoseconds)?;
-                    match (command, operation & CLOCK_REALTIME_FLAG) {
-                        (libc::FUTEX_WAIT, _) => Deadline::after(self.clock.now(), time),
-                        (_, 0) => Deadline::Monotonic(time),
-                        _ => Deadline::Wall(time),
-                    }
-                };
-                let bits = if command == libc::FUTEX_WAIT_BITSET { val3 as u32 } else { MATCH_ANY };
+                let deadline = deadline(self.clock.now())?;
+                let bits = if command == libc::FUTEX_WAIT_BITSET { val3 } else { MATCH_ANY };
                 Ok(Decision::Wait(Condition::Futex { address, expected: value, bits, is_shared }, deadline))
             }
             libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => {
-                let bits = if command == libc::FUTEX_WAKE_BITSET { val3 as u32 } else { MATCH_ANY };
+                let bits = if command == libc::FUTEX_WAKE_BITSET { val3 } else { MATCH_ANY };
                 let woken = self.wake(thread, address, bits, value as usize);
                 Ok(Decision::Respond(Response::Value(woken as i64)))
             }
             libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
-                if command == libc::FUTEX_CMP_REQUEUE && !has_value(val3 as u32)? {
-                    return mismatch;
+                if command == libc::FUTEX_CMP_REQUEUE && word.read_u32()? != val3 {
+                    return Err(Errno::EAGAIN);
                 }
                 let woken = self.wake(thread, address, MATCH_ANY, value as usize);
-                let moved = self.requeue(thread, address, second_address, timeout_or_count as u32 as usize);
+                let moved = self.requeue(thread, address, second_address, count);
                 Ok(Decision::Respond(Response::Value((woken + moved) as i64)))
             }
             libc::FUTEX_WAKE_OP => {
                 let wakes_second = apply_operation(thread, second_address, val3 as i32)?;
-                let second_count = if wakes_second { timeout_or_count as u32 as usize } else { 0 };
+                let second_count = if wakes_second { count } else { 0 };
                 let woken = self.wake(thread, address, MATCH_ANY, value as usize)
                     + self.wake(thread, second_address, MATCH_ANY, second_count);
                 Ok(succeed(woken as i64))
             }
-            libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2 | libc::FUTEX_TRYLOCK_PI => {
-                let is_wall = command == libc::FUTEX_LOCK_PI || operation & CLOCK_REALTIME_FLAG != 0;
-                let deadline = match timeout_or_count {
-                    _ if command == libc::FUTEX_TRYLOCK_PI => None,
-                    0 => Some(Deadline::Never),
-                    time => Some(Deadline::at(
-                        (!is_wall).into(),
-                        memory::read_time(thread, time, Resolution::Nanoseconds)?,
-                    )),
-                };
-                self.lock(thread, address, is_shared, deadline)
+            libc::FUTEX_LOCK_PI | libc::FUTEX_LOCK_PI2 => {
+                self.lock(thread, address, is_shared, Some(deadline(self.clock.now())?))
             }
+            libc::FUTEX_TRYLOCK_PI => self.lock(thread, address, is_shared, None),
             libc::FUTEX_UNLOCK_PI => self.unlock(thread, address),
             _ => Err(Errno::ENOSYS),
         }
     }
 
     /// Acquires a priority-inheritance lock, whose word holds the ID of its owner. Does not block without a deadline.
-    fn lock(
-        &self,
-        thread: u32,
-        address: u64,
-        is_shared: bool,
-        deadline: Option<Deadline>,
-    ) -> Result<Decision, Errno> {
+    fn lock(&self, thread: u32, address: u64, is_shared: bool, deadline: Option<Deadline>) -> Outcome {
         let word = memory::read_u32(thread, address)?;
         match self.real_id(word & libc::FUTEX_TID_MASK) {
             0 => memory::write(thread, address, &(word | thread).to_ne_bytes()).map(|()| succeed(0)),
@@ -132,7 +120,7 @@ impl Supervisor {
     }
 
     /// Hands a priority-inheritance lock to its first waiter.
-    fn unlock(&mut self, thread: u32, address: u64) -> Result<Decision, Errno> {
+    fn unlock(&mut self, thread: u32, address: u64) -> Outcome {
         if self.real_id(memory::read_u32(thread, address)? & libc::FUTEX_TID_MASK) != thread {
             return Err(Errno::EPERM);
         }

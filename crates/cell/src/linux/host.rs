@@ -5,7 +5,7 @@
 //!
 //! | Topic | Location |
 //! |---|---|
-//! | The class and handler of each system call | `table.rs`, `dispatch.rs` |
+//! | The state that handlers share | `dispatch.rs` |
 //! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs`, `socket_options.rs` and `control_messages.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
 //! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
@@ -13,7 +13,6 @@
 //! | Copies of a disk | `image.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
-//! | Patches for Go and for busy-waiting threads | `go.rs`, `mutex_loops.rs` |
 //! | SDK output and crashed child processes | `reports.rs` |
 //! | LeakSanitizer's use of `ptrace` | `leak_check.rs` |
 //! | Aimed crashes, stalls and short sends | `process_faults.rs` |
@@ -30,7 +29,6 @@ mod disk;
 mod dispatch;
 mod entry_calls;
 mod file_calls;
-mod go;
 mod identity;
 mod image;
 mod interfaces;
@@ -38,7 +36,6 @@ mod leak_check;
 mod listing;
 mod locks;
 mod metadata_calls;
-mod mutex_loops;
 mod network;
 mod paths;
 mod process_faults;
@@ -53,7 +50,6 @@ mod socket_options;
 mod socket_transfers;
 mod sync_calls;
 mod system;
-mod table;
 mod tcp;
 mod transfer_calls;
 mod unix_sockets;
@@ -75,15 +71,14 @@ use crate::{Clocks, LostChange};
 use disk::Disk;
 pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
-pub(crate) use go::prepare_go_program;
-pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID};
+pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID, describe_capabilities, fill};
 pub use image::DiskImage;
+pub(crate) use metadata_calls::TimeFormat;
 use network::Network;
 pub use network::Packet;
 use process_faults::ProcessFaults;
 pub use reports::{ChildCrash, SDK_OUTPUT};
 pub(crate) use sync_calls::PendingSync;
-pub(crate) use table::{CALL_LIMIT, Class, classify};
 use unix_sockets::UnixNames;
 pub use wire::PacketEncoder;
 
@@ -320,7 +315,7 @@ impl HostState {
     }
 
     /// Records the use of an unsupported feature, and returns `error`.
-    fn unsupported(&mut self, feature: &'static str, error: Errno) -> Errno {
+    pub(crate) fn unsupported(&mut self, feature: &'static str, error: Errno) -> Errno {
         self.usage.unsupported.insert(feature);
         error
     }

@@ -16,6 +16,7 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_op
 
 use crate::linux::filter::filter;
 use crate::linux::kernel::{install_filter, unshare_files};
+use crate::linux::policy::Mode;
 use crate::linux::threads::to_nix_errno;
 
 /// A handle to the thread that is a program's parent. Dropping it ends the thread, which makes the kernel kill the program.
@@ -32,7 +33,7 @@ impl Launcher {
         mut command: Command,
         streams: [OwnedFd; 3],
         report: PipeWriter,
-        is_on_host: bool,
+        mode: Mode,
     ) -> Result<Self, Errno> {
         // Close the command's own files in this thread, because the new thread will not share this descriptor table.
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
@@ -47,7 +48,7 @@ impl Launcher {
             let _ = copied_sender.send(files.as_ref().map(drop).map_err(|error| *error));
             let Ok([stdin, stdout, stderr, report]) = files else { return };
             command.stdin(stdin).stdout(stdout).stderr(stderr);
-            install_filter(&mut command, filter(is_on_host), report.into());
+            install_filter(&mut command, filter(mode), report.into());
             let child = command.spawn();
             // This closes the write end of the report pipe, so its reader sees EOF if no child was created.
             drop(command);

@@ -1,6 +1,7 @@
 //! Reads the state of threads and processes from `/proc`.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io;
 
 /// The kernel's view of a thread's state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -113,6 +114,11 @@ pub(crate) fn mappings(process: u32) -> Vec<Mapping> {
     };
     let maps = fs::read(format!("/proc/{process}/maps")).unwrap_or_default();
     String::from_utf8_lossy(&maps).lines().filter_map(parse).collect()
+}
+
+/// Opens a process's memory. Unlike `process_vm_writev`, this file can write to pages that are read-only for the process.
+pub(crate) fn open_memory(process: u32) -> io::Result<File> {
+    File::options().read(true).write(true).open(format!("/proc/{process}/mem"))
 }
 
 /// Returns whether address space layout randomization is disabled for a process.

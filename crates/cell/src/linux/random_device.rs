@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::ops::RangeInclusive;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use crate::linux::cycles::find_all;
-use crate::linux::proc::{Mapping, mappings};
+use crate::linux::proc::{Mapping, mappings, open_memory};
 
 /// The first four bytes of `GenuineIntel` and `AuthenticAMD`.
 const VENDORS: [&[u8]; 2] = [b"Genu", b"Auth"];
@@ -23,6 +24,9 @@ const FUNCTION_BYTES: u64 = 2_048;
 
 const LIBRARY: &str = "libstdc++.so";
 
+/// The lengths of the read with which a dynamic loader gets the headers of a library.
+pub(crate) const HEADER_READ_BYTES: RangeInclusive<u64> = 800..=1_000;
+
 /// The device, inode, change time and offset of a file's code.
 type CodeKey = (u64, u64, [i64; 2], u64);
 
@@ -30,7 +34,7 @@ type CodeKey = (u64, u64, [i64; 2], u64);
 static SITES: Mutex<BTreeMap<CodeKey, Vec<u64>>> = Mutex::new(BTreeMap::new());
 
 /// Patches a segment of code, if it contains `std::random_device`.
-pub(crate) fn patch(memory: &File, code: &Mapping) -> std::io::Result<()> {
+pub(crate) fn patch(process: u32, memory: &File, code: &Mapping) -> std::io::Result<()> {
     let search = || -> Vec<u64> {
         let names = VENDORS.into_iter().flat_map(|vendor| find_all(memory, code, vendor));
         names
@@ -38,7 +42,7 @@ pub(crate) fn patch(memory: &File, code: &Mapping) -> std::io::Result<()> {
             .map(|address| address - code.start)
             .collect()
     };
-    let offsets = fs::metadata(&code.path).map_or_else(
+    let offsets = fs::metadata(format!("/proc/{process}/root{}", code.path)).map_or_else(
         |_| search(),
         |file| {
             let key = (file.dev(), file.ino(), [file.ctime(), file.ctime_nsec()], code.offset);
@@ -65,17 +69,15 @@ fn is_vendor_check(memory: &File, code: &Mapping, address: u64) -> bool {
         && bytes.windows(7).zip(start + 7..).any(loads_device)
 }
 
-/// Patches the shared library once a process has mapped it, which is a few intercepted calls after it has opened it.
-#[derive(Default)]
+/// Patches the shared library once a process has mapped it, which is a few intercepted calls after it has read its headers.
+#[derive(Clone, Copy, Default)]
 pub(crate) struct LibraryPatch {
     attempts_left: u8,
 }
 
 impl LibraryPatch {
-    pub(crate) fn on_open(&mut self, path: &Path) {
-        if path.file_name().is_some_and(|name| name.as_bytes().starts_with(LIBRARY.as_bytes()))
-            && path.exists()
-        {
+    pub(crate) fn on_read(&mut self, path: &Path) {
+        if path.file_name().is_some_and(|name| name.as_bytes().starts_with(LIBRARY.as_bytes())) {
             self.attempts_left = 16;
         }
     }
@@ -88,11 +90,7 @@ impl LibraryPatch {
         {
             self.attempts_left = 0;
             // This fails only if the process has been killed.
-            let _ = File::options()
-                .read(true)
-                .write(true)
-                .open(format!("/proc/{process}/mem"))
-                .and_then(|memory| patch(&memory, code));
+            let _ = open_memory(process).and_then(|memory| patch(process, &memory, code));
         }
     }
 }

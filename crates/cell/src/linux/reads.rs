@@ -11,11 +11,13 @@ use rand_core::Rng as _;
 use rustix::fs::{MemfdFlags, memfd_create};
 
 use crate::Supervisor;
+use crate::linux::arguments::Fd;
 use crate::linux::buffers::{self, capacity, message_flags};
 use crate::linux::kernel::{FdSlot, Response, Syscall};
+use crate::linux::random_device::HEADER_READ_BYTES;
 use crate::linux::scheduler::{MIN_SPIN_DELAY_NS, Spin};
 use crate::linux::syscalls::Decision::PassThrough;
-use crate::linux::syscalls::{Decision, fail, succeed};
+use crate::linux::syscalls::{Caller, Context, Decision, Outcome, fail, succeed};
 use crate::linux::wait::{Condition, Deadline, WatchedFile, is_nonblocking, is_ready, socket_deadline};
 
 /// The device numbers of `/dev/random` and `/dev/urandom`.
@@ -27,24 +29,40 @@ const MAX_RANDOM_BYTES: u64 = (32 << 20) - 1;
 /// The number of calls after waking within which a thread that finds a pipe empty is not considered to be busy-waiting.
 const CALLS_AFTER_WAKING: u64 = 32;
 
-impl Supervisor {
-    /// Handles one of the [read calls](crate::linux::filter::READ_CALLS).
-    pub(crate) fn read(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        let is_stream_read = matches!(number, libc::SYS_read | libc::SYS_readv);
-        if is_stream_read
-            && args[0] as i32 == 0
-            && args[2] != 0
-            && self.threads.process_of(thread)?.reads_input_pipe
-        {
-            return Ok(self.read_input(call));
+/// The calls that read from one file or socket, or accept a connection.
+pub(crate) const READ_CALLS: [i64; 8] = {
+    use libc::{
+        SYS_accept, SYS_accept4, SYS_pread64, SYS_preadv, SYS_read, SYS_readv, SYS_recvfrom, SYS_recvmsg,
+    };
+    [SYS_read, SYS_readv, SYS_pread64, SYS_preadv, SYS_recvfrom, SYS_recvmsg, SYS_accept, SYS_accept4]
+};
+
+impl Caller<'_> {
+    /// Handles a node program's `read` and `readv`.
+    pub(crate) fn read_stream(&mut self, fd: Fd, count: u64) -> Outcome {
+        if fd == Fd(0) && count != 0 && self.process()?.reads_input_pipe {
+            return Ok(self.program.read_input(&self.call));
         }
-        let file = self.duplicate_fd(thread, args[0])?;
-        self.read_file(call, file)
+        self.read_fd(fd)
     }
 
-    /// Like [`read`](Self::read), given a duplicate of the call's file descriptor.
-    pub(crate) fn read_file(&mut self, call: &Syscall, file: OwnedFd) -> Result<Decision, Errno> {
+    pub(crate) fn read_fd(&mut self, fd: Fd) -> Outcome {
+        let file = self.file(fd)?;
+        self.program.read_file(&self.call, file.into())
+    }
+}
+
+impl<H> Context<'_, H> {
+    /// Handles a call that closes or replaces a file descriptor.
+    pub(crate) fn release_fd(&mut self, fd: Fd) -> Outcome {
+        self.process()?.reads_input_pipe &= fd != Fd(0);
+        Ok(PassThrough)
+    }
+}
+
+impl Supervisor {
+    /// Handles one of the [`READ_CALLS`], given a duplicate of its file descriptor.
+    pub(crate) fn read_file(&mut self, call: &Syscall, file: OwnedFd) -> Outcome {
         let Syscall { thread, number, args, .. } = *call;
         let is_stream_read = matches!(number, libc::SYS_read | libc::SYS_readv);
         let is_positioned = matches!(number, libc::SYS_pread64 | libc::SYS_preadv);
@@ -62,6 +80,10 @@ impl Supervisor {
             }
             libc::S_IFREG if stat.st_size == 0 && link_target(&file) == "/proc/sys/kernel/random/uuid" => {
                 self.replace_with_uuid(call)?;
+                return Ok(PassThrough);
+            }
+            libc::S_IFREG if number == libc::SYS_read && HEADER_READ_BYTES.contains(&args[2]) => {
+                self.threads.process_of(thread)?.patches.library.on_read(link_target(&file).as_ref());
                 return Ok(PassThrough);
             }
             libc::S_IFREG | libc::S_IFDIR => return Ok(PassThrough),
@@ -94,14 +116,14 @@ impl Supervisor {
         let condition = Condition::Files(vec![WatchedFile { file, events: PollFlags::POLLIN }]);
         Ok(if !is_nonblocking {
             Decision::Wait(condition, deadline)
-        } else if self.host.is_some() && stat.st_mode & libc::S_IFMT == libc::S_IFIFO {
+        } else if self.policy.delays_busy_threads && stat.st_mode & libc::S_IFMT == libc::S_IFIFO {
             self.handle_empty_pipe(thread, condition)
         } else {
             self.handle_empty_read(condition)
         })
     }
 
-    /// Like [`handle_empty_read`](Self::handle_empty_read), for a pipe on a host.
+    /// Like [`handle_empty_read`](Self::handle_empty_read), for a pipe.
     ///
     /// An Erlang thread drains a pipe whenever it wakes, and until it sleeps again, its peers may busy-wait for it by waking
     /// themselves. Delaying one thread thus makes the others spin, and two that are delayed in turn keep each other spinning.
@@ -160,6 +182,6 @@ fn link_target(file: &OwnedFd) -> std::ffi::OsString {
 }
 
 /// Completes a read with `bytes`.
-fn complete_read(call: &Syscall, bytes: &[u8]) -> Result<Decision, Errno> {
+fn complete_read(call: &Syscall, bytes: &[u8]) -> Outcome {
     Ok(succeed(buffers::scatter(call.thread, &buffers::locate(call)?, bytes)? as i64))
 }

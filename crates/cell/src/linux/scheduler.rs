@@ -18,8 +18,10 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use crate::Supervisor;
-use crate::linux::filter::{READ_CALLS, SYS_PREEMPT};
 use crate::linux::kernel::{Response, Syscall};
+use crate::linux::policy::Policy;
+use crate::linux::reads::READ_CALLS;
+use crate::linux::table::SYS_PREEMPT;
 use crate::linux::threads::State;
 use crate::linux::wait::{Condition, Deadline, Wait, any_ready, ready_groups};
 
@@ -112,7 +114,7 @@ pub(crate) struct Scheduler {
     spinning_since: Option<u64>,
     /// The monotonic time at which a thread was last delayed for busy-waiting.
     last_spin: u64,
-    /// Whether the program has written to standard output, or is on a host.
+    /// Whether the program is past any [startup phase](Policy::has_startup_phase).
     has_started: bool,
     /// The length of the current time slice. `None` if a new one must start.
     time_slice: Option<u64>,
@@ -121,7 +123,7 @@ pub(crate) struct Scheduler {
 }
 
 impl Scheduler {
-    pub(crate) fn new(seed: u64, is_on_host: bool) -> Self {
+    pub(crate) fn new(seed: u64, policy: Policy) -> Self {
         let mut random = ChaCha8Rng::seed_from_u64(!seed);
         Self {
             seed: random.next_u64(),
@@ -140,7 +142,7 @@ impl Scheduler {
             has_spun_since_input: false,
             spinning_since: None,
             last_spin: 0,
-            has_started: is_on_host,
+            has_started: !policy.has_startup_phase,
             time_slice: None,
             has_spin_locks: false,
         }
@@ -304,7 +306,7 @@ impl Supervisor {
         if matches!(call.number, libc::SYS_write | libc::SYS_writev) && call.args[0] == 1 {
             self.scheduler.has_started = true;
         }
-        if self.host.is_some() && self.has_used_time_slice(index) {
+        if self.policy.delays_busy_threads && self.has_used_time_slice(index) {
             self.delay_spinning_thread(index, call);
             return true;
         }
@@ -318,7 +320,7 @@ impl Supervisor {
             self.delay(index, call, length);
             return true;
         }
-        if !self.scheduler.has_started || self.host.is_some() {
+        if !self.scheduler.has_started || !self.policy.preempts {
             return false;
         }
         // The number of reads from files depends on their contents, which may differ between runs.
@@ -393,13 +395,13 @@ impl Supervisor {
     /// Sets the points at which a thread that is about to run will next stop.
     pub(crate) fn prepare_to_resume(&mut self, thread: u32) {
         self.scheduler.current = Some(thread);
-        let stops_at_clock = self.threads.all.len() > 1 && self.host.is_none() && self.scheduler.one_in(8);
+        let stops_at_clock = self.threads.all.len() > 1 && self.policy.preempts && self.scheduler.one_in(8);
         self.clock.allow_reads(if stops_at_clock { self.scheduler.random_below(4) } else { u64::MAX });
         if self.scheduler.time_slice.is_none()
             && let Ok(process) = self.threads.process_of(thread)
-            && process.call_counter.is_installed()
+            && process.patches.call_counter.is_installed()
         {
-            process.call_counter.set(thread, self.scheduler.next_time_slice());
+            process.patches.call_counter.set(thread, self.scheduler.next_time_slice());
         }
     }
 
@@ -410,7 +412,7 @@ impl Supervisor {
         (self.scheduler.current, self.scheduler.time_slice) = (Some(call.thread), None);
         self.clock.allow_reads(u64::MAX);
         if let Ok(process) = self.threads.process_of(call.thread) {
-            process.call_counter.set(call.thread, 1 << 24);
+            process.patches.call_counter.set(call.thread, 1 << 24);
         }
         self.listener.respond(call, Response::Continue);
     }

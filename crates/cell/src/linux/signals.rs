@@ -15,7 +15,7 @@ use crate::linux::kernel::{Response, SignalInfo, Syscall, send_signal};
 use crate::linux::memory::{self, Resolution};
 use crate::linux::proc::signal_sets;
 use crate::linux::syscalls::Decision::PassThrough;
-use crate::linux::syscalls::{Decision, fail, succeed};
+use crate::linux::syscalls::{Caller, Decision, fail, succeed};
 use crate::linux::threads::State;
 use crate::linux::trace::StoppedThread;
 use crate::linux::wait::{Condition, Wait, any_ready, is_nonblocking};
@@ -37,42 +37,36 @@ pub(crate) struct Signal {
     pub(crate) info: SignalInfo,
 }
 
+impl Caller<'_> {
+    /// Handles `tkill`, `tgkill` and a node program's `kill`.
+    pub(crate) fn send_signal(&mut self, process: Option<u32>, thread: Option<u32>, number: i32) -> Decision {
+        let (sender, program) = (self.process().map_or(0, |process| process.virtual_pid), &mut *self.program);
+        let [process, thread] = [process, thread].map(|id| id.map(|id| program.real_id(id)));
+        let process = process.or_else(|| Some(program.threads.process_of(thread?).ok()?.id)).unwrap_or(0);
+        if program.threads.process(process).is_none() {
+            // A node program may also signal its process group or a zombie.
+            program.signal_sent |= !program.policy.owns_processes;
+            return if program.policy.owns_processes { fail(Errno::ESRCH) } else { PassThrough };
+        }
+        // Signal 0 only checks that the target exists.
+        match (send_signal(process, thread, 0, None), u64::from(number.cast_unsigned())) {
+            (Err(error), _) => fail(error),
+            (Ok(()), 0) => succeed(0),
+            (Ok(()), number @ ..=LAST_SIGNAL) => {
+                let code = if thread.is_some() { libc::SI_TKILL } else { libc::SI_USER };
+                Decision::Signal(Signal { process, thread, number, info: SignalInfo::sent_by(sender, code) })
+            }
+            (Ok(()), _) => fail(Errno::EINVAL),
+        }
+    }
+}
+
 impl Supervisor {
     /// Translates a virtual process or thread ID to the kernel's. Other IDs are returned unchanged.
     pub(crate) fn real_id(&self, id: u32) -> u32 {
         let process = self.threads.processes.iter().find(|process| process.virtual_pid == id);
         let thread = || self.threads.all.iter().find(|thread| thread.virtual_id == id);
         process.map(|process| process.id).or_else(|| Some(thread()?.id)).unwrap_or(id)
-    }
-
-    /// Handles `kill`, `tkill` and `tgkill`.
-    pub(crate) fn signal_call(&mut self, call: &Syscall) -> Decision {
-        let [first, second] = [0, 1].map(|index| self.real_id(call.args[index] as u32));
-        let (process, thread, number) = match call.number {
-            libc::SYS_tgkill => (first, Some(second), call.args[2]),
-            libc::SYS_tkill => {
-                (self.threads.process_of(first).map_or(0, |process| process.id), Some(first), call.args[1])
-            }
-            _ => (first, None, call.args[1]),
-        };
-        if self.threads.process(process).is_none() {
-            self.signal_sent = true;
-            return PassThrough;
-        }
-        // Signal 0 only checks that the target exists.
-        match (send_signal(process, thread, 0, None), u64::from(number as u32)) {
-            (Err(error), _) => fail(error),
-            (Ok(()), 0) => succeed(0),
-            (Ok(()), number @ ..=LAST_SIGNAL) => {
-                let sender = self.threads.process_of(call.thread).map_or(0, |process| process.virtual_pid);
-                let info = SignalInfo::sent_by(
-                    sender,
-                    if thread.is_some() { libc::SI_TKILL } else { libc::SI_USER },
-                );
-                Decision::Signal(Signal { process, thread, number, info })
-            }
-            (Ok(()), _) => fail(Errno::EINVAL),
-        }
     }
 
     /// Sends a signal while no thread is running. Unless the signal is addressed to one thread, its receiver is
@@ -93,7 +87,7 @@ impl Supervisor {
         if receiver
             .as_ref()
             .is_some_and(|(.., sets)| (sets.ignored | IGNORED_BY_DEFAULT) & !sets.caught & bit != 0)
-            && self.host.is_some()
+            && self.policy.owns_processes
         {
             return;
         }

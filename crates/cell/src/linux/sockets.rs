@@ -1,4 +1,4 @@
-//! The Internet sockets of a standalone program, which can neither send nor receive.
+//! The Internet sockets of a node program, which can neither send nor receive.
 //!
 //! Runtimes create and bind sockets to find the host's addresses or to offer a debugging port. That is
 //! harmless, so the program gets a real socket, but the kernel never gives it a peer:
@@ -10,16 +10,17 @@
 //! | `connect` on a TCP socket, or sending to an address | Fails. This is a policy violation unless it is a DNS query |
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::os::fd::AsFd as _;
 
 use nix::errno::Errno;
 use nix::sys::stat::fstat;
 
-use crate::linux::kernel::{Syscall, drop_incoming_packets, socket_option};
-use crate::linux::memory;
+use crate::PolicyViolation;
+use crate::linux::arguments::{Fd, Pointer};
+use crate::linux::kernel::{drop_incoming_packets, socket_option};
 use crate::linux::syscalls::Decision::PassThrough;
-use crate::linux::syscalls::{Decision, succeed};
-use crate::{PolicyViolation, Supervisor};
+use crate::linux::syscalls::{Caller, Outcome, succeed};
 
 const DNS_PORT: u16 = 53;
 const FIRST_EPHEMERAL_PORT: u16 = 49_152;
@@ -43,67 +44,79 @@ impl Sockets {
     }
 }
 
-impl Supervisor {
-    /// Handles one of the [socket calls](crate::linux::filter::SOCKET_CALLS).
-    pub(crate) fn socket_call(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        match number {
-            libc::SYS_socket => return check_socket_type(args),
-            libc::SYS_sendto if args[4] == 0 => return Ok(PassThrough),
-            libc::SYS_setsockopt if !joins_group(args[1] as i32, args[2] as i32) => return Ok(PassThrough),
-            _ => {}
+impl Caller<'_> {
+    /// Returns a socket, its inode and the loopback address of its family, if it is an Internet socket.
+    fn internet_socket(&mut self, fd: Fd) -> Result<Option<(File, u64, Vec<u8>)>, Errno> {
+        let socket = self.file(fd)?;
+        let (family, inode) =
+            (socket_option(socket.as_fd(), libc::SO_DOMAIN)?[0] as i32, fstat(&socket)?.st_ino);
+        Ok(matches!(family, libc::AF_INET | libc::AF_INET6)
+            .then(|| (socket, inode, loopback_address(family))))
+    }
+
+    pub(crate) fn bind(&mut self, fd: Fd, address: Pointer, length: u32) -> Outcome {
+        let Some((_, inode, loopback)) = self.internet_socket(fd)? else { return Ok(PassThrough) };
+        if (length as usize) < loopback.len() {
+            return Err(Errno::EINVAL);
         }
-        let socket = self.duplicate_fd(thread, args[0])?;
-        let family = socket_option(socket.as_fd(), libc::SO_DOMAIN)?[0] as i32;
-        if !matches!(family, libc::AF_INET | libc::AF_INET6) {
-            return Ok(PassThrough);
-        }
-        let inode = fstat(&socket)?.st_ino;
-        let is_datagram = socket_option(socket.as_fd(), libc::SO_TYPE)?[0] as i32 == libc::SOCK_DGRAM;
-        let mut address = loopback_address(family);
-        match number {
-            libc::SYS_setsockopt => {}
-            libc::SYS_bind if (args[2] as u32 as usize) < address.len() => return Err(Errno::EINVAL),
-            libc::SYS_bind => {
-                memory::read_into(thread, args[1], &mut address)?;
-                self.sockets.bind(inode, address);
-            }
-            libc::SYS_connect if is_datagram => self.sockets.bind(inode, address),
-            libc::SYS_listen => {
-                drop_incoming_packets(socket.as_fd())?;
-                self.sockets.bind(inode, address);
-                return Ok(PassThrough);
-            }
-            libc::SYS_getsockname => {
-                let Some(address) = self.sockets.addresses.get(&inode) else { return Ok(PassThrough) };
-                memory::write_sized(thread, args[1], args[2], address)?;
-            }
-            libc::SYS_connect => return Err(self.deny(thread, args[1])),
-            libc::SYS_sendto => return Err(self.deny(thread, args[4])),
-            // The destination is the first field of a `msghdr`.
-            _ => return Err(self.deny(thread, memory::read_u64(thread, args[1])?)),
-        }
+        self.program.sockets.bind(inode, address.read_bytes(loopback.len())?);
         Ok(succeed(0))
     }
 
-    /// Returns the error for an attempt to reach the `sockaddr` at `destination`. Records a policy violation
-    /// unless the address is unreadable or has the DNS port.
-    fn deny(&mut self, thread: u32, destination: u64) -> Errno {
-        match memory::read(thread, destination) {
-            Err(_) => Errno::EDESTADDRREQ,
+    pub(crate) fn listen(&mut self, fd: Fd) -> Outcome {
+        if let Some((socket, inode, loopback)) = self.internet_socket(fd)? {
+            drop_incoming_packets(socket.as_fd())?;
+            self.program.sockets.bind(inode, loopback);
+        }
+        Ok(PassThrough)
+    }
+
+    pub(crate) fn connect(&mut self, fd: Fd, destination: Pointer) -> Outcome {
+        let Some((socket, inode, loopback)) = self.internet_socket(fd)? else { return Ok(PassThrough) };
+        if socket_option(socket.as_fd(), libc::SO_TYPE)?[0] as i32 != libc::SOCK_DGRAM {
+            return self.send_to(fd, destination);
+        }
+        self.program.sockets.bind(inode, loopback);
+        Ok(succeed(0))
+    }
+
+    /// Handles `getsockname`.
+    pub(crate) fn local_name(&mut self, fd: Fd, output: Pointer, length: Pointer) -> Outcome {
+        match self.internet_socket(fd)?.and_then(|(_, inode, _)| self.program.sockets.addresses.get(&inode)) {
+            Some(address) => output.write_sized(length, address).map(|()| succeed(0)),
+            None => Ok(PassThrough),
+        }
+    }
+
+    pub(crate) fn join_group(&mut self, fd: Fd) -> Outcome {
+        Ok(self.internet_socket(fd)?.map_or(PassThrough, |_| succeed(0)))
+    }
+
+    /// Like [`send_to`](Self::send_to), for a `msghdr`, whose first field is the destination.
+    pub(crate) fn send_message(&mut self, fd: Fd, message: Pointer) -> Outcome {
+        let [destination] = message.read_words()?;
+        self.send_to(fd, self.pointer(destination))
+    }
+
+    /// Denies an attempt to reach an Internet address. Records a policy violation unless the address is unreadable or has the
+    /// DNS port.
+    pub(crate) fn send_to(&mut self, fd: Fd, destination: Pointer) -> Outcome {
+        match (self.internet_socket(fd)?, destination.read_bytes(4)) {
+            (None, _) => Ok(PassThrough),
+            (_, Err(_)) => Err(Errno::EDESTADDRREQ),
             // Libraries look up the host's own name, and cope with failure.
-            Ok([_, _, high, low]) if u16::from_be_bytes([high, low]) == DNS_PORT => Errno::ENETUNREACH,
-            Ok(_) => {
-                self.violations.insert(PolicyViolation::Socket);
-                Errno::EACCES
+            (_, Ok(bytes)) if bytes[2..] == DNS_PORT.to_be_bytes() => Err(Errno::ENETUNREACH),
+            (_, Ok(_)) => {
+                self.program.violations.insert(PolicyViolation::Socket);
+                Err(Errno::EACCES)
             }
         }
     }
 }
 
 /// Allows only Unix, netlink, TCP and UDP sockets. Other kinds could send packets in ways that are not intercepted.
-fn check_socket_type([family, kind, protocol, ..]: [u64; 6]) -> Result<Decision, Errno> {
-    match (family as i32, kind as i32 & 0xf, protocol as i32) {
+pub(crate) fn check_socket_type(family: i32, kind: i32, protocol: i32) -> Outcome {
+    match (family, kind & 0xf, protocol) {
         (libc::AF_UNIX | libc::AF_NETLINK, ..)
         | (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP)
         | (libc::AF_INET | libc::AF_INET6, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP) => Ok(PassThrough),
@@ -113,7 +126,7 @@ fn check_socket_type([family, kind, protocol, ..]: [u64; 6]) -> Result<Decision,
 }
 
 /// Returns whether a socket option joins a multicast or anycast group, which the kernel would announce.
-fn joins_group(level: i32, option: i32) -> bool {
+pub(crate) fn joins_group(level: i32, option: i32) -> bool {
     matches!(
         (level, option),
         (libc::IPPROTO_IP, libc::IP_ADD_MEMBERSHIP | libc::IP_ADD_SOURCE_MEMBERSHIP)

@@ -18,6 +18,7 @@ use crate::linux::clock::Clock;
 use crate::linux::exec::{ExecResult, exec};
 use crate::linux::kernel::{InstallReport, Listener, ListenerEvent, Response};
 use crate::linux::launcher::Launcher;
+use crate::linux::policy::Mode;
 use crate::linux::threads::Process;
 
 /// Starts a program with these standard input, output and error streams. Returns it with the listener for its system calls
@@ -25,13 +26,13 @@ use crate::linux::threads::Process;
 pub(crate) fn spawn(
     mut command: Command,
     streams: [OwnedFd; 3],
-    is_on_host: bool,
+    mode: Mode,
     clock: &mut Clock,
     random: &mut ChaCha8Rng,
 ) -> Result<(Child, Listener, Launcher), StartError> {
     configure_runtimes(&mut command);
     let (report_reader, report_writer) = io::pipe().map_err(|error| StartError::NoCell(error.to_string()))?;
-    let launcher = Launcher::start(command, streams, report_writer, is_on_host)
+    let launcher = Launcher::start(command, streams, report_writer, mode)
         .map_err(|error| StartError::NoCell(describe_start_error(error)))?;
     let startup = handle_startup(report_reader, clock, random);
     let child = launcher.wait_for_child();

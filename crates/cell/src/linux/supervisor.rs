@@ -17,13 +17,14 @@ use nix::unistd::Pid;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
-use crate::linux::call_counter::CallCounter;
 use crate::linux::clock::Clock;
 use crate::linux::exec::{ExecResult, exec};
-use crate::linux::host::{Guest, Host, MAX_OPEN_FILES, prepare_go_program};
+use crate::linux::host::{Guest, Host, MAX_OPEN_FILES};
 use crate::linux::kernel::{Listener, ListenerEvent, Response, Syscall, reset_inherited_state, send_signal};
 use crate::linux::launcher::Launcher;
+use crate::linux::patches::Patches;
 use crate::linux::pipes::{Input, Output, enlarge};
+use crate::linux::policy::Policy;
 use crate::linux::proc::{Activity, activity, process_and_parent, threads_and_children};
 use crate::linux::scheduler::Scheduler;
 use crate::linux::signals::has_awaited_signal;
@@ -36,8 +37,8 @@ use crate::linux::trace::is_stopped_by_trace;
 use crate::linux::wait::{Condition, Deadline, Wait};
 use crate::linux::watchdog::Watchdog;
 use crate::{
-    CPU_LIMIT_SECS, Clocks, KillReason, MAX_OUTPUT_BYTES, MAX_SYSCALLS, PolicyViolation, RunStatus,
-    STALL_LIMIT_SECS, StartError,
+    CPU_LIMIT_SECS, Clocks, KillReason, MAX_OUTPUT_BYTES, PolicyViolation, RunStatus, STALL_LIMIT_SECS,
+    StartError,
 };
 
 /// How long to wait for a system call before checking the threads' states in `/proc`.
@@ -45,9 +46,6 @@ const POLL_INTERVAL_MS: u8 = 2;
 
 /// The lowest virtual PID. Real PIDs are at most 2^22, so the two never collide.
 const MIN_VIRTUAL_PID: u32 = 5_000_000;
-
-/// The factor by which a program on a host may exceed [`MAX_SYSCALLS`], because its file accesses are intercepted too.
-const HOST_SYSCALL_FACTOR: u64 = 10;
 
 /// Runs a program in virtual time.
 ///
@@ -63,7 +61,8 @@ pub struct Supervisor {
     pub(crate) next_pid: u32,
     /// The virtual ID to assign to the next thread that is not a main thread.
     next_thread_id: u32,
-    /// The simulated machine, or `None` for a standalone program.
+    pub(crate) policy: Policy,
+    /// The simulated machine, or `None` for a node program.
     pub(crate) host: Option<Host>,
     pub(crate) guest: Guest,
     pub(crate) scheduler: Scheduler,
@@ -76,6 +75,7 @@ pub struct Supervisor {
     /// Whether a signal may have interrupted blocked threads.
     pub(crate) signal_sent: bool,
     pub(crate) violations: BTreeSet<PolicyViolation>,
+    pub(crate) failed_patches: Vec<String>,
     /// The number of system calls intercepted so far.
     syscall_count: u64,
     /// The real time and CPU ticks at the first check since the last intercepted call.
@@ -90,7 +90,7 @@ impl Supervisor {
     /// # Errors
     /// Fails if the program cannot be executed, or if this machine does not support supervision.
     pub fn start(command: Command, seed: u64, now: Clocks) -> Result<Self, StartError> {
-        Self::launch(None, command, seed, now)
+        Self::launch(None, Policy::NODE, command, seed, now)
     }
 
     /// Starts a program on a host, with the root of the host's disk as its working directory. Several programs can share a
@@ -105,10 +105,16 @@ impl Supervisor {
         }
         command.current_dir(host.lock().root());
         reset_inherited_state(&mut command);
-        Self::launch(Some(host.clone()), command, seed, now)
+        Self::launch(Some(host.clone()), Policy::HOST, command, seed, now)
     }
 
-    fn launch(host: Option<Host>, mut command: Command, seed: u64, now: Clocks) -> Result<Self, StartError> {
+    fn launch(
+        host: Option<Host>,
+        policy: Policy,
+        mut command: Command,
+        seed: u64,
+        now: Clocks,
+    ) -> Result<Self, StartError> {
         let unavailable = |error: io::Error| StartError::NoCell(error.to_string());
         let mut clock = Clock::new(now).map_err(unavailable)?;
         let mut random = ChaCha8Rng::seed_from_u64(seed);
@@ -116,17 +122,16 @@ impl Supervisor {
         let (child_stdin, stdin) = io::pipe().map_err(unavailable)?;
         let (stdout, child_stdout) = io::pipe().map_err(unavailable)?;
         let (stderr, child_stderr) = io::pipe().map_err(unavailable)?;
-        // A user's pipes share a quota, beyond which new ones are smaller. On a host, the pipes keep their default size and
-        // are drained between writes instead.
-        if host.is_none() {
+        if !policy.intercepts_writes {
             [stdin.as_fd(), stdout.as_fd(), stderr.as_fd()].into_iter().for_each(enlarge);
-        } else {
+        }
+        if policy.separates_cpu_time {
             clock.separate_cpu_time();
         }
         let stdin = Input::new(stdin, child_stdin.try_clone().map_err(unavailable)?);
         let streams = [child_stdin.into(), child_stdout.into(), child_stderr.into()];
         command.process_group(0);
-        let (child, listener, launcher) = spawn(command, streams, host.is_some(), &mut clock, &mut random)?;
+        let (child, listener, launcher) = spawn(command, streams, policy.mode, &mut clock, &mut random)?;
         let mut supervisor = Self {
             listener,
             clock,
@@ -134,7 +139,8 @@ impl Supervisor {
             threads: Threads::default(),
             next_pid,
             next_thread_id: 2 * MIN_VIRTUAL_PID + next_pid,
-            scheduler: Scheduler::new(seed, host.is_some()),
+            scheduler: Scheduler::new(seed, policy),
+            policy,
             host,
             guest: Guest::default(),
             timers: Timers::default(),
@@ -145,6 +151,7 @@ impl Supervisor {
             stderr: Output::new(stderr),
             signal_sent: false,
             violations: BTreeSet::new(),
+            failed_patches: Vec::new(),
             syscall_count: 0,
             stall_baseline: None,
             cpu_limit_secs: CPU_LIMIT_SECS,
@@ -182,8 +189,7 @@ impl Supervisor {
         if !self.scheduler.is_spinning() {
             self.watchdog.reset(now);
         }
-        let max_count =
-            self.syscall_count + MAX_SYSCALLS * if self.host.is_some() { HOST_SYSCALL_FACTOR } else { 1 };
+        let max_count = self.syscall_count + self.policy.max_syscalls;
         (self.stdout.bytes_read, self.stderr.bytes_read) = (0, 0);
         self.stall_baseline = None;
         while self.final_status.is_none() {
@@ -201,12 +207,12 @@ impl Supervisor {
                 self.terminate(KillReason::Computes);
             }
         }
-        // On a host, every write is intercepted, so the pipes need to be read only if `has_output` is set.
-        if self.final_status.is_none() && (std::mem::take(&mut self.guest.has_output) || self.host.is_none())
+        if self.final_status.is_none()
+            && (std::mem::take(&mut self.guest.has_output) || !self.policy.intercepts_writes)
         {
             self.read_output();
         }
-        if self.stdout.bytes_read > 0 && self.host.is_none() {
+        if self.stdout.bytes_read > 0 && self.policy.has_startup_phase {
             self.watchdog.end_startup();
         }
         self.final_status.unwrap_or(RunStatus::Quiet)
@@ -279,7 +285,9 @@ impl Supervisor {
         self.next_thread_id += 1;
         if self.threads.process(process).is_none() {
             let Ok(mut new_process) = Process::new(process, parent, self.next_pid) else { return };
-            new_process.group = self.threads.process(parent).map_or(self.next_pid, |parent| parent.group);
+            if let Some(parent) = self.threads.process(parent) {
+                (new_process.group, new_process.patches) = (parent.group, parent.patches);
+            }
             virtual_id = self.next_pid;
             self.next_pid += 1;
             self.threads.processes.push(new_process);
@@ -324,11 +332,7 @@ impl Supervisor {
 
     /// Handles the system call at which a thread has stopped.
     pub(crate) fn handle_syscall(&mut self, index: usize, call: Syscall) {
-        let decision = match self.host.clone() {
-            Some(host) => self.decide_on_host(&mut host.lock(), index, call),
-            None => self.decide(&call),
-        };
-        match decision.unwrap_or_else(fail) {
+        match self.decide(index, call).unwrap_or_else(fail) {
             Decision::PassThrough => self.respond(index, &call, Response::Continue),
             Decision::Complete(response) => self.threads.all[index].state = State::Ready { call, response },
             Decision::Respond(response) => self.respond(index, &call, response),
@@ -429,11 +433,8 @@ impl Supervisor {
                     host.lock().usage.binaries.extend(fs::read_link(format!("/proc/{process}/exe")));
                 }
                 if let Ok(process) = self.threads.process_of(call.thread) {
-                    (process.reads_input_pipe, process.call_counter) = (false, CallCounter::default());
-                    process.has_had_threads = false;
-                    // On a host, the new program cannot get past mapping the clock page.
-                    (process.is_go, process.go_monitor) =
-                        (self.host.is_some() && prepare_go_program(process.id).unwrap_or(false), None);
+                    (process.reads_input_pipe, process.patches, process.go_monitor) =
+                        (false, Patches::default(), None);
                 }
                 if let Some(survivor) = self.threads.position(call.thread) {
                     let pid = self.threads.process(process).map_or(0, |process| process.virtual_pid);
@@ -573,21 +574,21 @@ impl Supervisor {
     fn on_process_exit(&mut self, id: u32) {
         let process = self.threads.remove_process(id);
         let parent = process.as_ref().map(|process| process.parent);
-        if let Some(process) = process.filter(|_| self.host.is_some() && id != self.child.id()) {
+        if let Some(process) = process.filter(|_| self.policy.owns_processes && id != self.child.id()) {
             self.record_exit(&process);
             self.finish_vforks();
         }
         self.timers.on_exit(id);
         self.wake_changed_futexes();
-        if let Some(parent) = parent.filter(|_| self.host.is_none()) {
+        if let Some(parent) = parent.filter(|_| !self.policy.owns_processes) {
             self.threads.wake_parent(parent);
         }
         // The kernel marks a process as exited and then wakes its waiters, both under one lock. `waitid`
         // takes that lock too, so it returns only after both steps.
         let root = Id::Pid(Pid::from_raw(self.child.id().cast_signed()));
         let _ = waitid(root, WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT);
-        // Unless it is on a host, the parent receives `SIGCHLD` from the kernel.
-        self.signal_sent |= self.host.is_none();
+        // A real parent receives `SIGCHLD` from the kernel.
+        self.signal_sent |= !self.policy.owns_processes;
         if id == self.child.id() {
             self.finish();
         }
@@ -635,7 +636,7 @@ impl Supervisor {
     /// Waits until all processes, which must be exiting, have terminated.
     fn wait_for_processes(&self) {
         for process in &self.threads.processes {
-            if self.host.is_some() && process.id != self.child.id() {
+            if self.policy.owns_processes && process.id != self.child.id() {
                 process.reap();
             } else {
                 process.wait_for_exit();

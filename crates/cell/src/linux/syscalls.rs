@@ -1,4 +1,4 @@
-//! Decides how to handle each intercepted system call.
+//! Passes each intercepted system call to its [handler](super::table), and has the handlers for time and processes.
 //!
 //! ```text
 //! epoll_wait(…, 100 ms)    blocks until a file is ready or 100 ms of virtual time have passed
@@ -6,21 +6,39 @@
 //! connect(AF_INET, …)      fails, and is recorded as a policy violation
 //! ```
 
-use std::os::fd::OwnedFd;
+use std::fs::File;
+use std::os::fd::AsFd;
 
 use nix::errno::Errno;
 use rand_core::Rng as _;
 
-use crate::linux::filter::{POLL_CALLS, READ_CALLS, SOCKET_CALLS, SYS_PREEMPT, TIMER_CALLS};
-use crate::linux::kernel::{Response, Syscall};
-use crate::linux::memory::{self, Resolution};
+use crate::linux::arguments::{Argument as _, Fd, Pointer};
+use crate::linux::host::{Host, HostState};
+use crate::linux::kernel::{FdSlot, Response, Syscall};
+use crate::linux::memory::Resolution;
 use crate::linux::proc::{Activity, activity, threads_and_children};
 use crate::linux::scheduler::Spin;
 use crate::linux::signals::Signal;
-use crate::linux::threads::State;
+use crate::linux::table::{Class, Handler, classify};
+use crate::linux::threads::{Process, State, Thread};
 use crate::linux::trace::StoppedThread;
 use crate::linux::wait::{Condition, Deadline};
 use crate::{MAX_THREADS, PolicyViolation, Supervisor};
+
+/// The result of a handler. An error goes to the program. Only [`Decision::PassThrough`] lets the kernel execute the call.
+pub(crate) type Outcome = Result<Decision, Errno>;
+
+/// A system call, and the state that its handler may change.
+pub(crate) struct Context<'a, H = HostState> {
+    pub(crate) program: &'a mut Supervisor,
+    pub(crate) host: &'a mut H,
+    pub(crate) call: Syscall,
+    /// The index of the calling thread.
+    index: usize,
+}
+
+/// The context of a handler that needs no host.
+pub(crate) type Caller<'a> = Context<'a, ()>;
 
 /// How to handle an intercepted system call.
 pub(crate) enum Decision {
@@ -53,7 +71,7 @@ pub(crate) enum Decision {
     Exec,
 }
 
-use Decision::{Exec, ExitProcess, ExitThread, PassThrough, Spawn, Wait, Yield};
+use Decision::{ExitThread, PassThrough, Spawn, Wait, Yield};
 
 pub(crate) fn succeed(value: i64) -> Decision {
     Decision::Respond(Response::Value(value))
@@ -64,179 +82,179 @@ pub(crate) fn fail(error: Errno) -> Decision {
 }
 
 impl Supervisor {
-    /// Decides how to handle `call`.
-    ///
-    /// An error goes to the program. Only [`PassThrough`] lets the kernel execute the call.
-    pub(crate) fn decide(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        Ok(match number {
-            libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => self.read_clock(call)?,
-            libc::SYS_nanosleep => {
-                let duration = memory::read_time(thread, args[0], Resolution::Nanoseconds)?;
-                Wait(Condition::Time, Deadline::after(self.clock.now(), duration))
+    /// Decides how to handle the call of the thread at `index`.
+    pub(crate) fn decide(&mut self, index: usize, call: Syscall) -> Outcome {
+        let host = self.host.clone();
+        let mut host = host.as_ref().map(Host::lock);
+        if let Some(host) = &mut host {
+            self.enter_host(host, &call)?;
+        }
+        self.patch_before_call(call.thread);
+        match (classify(self.policy.mode, call.number), host.as_deref_mut()) {
+            (Class::Simulated(_, Handler::Program(handler)), _) => {
+                handler(&mut Context { program: self, host: &mut (), call, index })
             }
-            libc::SYS_clock_nanosleep => {
-                let time = memory::read_time(thread, args[2], Resolution::Nanoseconds)?;
-                let is_absolute = args[1] & 1 != 0; // TIMER_ABSTIME
-                Wait(
-                    Condition::Time,
-                    if is_absolute {
-                        Deadline::at(args[0], time)
-                    } else {
-                        Deadline::after(self.clock.now(), time)
-                    },
-                )
+            (Class::Simulated(_, Handler::Host(handler)), Some(host)) => {
+                handler(&mut Context { program: self, host, call, index })
             }
-            libc::SYS_futex => self.futex(call)?,
-            _ if READ_CALLS.contains(&number) => self.read(call)?,
-            _ if POLL_CALLS.contains(&number) => self.poll(call)?,
-            _ if TIMER_CALLS.contains(&number) => succeed(self.timer_call(call)?),
-            _ if SOCKET_CALLS.contains(&number) => self.socket_call(call)?,
-            libc::SYS_close | libc::SYS_close_range | libc::SYS_dup2 | libc::SYS_dup3 => {
-                self.threads.process_of(thread)?.reads_input_pipe = false;
-                PassThrough
+            (Class::Privileged(feature), Some(host)) => Err(host.unsupported(feature, Errno::EPERM)),
+            (Class::Unsupported(feature), Some(host)) => Err(host.unsupported(feature, Errno::ENOSYS)),
+            _ => unreachable!("the filter does not intercept this call"),
+        }
+    }
+}
+
+impl<H> Context<'_, H> {
+    pub(crate) fn thread(&mut self) -> &mut Thread {
+        &mut self.program.threads.all[self.index]
+    }
+
+    pub(crate) fn process(&mut self) -> Result<&mut Process, Errno> {
+        self.program.threads.process_of(self.call.thread)
+    }
+
+    /// Finds a process by the virtual ID of one of its threads. Zero selects the caller.
+    pub(crate) fn find_process(&mut self, pid: u32) -> Result<&mut Process, Errno> {
+        let thread = if pid == 0 { self.call.thread } else { self.program.real_id(pid) };
+        self.program.threads.process_of(thread)
+    }
+
+    pub(crate) fn pointer(&self, address: u64) -> Pointer {
+        Pointer::decode(self.call.thread, address)
+    }
+
+    /// Duplicates one of the caller's file descriptors.
+    pub(crate) fn file(&mut self, fd: Fd) -> Result<File, Errno> {
+        Ok(self.process()?.duplicate_fd(fd.0)?.into())
+    }
+
+    /// Installs a file in the calling process, and makes the call return its file descriptor.
+    pub(crate) fn return_file(&self, file: impl AsFd, closes_on_exec: bool) -> Outcome {
+        let slot = if closes_on_exec { FdSlot::CloseOnExec } else { FdSlot::Inherited };
+        Ok(succeed(self.program.listener.add_fd(&self.call, file.as_fd(), slot)?.into()))
+    }
+
+    /// Handles a call that creates a thread or process with these `clone` flags.
+    pub(crate) fn spawn(&mut self, flags: i32) -> Decision {
+        let (program, is_vfork) = (&mut *self.program, flags & libc::CLONE_VFORK != 0);
+        if program.threads.len() >= MAX_THREADS {
+            program.violations.insert(PolicyViolation::Threads);
+            return fail(Errno::EAGAIN);
+        }
+        if is_vfork && program.threads.all.iter().any(|thread| matches!(thread.state, State::InVfork)) {
+            return Decision::Spin;
+        }
+        if flags & libc::CLONE_THREAD != 0 {
+            program.patch_before_thread(self.call.thread);
+            if program.policy.preempts
+                && let Ok(process) = program.threads.process_of(self.call.thread)
+                && process.patches.call_counter.install(process.id, &self.call)
+            {
+                return Decision::Restarted;
             }
-            libc::SYS_rt_sigtimedwait if args[2] != 0 => {
-                match memory::read_time(thread, args[2], Resolution::Nanoseconds)? {
-                    0 => PassThrough,
-                    duration => Wait(Condition::Time, Deadline::after(self.clock.now(), duration)),
-                }
-            }
-            libc::SYS_pause | libc::SYS_rt_sigsuspend | libc::SYS_rt_sigtimedwait => {
-                Wait(Condition::Time, Deadline::Never)
-            }
-            libc::SYS_wait4 | libc::SYS_waitid => self.wait_for_child(call)?,
-            libc::SYS_sched_yield if self.scheduler.count_spin(Spin::Yield) => Decision::Spin,
-            libc::SYS_sched_yield => Yield,
-            SYS_PREEMPT if self.scheduler.count_spin(Spin::TimeSlice) => Decision::Spin,
-            SYS_PREEMPT => succeed(self.scheduler.next_time_slice().cast_signed()),
-            // Computation takes no virtual time, so `getrusage` and `times` report no usage.
-            libc::SYS_getrusage => {
-                memory::write(thread, args[1], &[0; size_of::<libc::rusage>()])?;
-                succeed(0)
-            }
-            libc::SYS_times => {
-                if args[0] != 0 {
-                    memory::write(thread, args[0], &[0; size_of::<libc::tms>()])?;
-                }
-                succeed((self.clock.now().monotonic / 10_000_000).cast_signed())
-            }
-            libc::SYS_getrandom => {
-                let mut bytes = vec![0; usize::try_from(args[1]).map_or(0, |length| length.min(1 << 16))];
-                self.random.fill_bytes(&mut bytes);
-                memory::write(thread, args[0], &bytes)?;
-                succeed(bytes.len() as i64)
-            }
-            // `setsid` is not executed. All processes must stay in one group so that they can be killed
-            // together.
-            libc::SYS_getpid | libc::SYS_setsid => succeed(self.virtual_pid(thread)?),
-            libc::SYS_getppid => {
-                let parent = self.threads.process_of(thread)?.parent;
-                // A process whose parent is not supervised appears to be a child of `init`.
-                succeed(self.threads.process(parent).map_or(1, |parent| i64::from(parent.virtual_pid)))
-            }
-            libc::SYS_gettid => {
-                let is_main_thread = self.threads.process(thread).is_some();
-                if is_main_thread { succeed(self.virtual_pid(thread)?) } else { PassThrough }
-            }
-            libc::SYS_sched_getaffinity => {
-                // Only one thread runs at a time, so report a single CPU.
-                memory::write(thread, args[2], &1_u64.to_ne_bytes())?;
-                succeed(8)
-            }
-            libc::SYS_clone | libc::SYS_fork | libc::SYS_vfork => self.spawn(call),
-            libc::SYS_execve | libc::SYS_execveat => Exec,
-            libc::SYS_exit => self.exit_thread(call)?,
-            libc::SYS_exit_group => ExitProcess,
-            libc::SYS_rseq => fail(Errno::ENOSYS),
-            libc::SYS_kill | libc::SYS_tkill | libc::SYS_tgkill => self.signal_call(call),
-            libc::SYS_setpgid => succeed(0),
-            _ => PassThrough,
+        }
+        Spawn { is_vfork }
+    }
+}
+
+impl Caller<'_> {
+    pub(crate) fn read_clock(&self, clock: u64, output: Option<Pointer>, resolution: Resolution) -> Outcome {
+        let Some(time) = self.program.clock.read(clock) else { return Ok(Decision::Spin) };
+        output.map(|output| output.write_time(time, resolution)).transpose().map(|_| succeed(0))
+    }
+
+    /// Handles `time`.
+    pub(crate) fn read_seconds(&self, output: Option<Pointer>) -> Outcome {
+        let Some(time) = self.program.clock.read(libc::CLOCK_REALTIME as u64) else {
+            return Ok(Decision::Spin);
+        };
+        let seconds = time / 1_000_000_000;
+        output
+            .map(|output| output.write_words(&[seconds]))
+            .transpose()
+            .map(|_| succeed(seconds.cast_signed()))
+    }
+
+    /// Handles `times`.
+    pub(crate) fn read_ticks(&self, output: Option<Pointer>) -> Outcome {
+        output.map(|output| output.write(&[0; size_of::<libc::tms>()])).transpose()?;
+        Ok(succeed((self.program.clock.now().monotonic / 10_000_000).cast_signed()))
+    }
+
+    pub(crate) fn sleep(&self, clock: u64, flags: i32, time: Pointer) -> Outcome {
+        let (time, now) = (time.read_timespec()?, self.program.clock.now());
+        let is_relative = flags & libc::TIMER_ABSTIME == 0;
+        Ok(Wait(
+            Condition::Time,
+            if is_relative { Deadline::after(now, time) } else { Deadline::at(clock, time) },
+        ))
+    }
+
+    pub(crate) fn wait_for_signal(&self, timeout: Option<Pointer>) -> Outcome {
+        Ok(match timeout.map(Pointer::read_timespec).transpose()? {
+            None => Wait(Condition::Time, Deadline::Never),
+            Some(0) => PassThrough,
+            Some(duration) => Wait(Condition::Time, Deadline::after(self.program.clock.now(), duration)),
         })
     }
 
-    /// Handles `exit`. A main thread [exits last](crate::linux::threads::Thread::has_exited).
-    fn exit_thread(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let index = self.threads.position(call.thread).ok_or(Errno::ESRCH)?;
-        if !self.threads.all.iter().any(|other| other.process == call.thread && other.id != call.thread) {
+    pub(crate) fn yield_cpu(&mut self) -> Decision {
+        if self.program.scheduler.count_spin(Spin::Yield) { Decision::Spin } else { Yield }
+    }
+
+    /// Handles the call with which the [call counter](super::call_counter) asks for the next time slice.
+    pub(crate) fn end_time_slice(&mut self) -> Decision {
+        let scheduler = &mut self.program.scheduler;
+        if scheduler.count_spin(Spin::TimeSlice) {
+            Decision::Spin
+        } else {
+            succeed(scheduler.next_time_slice().cast_signed())
+        }
+    }
+
+    /// Handles `getrandom`.
+    pub(crate) fn fill_randomly(&mut self, output: Pointer, length: u64) -> Outcome {
+        let mut bytes = vec![0; length.min(1 << 16) as usize];
+        self.program.random.fill_bytes(&mut bytes);
+        output.write(&bytes).map(|()| succeed(bytes.len() as i64))
+    }
+
+    /// Handles `getppid`. A process whose parent is not supervised appears to be a child of `init`.
+    pub(crate) fn parent(&mut self) -> Outcome {
+        let parent = self.process()?.parent;
+        Ok(succeed(self.program.threads.process(parent).map_or(1, |parent| parent.virtual_pid.into())))
+    }
+
+    /// Makes a call return 0 if it names a thread by an ID that the kernel does not know.
+    pub(crate) fn ignore_if_virtual(&self, id: u32) -> Decision {
+        if self.program.real_id(id) == id { PassThrough } else { succeed(0) }
+    }
+
+    /// Handles `exit`. A main thread [exits last](Thread::has_exited).
+    pub(crate) fn exit_thread(&mut self) -> Outcome {
+        let id = self.call.thread;
+        if !self.program.threads.all.iter().any(|other| other.process == id && other.id != id) {
             Ok(ExitThread)
-        } else if std::mem::replace(&mut self.threads.all[index].has_exited, true) {
-            self.wake_changed_futexes();
+        } else if std::mem::replace(&mut self.thread().has_exited, true) {
+            self.program.wake_changed_futexes();
             Ok(Wait(Condition::Time, Deadline::Never))
         } else {
             // This fails if no thread can join this one.
-            let _ = StoppedThread::new(call, Response::Continue)?.feign_exit();
+            let _ = StoppedThread::new(&self.call, Response::Continue)?.feign_exit();
             Ok(Decision::Restarted)
         }
     }
 
-    fn virtual_pid(&mut self, thread: u32) -> Result<i64, Errno> {
-        Ok(self.threads.process_of(thread)?.virtual_pid.into())
-    }
-
-    /// Duplicates a file descriptor of the thread's process. `fd` is the raw system call argument.
-    pub(crate) fn duplicate_fd(&mut self, thread: u32, fd: u64) -> Result<OwnedFd, Errno> {
-        self.threads.process_of(thread)?.duplicate_fd(fd as i32)
-    }
-
-    fn read_clock(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        let clock = if number == libc::SYS_clock_gettime { args[0] } else { libc::CLOCK_REALTIME as u64 };
-        let Some(time) = self.clock.read(clock) else { return Ok(Decision::Spin) };
-        match number {
-            libc::SYS_time => {
-                let seconds = time / 1_000_000_000;
-                if args[0] != 0 {
-                    memory::write(thread, args[0], &seconds.to_ne_bytes())?;
-                }
-                return Ok(succeed(seconds.cast_signed()));
-            }
-            libc::SYS_gettimeofday if args[0] == 0 => {}
-            libc::SYS_gettimeofday => {
-                memory::write_time(thread, args[0], time, Resolution::Microseconds)?;
-            }
-            _ => {
-                memory::write_time(thread, args[1], time, Resolution::Nanoseconds)?;
-            }
-        }
-        Ok(succeed(0))
-    }
-
-    fn spawn(&mut self, call: &Syscall) -> Decision {
-        if self.threads.len() >= MAX_THREADS {
-            self.violations.insert(PolicyViolation::Threads);
-            return fail(Errno::EAGAIN);
-        }
-        let is_vfork = match call.number {
-            libc::SYS_clone => call.args[0] & libc::CLONE_VFORK as u64 != 0,
-            number => number == libc::SYS_vfork,
-        };
-        let vfork_pending = self.threads.all.iter().any(|thread| matches!(thread.state, State::InVfork));
-        if is_vfork && vfork_pending {
-            return Decision::Spin;
-        }
-        if call.number == libc::SYS_clone
-            && self.host.is_none()
-            && call.args[0] & libc::CLONE_THREAD as u64 != 0
-            && let Ok(process) = self.threads.process_of(call.thread)
-            && process.call_counter.install(process.id, call)
-        {
-            return Decision::Restarted;
-        }
-        Spawn { is_vfork }
-    }
-
-    /// Handles `wait4` and `waitid`.
-    fn wait_for_child(&mut self, call: &Syscall) -> Result<Decision, Errno> {
-        let options = call.args[if call.number == libc::SYS_wait4 { 2 } else { 3 }] as i32;
-        let process = self.threads.process_of(call.thread)?.id;
+    /// Handles a node program's `wait4` and `waitid`.
+    pub(crate) fn wait_for_child(&mut self, options: i32) -> Outcome {
+        let process = self.process()?.id;
         let has_zombie =
             || threads_and_children(process).into_iter().any(|id| activity(id) == Activity::Exited);
-        Ok(if !self.threads.has_children(process) || has_zombie() {
+        Ok(if !self.program.threads.has_children(process) || has_zombie() {
             PassThrough
         } else if options & libc::WNOHANG == 0 {
             Wait(Condition::Child, Deadline::Never)
-        } else if self.scheduler.count_spin(Spin::Attempt) {
+        } else if self.program.scheduler.count_spin(Spin::Attempt) {
             Decision::Spin
         } else {
             PassThrough

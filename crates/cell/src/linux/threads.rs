@@ -8,10 +8,9 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, WaitOptions, pidfd_getfd, pidfd_open, waitpid};
 
 use crate::STALL_LIMIT_SECS;
-use crate::linux::call_counter::CallCounter;
 use crate::linux::host::Limits;
 use crate::linux::kernel::{Response, Syscall};
-use crate::linux::random_device::LibraryPatch;
+use crate::linux::patches::Patches;
 use crate::linux::signals::Signal;
 use crate::linux::wait::{Condition, Wait};
 
@@ -21,7 +20,7 @@ pub(crate) struct Thread {
     pub(crate) id: u32,
     /// The kernel's ID of the thread's process.
     pub(crate) process: u32,
-    /// The ID that the thread sees on a host. For a main thread, this is the virtual PID of its process.
+    /// The ID that the thread sees. For a main thread, this is the virtual PID of its process.
     pub(crate) virtual_id: u32,
     pub(crate) state: State,
     /// The number of short sleeps since the thread last blocked in any other way.
@@ -75,7 +74,6 @@ impl State {
 }
 
 /// A supervised process.
-#[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct Process {
     /// The kernel's process ID.
     pub(crate) id: u32,
@@ -89,13 +87,9 @@ pub(crate) struct Process {
     pub(crate) is_stopped: bool,
     /// Whether file descriptor 0 is known to be the supervisor's input pipe.
     pub(crate) reads_input_pipe: bool,
-    pub(crate) call_counter: CallCounter,
-    pub(crate) library_patch: LibraryPatch,
-    /// Whether the process is on a host and runs a Go program.
-    pub(crate) is_go: bool,
+    pub(crate) patches: Patches,
     /// The Go runtime's monitor thread, once it has been recognized.
     pub(crate) go_monitor: Option<u32>,
-    pub(crate) has_had_threads: bool,
     /// Whether the process is on a host and is LeakSanitizer's helper, which may stop its parent.
     pub(crate) is_leak_checker: bool,
     pub(crate) limits: Limits,
@@ -115,11 +109,8 @@ impl Process {
             group: virtual_pid,
             is_stopped: false,
             reads_input_pipe: false,
-            call_counter: CallCounter::default(),
-            library_patch: LibraryPatch::default(),
-            is_go: false,
+            patches: Patches::default(),
             go_monitor: None,
-            has_had_threads: false,
             is_leak_checker: false,
             limits: Limits::default(),
             parent_death_signal: 0,

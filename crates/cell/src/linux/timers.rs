@@ -6,17 +6,19 @@
 //! Timers that count CPU time never expire, because computation takes no virtual time.
 
 use std::io::{self, PipeWriter, Write as _};
-use std::os::fd::{AsFd as _, OwnedFd};
+use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::PollFlags;
 use nix::sys::stat::fstat;
 
+use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::clock::is_cpu_clock;
-use crate::linux::kernel::{FdSlot, SignalInfo, Syscall};
-use crate::linux::memory::{self, Resolution};
+use crate::linux::kernel::SignalInfo;
+use crate::linux::memory::Resolution;
 use crate::linux::signals::{LAST_SIGNAL, Signal};
+use crate::linux::syscalls::{Caller, Context, Outcome, succeed};
 use crate::linux::wait::{Deadline, is_ready};
 use crate::{Clocks, Supervisor};
 
@@ -32,8 +34,8 @@ pub(crate) struct Timers {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum TimerKey {
-    Interval { process: u32, which: u32 },
+pub(crate) enum TimerKey {
+    Interval { process: u32, which: i32 },
     Posix { process: u32, id: u32 },
     File { inode: u64 },
 }
@@ -88,13 +90,13 @@ impl Timer {
         count
     }
 
-    /// Writes the timer's setting as an `itimerspec` or `itimerval`, unless `address` is null.
-    fn write_setting(&self, thread: u32, address: u64, now: Clocks, unit: Resolution) -> Result<(), Errno> {
-        if address == 0 {
-            return Ok(());
+    /// Writes the timer's setting as an `itimerspec` or `itimerval`.
+    fn write_setting(&self, output: Option<Pointer>, now: Clocks, unit: Resolution) -> Outcome {
+        if let Some(output) = output {
+            output.write_time(self.interval, unit)?;
+            output.offset(16).write_time(self.remaining(now), unit)?;
         }
-        memory::write_time(thread, address, self.interval, unit)?;
-        memory::write_time(thread, address + 16, self.remaining(now), unit)
+        Ok(succeed(0))
     }
 }
 
@@ -132,11 +134,11 @@ impl Timers {
     }
 
     /// Returns one of a process's three interval timers, creating it on first use.
-    fn interval_timer(&mut self, process: u32, which: u32) -> Result<&mut Timer, Errno> {
+    fn interval_timer(&mut self, process: u32, which: i32) -> Result<&mut Timer, Errno> {
         let key = TimerKey::Interval { process, which };
         if self.get(key).is_err() {
             let alarm = Signal { process, thread: None, number: SIGALRM, info: SignalInfo::FROM_KERNEL };
-            match which.cast_signed() {
+            match which {
                 libc::ITIMER_REAL => self.add(key, 0, Action::Signal(alarm)),
                 libc::ITIMER_VIRTUAL | libc::ITIMER_PROF => self.add(key, CPU_CLOCK, Action::None),
                 _ => {}
@@ -177,67 +179,100 @@ impl Supervisor {
         }
         true
     }
+}
 
-    /// Handles one of the [timer calls](crate::linux::filter::TIMER_CALLS), and returns its result.
-    pub(crate) fn timer_call(&mut self, call: &Syscall) -> Result<i64, Errno> {
-        let Syscall { thread, number, args, .. } = *call;
-        let (now, process) = (self.clock.now(), self.threads.process_of(thread)?.id);
-        let posix_key = TimerKey::Posix { process, id: args[0] as u32 };
-        match number {
-            libc::SYS_alarm => {
-                let timer = self.timers.interval_timer(process, 0)?;
-                let remaining = timer.remaining(now);
-                timer.arm(now, u64::from(args[0] as u32) * SECOND, 0, false);
-                // A pending alarm is never reported as zero seconds.
-                let seconds = (remaining.saturating_add(SECOND / 2) / SECOND).max(remaining.min(1));
-                return Ok(seconds.cast_signed());
-            }
-            libc::SYS_getitimer => {
-                let timer = self.timers.interval_timer(process, args[0] as u32)?;
-                timer.write_setting(thread, args[1], now, Resolution::Microseconds)?;
-            }
-            libc::SYS_setitimer => {
-                let unit = Resolution::Microseconds;
-                let (interval, value) =
-                    if args[1] == 0 { (0, 0) } else { read_setting(thread, args[1], unit)? };
-                let timer = self.timers.interval_timer(process, args[0] as u32)?;
-                timer.write_setting(thread, args[2], now, unit)?;
-                timer.arm(now, value, interval, false);
-            }
-            libc::SYS_timer_create => self.create_posix_timer(process, call)?,
-            libc::SYS_timer_getoverrun => return Ok(overrun(self.timers.get(posix_key)?.expirations).into()),
-            libc::SYS_timer_delete => {
-                self.timers.get(posix_key)?;
-                self.timers.all.retain(|timer| timer.key != posix_key);
-            }
-            libc::SYS_timerfd_create => return self.create_timerfd(call),
-            libc::SYS_timer_gettime => {
-                self.timers.get(posix_key)?.write_setting(thread, args[1], now, Resolution::Nanoseconds)?;
-            }
-            libc::SYS_timer_settime => set_time(self.timers.get(posix_key)?, call, now)?,
-            _ => {
-                let file = self.duplicate_fd(thread, args[0])?;
-                let inode = fstat(&file)?.st_ino;
-                let key = TimerKey::File { inode };
-                if number == libc::SYS_timerfd_gettime {
-                    self.timers.get(key)?.write_setting(thread, args[1], now, Resolution::Nanoseconds)?;
-                } else {
-                    self.timers.take_expirations(&file, inode);
-                    set_time(self.timers.get(key)?, call, now)?;
-                }
-            }
-        }
-        Ok(0)
+impl<H> Context<'_, H> {
+    /// Handles `setitimer`.
+    pub(crate) fn set_interval_timer(
+        &mut self,
+        which: i32,
+        new: Option<Pointer>,
+        old: Option<Pointer>,
+    ) -> Outcome {
+        let (now, process, unit) =
+            (self.program.clock.now(), self.thread().process, Resolution::Microseconds);
+        let (interval, value) = new.map_or(Ok((0, 0)), |new| read_setting(new, unit))?;
+        let timer = self.program.timers.interval_timer(process, which)?;
+        timer.write_setting(old, now, unit).inspect(|_| timer.arm(now, value, interval, false))
+    }
+}
+
+impl Caller<'_> {
+    pub(crate) fn get_interval_timer(&mut self, which: i32, output: Option<Pointer>) -> Outcome {
+        let (now, process) = (self.program.clock.now(), self.thread().process);
+        self.program.timers.interval_timer(process, which)?.write_setting(
+            output,
+            now,
+            Resolution::Microseconds,
+        )
     }
 
-    fn create_posix_timer(&mut self, process: u32, call: &Syscall) -> Result<(), Errno> {
-        let Syscall { thread, args: [clock, event, id_address, ..], .. } = *call;
-        let id = self.timers.next_id;
+    pub(crate) fn set_alarm(&mut self, seconds: u32) -> Outcome {
+        let (now, process) = (self.program.clock.now(), self.thread().process);
+        let timer = self.program.timers.interval_timer(process, libc::ITIMER_REAL)?;
+        let remaining = timer.remaining(now);
+        timer.arm(now, u64::from(seconds) * SECOND, 0, false);
+        // A pending alarm is never reported as zero seconds.
+        Ok(succeed((remaining.saturating_add(SECOND / 2) / SECOND).max(remaining.min(1)).cast_signed()))
+    }
+
+    /// Finds one of the caller's POSIX timers.
+    pub(crate) fn posix_timer(&mut self, id: u32) -> Result<TimerKey, Errno> {
+        let key = TimerKey::Posix { process: self.thread().process, id };
+        self.program.timers.get(key).map(|timer| timer.key)
+    }
+
+    /// Finds a timerfd. With `is_reset`, discards its expirations.
+    pub(crate) fn timerfd(&mut self, fd: Fd, is_reset: bool) -> Result<TimerKey, Errno> {
+        let file = self.file(fd)?.into();
+        let inode = fstat(&file)?.st_ino;
+        if is_reset {
+            self.program.timers.take_expirations(&file, inode);
+        }
+        Ok(TimerKey::File { inode })
+    }
+
+    pub(crate) fn get_timer(&mut self, key: TimerKey, output: Option<Pointer>) -> Outcome {
+        self.program.timers.get(key)?.write_setting(output, self.program.clock.now(), Resolution::Nanoseconds)
+    }
+
+    pub(crate) fn set_timer(
+        &mut self,
+        key: TimerKey,
+        flags: i32,
+        new: Pointer,
+        old: Option<Pointer>,
+    ) -> Outcome {
+        let (timer, now, unit) =
+            (self.program.timers.get(key)?, self.program.clock.now(), Resolution::Nanoseconds);
+        let (interval, value) = read_setting(new, unit)?;
+        timer
+            .write_setting(old, now, unit)
+            .inspect(|_| timer.arm(now, value, interval, flags & libc::TIMER_ABSTIME != 0))
+    }
+
+    pub(crate) fn count_overruns(&mut self, id: u32) -> Outcome {
+        let key = self.posix_timer(id)?;
+        Ok(succeed(overrun(self.program.timers.get(key)?.expirations).into()))
+    }
+
+    pub(crate) fn delete_timer(&mut self, id: u32) -> Outcome {
+        let key = self.posix_timer(id)?;
+        self.program.timers.all.retain(|timer| timer.key != key);
+        Ok(succeed(0))
+    }
+
+    pub(crate) fn create_posix_timer(
+        &mut self,
+        clock: u64,
+        event: Option<Pointer>,
+        output: Pointer,
+    ) -> Outcome {
+        let (id, process) = (self.program.timers.next_id, self.thread().process);
         // A `sigevent` consists of the value, the signal, the notification method and a thread ID.
-        let field = |offset: u64| memory::read_u32(thread, event + offset);
-        let (value, number, method) = match event {
-            0 => (id.into(), SIGALRM, libc::SIGEV_SIGNAL),
-            _ => (memory::read_u64(thread, event)?, field(8)?.into(), field(12)?.cast_signed()),
+        let (value, number, method, thread) = match event.map(Pointer::read_words).transpose()? {
+            None => (id.into(), SIGALRM, libc::SIGEV_SIGNAL, 0),
+            Some([value, how, thread]) => (value, how & 0xffff_ffff, (how >> 32) as i32, thread as u32),
         };
         let signal = Signal {
             process,
@@ -251,18 +286,17 @@ impl Supervisor {
             _ if !(1..=LAST_SIGNAL).contains(&number) => return Err(Errno::EINVAL),
             libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => Action::Signal(signal),
             libc::SIGEV_THREAD_ID => {
-                Action::Signal(Signal { thread: Some(self.real_id(field(16)?)), ..signal })
+                Action::Signal(Signal { thread: Some(self.program.real_id(thread)), ..signal })
             }
             _ => return Err(Errno::EINVAL),
         };
-        memory::write(thread, id_address, &id.to_ne_bytes())?;
-        self.timers.next_id += 1;
-        self.timers.add(TimerKey::Posix { process, id }, clock, action);
-        Ok(())
+        output.write(&id.to_ne_bytes())?;
+        self.program.timers.next_id += 1;
+        self.program.timers.add(TimerKey::Posix { process, id }, clock, action);
+        Ok(succeed(0))
     }
 
-    fn create_timerfd(&mut self, call: &Syscall) -> Result<i64, Errno> {
-        let (clock, flags) = (call.args[0], OFlag::from_bits_retain(call.args[1] as i32));
+    pub(crate) fn create_timerfd(&mut self, clock: u64, flags: OFlag) -> Outcome {
         let is_supported = matches!(
             clock as i32,
             libc::CLOCK_REALTIME | libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME..=libc::CLOCK_BOOTTIME_ALARM
@@ -270,29 +304,22 @@ impl Supervisor {
         if !is_supported || !(OFlag::O_NONBLOCK | OFlag::O_CLOEXEC).contains(flags) {
             return Err(Errno::EINVAL);
         }
-        self.timers.remove_closed_files();
+        self.program.timers.remove_closed_files();
         let (reader, writer) = io::pipe().map_err(|_| Errno::EMFILE)?;
         fcntl(&reader, FcntlArg::F_SETFL(flags & OFlag::O_NONBLOCK))?;
         fcntl(&writer, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
-        let slot = if flags.contains(OFlag::O_CLOEXEC) { FdSlot::CloseOnExec } else { FdSlot::Inherited };
-        let fd = self.listener.add_fd(call, reader.as_fd(), slot)?;
-        self.timers.add(TimerKey::File { inode: fstat(&reader)?.st_ino }, clock, Action::Write(writer));
-        Ok(fd.into())
+        self.program.timers.add(
+            TimerKey::File { inode: fstat(&reader)?.st_ino },
+            clock,
+            Action::Write(writer),
+        );
+        self.return_file(reader, flags.contains(OFlag::O_CLOEXEC))
     }
 }
 
-/// Handles `timer_settime` and `timerfd_settime`, which take the same arguments.
-fn set_time(timer: &mut Timer, call: &Syscall, now: Clocks) -> Result<(), Errno> {
-    let Syscall { thread, args: [_, flags, new, old, ..], .. } = *call;
-    let (interval, value) = read_setting(thread, new, Resolution::Nanoseconds)?;
-    timer.write_setting(thread, old, now, Resolution::Nanoseconds)?;
-    timer.arm(now, value, interval, flags as i32 & libc::TIMER_ABSTIME != 0);
-    Ok(())
-}
-
 /// Reads the interval and the initial value from an `itimerspec` or `itimerval`.
-fn read_setting(thread: u32, address: u64, unit: Resolution) -> Result<(u64, u64), Errno> {
-    Ok((memory::read_time(thread, address, unit)?, memory::read_time(thread, address + 16, unit)?))
+fn read_setting(setting: Pointer, unit: Resolution) -> Result<(u64, u64), Errno> {
+    Ok((setting.read_time(unit)?, setting.offset(16).read_time(unit)?))
 }
 
 /// Returns the overrun count of a signal that represents this many expirations.

@@ -8,7 +8,6 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
 use crate::Clocks;
 use crate::linux::clock::is_wall_clock;
-use crate::linux::filter::POLL_CALLS;
 use crate::linux::host::PendingSync;
 use crate::linux::kernel::{Response, Syscall, socket_option};
 use crate::linux::memory::{self, Resolution};
@@ -146,7 +145,11 @@ impl Deadline {
 impl Wait {
     /// Returns whether the call is one of the `poll`, `select` and `epoll_wait` families.
     pub(crate) fn is_poll(&self) -> bool {
-        POLL_CALLS.contains(&self.call.number)
+        use libc::{
+            SYS_epoll_pwait, SYS_epoll_pwait2, SYS_epoll_wait, SYS_poll, SYS_ppoll, SYS_pselect6, SYS_select,
+        };
+        [SYS_epoll_wait, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_poll, SYS_ppoll, SYS_select, SYS_pselect6]
+            .contains(&self.call.number)
     }
 
     /// Stores the time that is left in the timeout argument of `select` or `ppoll`.

@@ -109,7 +109,7 @@ impl Context<'_> {
         self.program.guest.aio.queues.contains_key(&key).then_some(key).ok_or(Errno::EINVAL)
     }
 
-    pub(super) fn create_aio_queue(&mut self, capacity: u32, output: Pointer) -> Outcome {
+    pub(crate) fn create_aio_queue(&mut self, capacity: u32, output: Pointer) -> Outcome {
         if output.read_words()? != [0] || capacity == 0 {
             return Err(Errno::EINVAL);
         }
@@ -120,7 +120,7 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
-    pub(super) fn destroy_aio_queue(&mut self, id: u64) -> Outcome {
+    pub(crate) fn destroy_aio_queue(&mut self, id: u64) -> Outcome {
         let key = self.find_queue(id)?;
         let aio = &mut self.program.guest.aio;
         if let Some((.., deadline)) = aio.syncing.iter().find(|(request, ..)| request.queue == key) {
@@ -131,7 +131,7 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
-    pub(super) fn submit_aio(&mut self, id: u64, count: i64, requests: Pointer) -> Outcome {
+    pub(crate) fn submit_aio(&mut self, id: u64, count: i64, requests: Pointer) -> Outcome {
         let queue = self.find_queue(id)?;
         for index in 0..u64::try_from(count).map_err(|_| Errno::EINVAL)? {
             match requests.offset(8 * index).read_words().and_then(|[address]| self.submit(queue, address)) {
@@ -195,7 +195,7 @@ impl Context<'_> {
     }
 
     /// Handles `io_getevents`, when it is called, when a request completes and when it times out.
-    pub(super) fn wait_for_aio(
+    pub(crate) fn wait_for_aio(
         &mut self,
         id: u64,
         min: i64,

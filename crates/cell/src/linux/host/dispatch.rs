@@ -1,4 +1,4 @@
-//! Passes each system call of a program on a host to its [handler](super::table).
+//! The state and the helpers that the handlers of a host share.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
@@ -14,19 +14,15 @@ use super::processes::{ChildEvent, PendingVfork};
 use super::real_files::to_errno;
 use super::shared_memory::Segment;
 use super::signal_calls::SignalPipe;
-use super::table::{Class, classify};
 use super::{DATA_FD, HostState, LIFELINE_FD};
-use crate::linux::arguments::{Argument, Fd, Pointer};
 use crate::linux::buffers::message_flags;
 use crate::linux::kernel::{FdSlot, Response, Syscall, kill_group_on_hangup};
 use crate::linux::signals::Signal;
-use crate::linux::syscalls::{Decision, succeed};
-use crate::linux::threads::{Process, State, Thread};
+pub(super) use crate::linux::syscalls::{Context, Outcome};
+use crate::linux::syscalls::{Decision, fail};
+use crate::linux::threads::State;
 use crate::linux::wait::{Condition, Deadline, WatchedFile, is_nonblocking, socket_deadline};
 use crate::{CrashPoint, Supervisor};
-
-/// The result of a handler. An error goes to the program. Only [`Decision::PassThrough`] lets the kernel execute the call.
-pub(super) type Outcome = Result<Decision, Errno>;
 
 /// The state that a host keeps for one program and its descendants.
 #[derive(Default)]
@@ -52,33 +48,15 @@ pub(crate) struct Guest {
     pub(crate) aio: Aio,
 }
 
-/// A system call, and the state that its handler may change.
-pub(crate) struct Context<'a> {
-    pub(super) program: &'a mut Supervisor,
-    pub(super) host: &'a mut HostState,
-    pub(super) call: Syscall,
-    /// The index of the calling thread.
-    index: usize,
-}
-
 impl Supervisor {
-    /// Like [`decide`](Self::decide), for the thread at `index` of a program on a host.
-    pub(crate) fn decide_on_host(&mut self, host: &mut HostState, index: usize, call: Syscall) -> Outcome {
+    /// Brings a host up to date before one of its calls is handled.
+    pub(crate) fn enter_host(&mut self, host: &mut HostState, call: &Syscall) -> Result<(), Errno> {
         if self.guest.lifeline.is_none() {
-            self.install_host_fds(host, &call).map_err(to_errno)?;
+            self.install_host_fds(host, call).map_err(to_errno)?;
         }
         host.disk.confirm();
         host.process_faults.reach(CrashPoint::Call);
-        let process = self.threads.process_of(call.thread)?;
-        process.library_patch.retry(process.id);
-        match classify(call.number) {
-            Class::Simulated(handler) => handler(&mut Context { program: self, host, call, index }),
-            Class::PassThrough => Ok(Decision::PassThrough),
-            Class::Ignored => Ok(succeed(0)),
-            Class::Privileged(feature) => Err(host.unsupported(feature, Errno::EPERM)),
-            Class::HasFallback => Err(Errno::ENOSYS),
-            Class::Unsupported(feature) => Err(host.unsupported(feature, Errno::ENOSYS)),
-        }
+        Ok(())
     }
 
     /// Handles the blocked calls whose condition `is_affected` selects again, oldest first, and makes the threads that can
@@ -88,12 +66,8 @@ impl Supervisor {
         let calls: BTreeMap<u64, Syscall> = waits.map(|wait| (wait.sequence, wait.call)).collect();
         let mut has_woken = false;
         for call in calls.into_values() {
-            let (Some(host), Some(index)) = (self.host.clone(), self.threads.position(call.thread)) else {
-                continue;
-            };
-            let decision = self.decide_on_host(&mut host.lock(), index, call);
-            match (decision.unwrap_or_else(crate::linux::syscalls::fail), &mut self.threads.all[index].state)
-            {
+            let Some(index) = self.threads.position(call.thread) else { continue };
+            match (self.decide(index, call).unwrap_or_else(fail), &mut self.threads.all[index].state) {
                 (Decision::Wait(condition, _), State::Blocked(wait)) => {
                     wait.condition = condition;
                     continue;
@@ -127,35 +101,6 @@ impl Supervisor {
 }
 
 impl Context<'_> {
-    pub(super) fn thread(&mut self) -> &mut Thread {
-        &mut self.program.threads.all[self.index]
-    }
-
-    pub(super) fn process(&mut self) -> Result<&mut Process, Errno> {
-        self.program.threads.process_of(self.call.thread)
-    }
-
-    /// Finds a process of this host by its virtual ID. Zero selects the caller.
-    pub(super) fn find_process(&mut self, pid: u32) -> Result<&mut Process, Errno> {
-        let thread = if pid == 0 { self.call.thread } else { self.program.real_id(pid) };
-        self.program.threads.process_of(thread)
-    }
-
-    pub(super) fn pointer(&self, address: u64) -> Pointer {
-        Pointer::decode(self.call.thread, address)
-    }
-
-    /// Duplicates one of the caller's file descriptors.
-    pub(super) fn file(&mut self, fd: Fd) -> Result<File, Errno> {
-        Ok(self.process()?.duplicate_fd(fd.0)?.into())
-    }
-
-    /// Installs a file in the calling process, and makes the call return its file descriptor.
-    pub(super) fn return_file(&self, file: impl AsFd, closes_on_exec: bool) -> Outcome {
-        let slot = if closes_on_exec { FdSlot::CloseOnExec } else { FdSlot::Inherited };
-        Ok(succeed(self.program.listener.add_fd(&self.call, file.as_fd(), slot)?.into()))
-    }
-
     pub(super) fn may_block(&self, file: &File) -> bool {
         message_flags(&self.call) & libc::MSG_DONTWAIT == 0 && !is_nonblocking(file)
     }

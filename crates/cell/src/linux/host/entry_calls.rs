@@ -20,7 +20,7 @@ impl Context<'_> {
         self.locate_for_change(base, &path.read_path()?, LastLink::Keep)
     }
 
-    pub(super) fn create_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
+    pub(crate) fn create_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
         let Location { path, place, .. } = self.locate_entry(base, name)?;
         match place {
             Place::System if self.system_entry(&path).is_none() => return Err(Errno::ENOENT),
@@ -32,12 +32,12 @@ impl Context<'_> {
         Ok(PassThrough)
     }
 
-    pub(super) fn create_symlink(&mut self, base: Fd, name: Pointer) -> Outcome {
+    pub(crate) fn create_symlink(&mut self, base: Fd, name: Pointer) -> Outcome {
         self.host.has_symlinks = true;
         self.create_entry(base, name)
     }
 
-    pub(super) fn remove_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
+    pub(crate) fn remove_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
         let Location { path, place, .. } = self.locate_entry(base, name)?;
         match place {
             Place::Disk => self.host.expect(EntryChange::Remove(path)),
@@ -51,7 +51,7 @@ impl Context<'_> {
         Ok(PassThrough)
     }
 
-    pub(super) fn link(&mut self, from: (Fd, Pointer), to: (Fd, Pointer), flags: i32) -> Outcome {
+    pub(crate) fn link(&mut self, from: (Fd, Pointer), to: (Fd, Pointer), flags: i32) -> Outcome {
         let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { LastLink::Keep } else { LastLink::Follow };
         let (source, target) =
             (self.locate_for_change(from.0, &from.1.read_path()?, last)?, self.locate_entry(to.0, to.1)?);
@@ -63,7 +63,7 @@ impl Context<'_> {
         }
     }
 
-    pub(super) fn rename(&mut self, from: (Fd, Pointer), to: (Fd, Pointer), flags: u32) -> Outcome {
+    pub(crate) fn rename(&mut self, from: (Fd, Pointer), to: (Fd, Pointer), flags: u32) -> Outcome {
         let (from, to) = (self.locate_entry(from.0, from.1)?, self.locate_entry(to.0, to.1)?);
         match to.place {
             // The disk is a file system of its own, so that a power loss cannot affect files outside it.

@@ -36,7 +36,7 @@ pub(super) fn file_type(stat: &libc::stat) -> u32 {
 }
 
 impl Context<'_> {
-    pub(super) fn open(&mut self, base: Fd, name: Pointer, flags: OFlag, mode: u32) -> Outcome {
+    pub(crate) fn open(&mut self, base: Fd, name: Pointer, flags: OFlag, mode: u32) -> Outcome {
         let is_exclusive = flags.contains(OFlag::O_CREAT | OFlag::O_EXCL);
         let last =
             if is_exclusive || flags.contains(OFlag::O_NOFOLLOW) { LastLink::Keep } else { LastLink::Follow };
@@ -107,7 +107,6 @@ impl Context<'_> {
                 None => self.host.record_outside_access(&path, is_writable(flags)),
             },
         }
-        self.process()?.library_patch.on_open(&path);
         if is_redirected { self.open_on_behalf(&path, flags, mode) } else { Ok(PassThrough) }
     }
 
@@ -134,20 +133,20 @@ impl Context<'_> {
         self.return_file(file, flags.contains(OFlag::O_CLOEXEC))
     }
 
-    pub(super) fn close(&mut self, fd: Fd) -> Outcome {
-        if is_reserved(fd) { Err(Errno::EBADF) } else { self.program.decide(&self.call) }
+    pub(crate) fn close(&mut self, fd: Fd) -> Outcome {
+        if is_reserved(fd) { Err(Errno::EBADF) } else { self.release_fd(fd) }
     }
 
     /// Handles `dup2` and `dup3`.
-    pub(super) fn replace_fd(&mut self, fd: Fd) -> Outcome {
+    pub(crate) fn replace_fd(&mut self, fd: Fd) -> Outcome {
         if is_reserved(fd) {
             return Err(self.host.unsupported("file descriptors 1000 and 1001", Errno::EBUSY));
         }
-        self.program.decide(&self.call)
+        self.release_fd(fd)
     }
 
     /// Handles `fcntl`.
-    pub(super) fn control_file(&mut self, fd: Fd, command: i32, argument: Pointer) -> Outcome {
+    pub(crate) fn control_file(&mut self, fd: Fd, command: i32, argument: Pointer) -> Outcome {
         match command {
             _ if is_reserved(fd) => Err(Errno::EBADF),
             libc::F_GETLK | libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_range(fd, command, argument),
@@ -156,7 +155,7 @@ impl Context<'_> {
     }
 
     /// Handles `ioctl`.
-    pub(super) fn control_device(&mut self, fd: Fd, request: u32, argument: Pointer) -> Outcome {
+    pub(crate) fn control_device(&mut self, fd: Fd, request: u32, argument: Pointer) -> Outcome {
         let (file, socket) = self.socket(fd)?;
         match (request >> 8 & 0xff, socket) {
             (0x89, _) => self.describe_interface(request, argument),
@@ -169,7 +168,7 @@ impl Context<'_> {
         }
     }
 
-    pub(super) fn truncate_path(&mut self, name: Pointer, size: i64) -> Outcome {
+    pub(crate) fn truncate_path(&mut self, name: Pointer, size: i64) -> Outcome {
         let (size, name) = (u64::try_from(size).map_err(|_| Errno::EINVAL)?, name.read_path()?);
         let Location { path, place, .. } = self.locate_for_change(CWD, &name, LastLink::Follow)?;
         if place == Place::Private {
@@ -200,7 +199,7 @@ impl Context<'_> {
         Ok(applies.then_some((file, stat)))
     }
 
-    pub(super) fn truncate(&mut self, fd: Fd, size: i64) -> Outcome {
+    pub(crate) fn truncate(&mut self, fd: Fd, size: i64) -> Outcome {
         let size = u64::try_from(size).map_err(|_| Errno::EINVAL)?;
         let Some((file, stat)) = self.writable_disk_file(fd)? else { return Ok(PassThrough) };
         self.host.disk.resize(&file, &stat, size).map_err(to_errno)?;
@@ -208,7 +207,7 @@ impl Context<'_> {
     }
 
     /// Handles `fallocate`. The file stays sparse, which behaves the same and costs no real space.
-    pub(super) fn allocate(&mut self, fd: Fd, mode: i32, offset: i64, length: i64) -> Outcome {
+    pub(crate) fn allocate(&mut self, fd: Fd, mode: i32, offset: i64, length: i64) -> Outcome {
         let Some((file, stat)) = self.writable_disk_file(fd)? else { return Ok(PassThrough) };
         if offset < 0 || length <= 0 {
             return Err(Errno::EINVAL);

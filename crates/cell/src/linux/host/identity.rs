@@ -42,13 +42,13 @@ impl Limits {
 }
 
 /// Stores `value` at each pointer that is not null.
-pub(super) fn fill(outputs: &[Option<Pointer>], value: u32) -> Outcome {
+pub(crate) fn fill(outputs: &[Option<Pointer>], value: u32) -> Outcome {
     outputs.iter().flatten().try_for_each(|output| output.write(&value.to_ne_bytes()))?;
     Ok(succeed(0))
 }
 
 /// Handles `capget`. A process has no capabilities.
-pub(super) fn describe_capabilities(header: Pointer, sets: Option<Pointer>) -> Outcome {
+pub(crate) fn describe_capabilities(header: Pointer, sets: Option<Pointer>) -> Outcome {
     const LATEST_VERSION: u32 = 0x2008_0522;
     match (header.read_u32()?, sets) {
         (0x1998_0330, Some(sets)) => sets.write(&[0; 12])?,
@@ -60,27 +60,27 @@ pub(super) fn describe_capabilities(header: Pointer, sets: Option<Pointer>) -> O
 
 impl Context<'_> {
     /// Handles `uname`.
-    pub(super) fn describe_kernel(&self, output: Pointer) -> Outcome {
+    pub(crate) fn describe_kernel(&self, output: Pointer) -> Outcome {
         let fields = ["Linux", &self.host.name, KERNEL_RELEASE, "#1", "x86_64", "(none)"];
         output.write(fields.map(|field| format!("{field:\0<65.64}")).concat().as_bytes())?;
         Ok(succeed(0))
     }
 
     /// Handles `sysinfo`.
-    pub(super) fn describe_memory(&self, output: Pointer) -> Outcome {
+    pub(crate) fn describe_memory(&self, output: Pointer) -> Outcome {
         let uptime = self.program.clock.now().monotonic / 1_000_000_000;
         output.write_words(&[uptime, 0, 0, 0, MEMORY_BYTES, MEMORY_BYTES / 2, 0, 0, 0, 0, 1, 0, 0, 1])?;
         Ok(succeed(0))
     }
 
     /// Handles `sched_setaffinity`, whose mask must include the only CPU.
-    pub(super) fn set_affinity(&mut self, pid: u32, length: u32, mask: Pointer) -> Outcome {
+    pub(crate) fn set_affinity(&mut self, pid: u32, length: u32, mask: Pointer) -> Outcome {
         self.find_process(pid)?;
         if length == 0 || mask.read_bytes(1)?[0] & 1 == 0 { Err(Errno::EINVAL) } else { Ok(succeed(0)) }
     }
 
     /// Handles `adjtimex`, which reports a synchronized clock.
-    pub(super) fn describe_clock(&mut self, state: Pointer) -> Outcome {
+    pub(crate) fn describe_clock(&mut self, state: Pointer) -> Outcome {
         if !matches!(state.read_u32()?, 0 | libc::ADJ_OFFSET_SS_READ) {
             return Err(self.host.unsupported("setting the clock", Errno::EPERM));
         }
@@ -92,7 +92,7 @@ impl Context<'_> {
     }
 
     /// Handles `prlimit` and its predecessors.
-    pub(super) fn limit(
+    pub(crate) fn limit(
         &mut self,
         pid: u32,
         resource: u32,

@@ -27,7 +27,7 @@ const GET_REGISTER_SET: u64 = 0x4204;
 
 impl Context<'_> {
     /// Handles `ptrace`, which is unsupported for any process but the helper.
-    pub(super) fn trace_parent(&mut self, request: u64, target: u32, set: i32, data: Pointer) -> Outcome {
+    pub(crate) fn trace_parent(&mut self, request: u64, target: u32, set: i32, data: Pointer) -> Outcome {
         let &mut Process { id: helper, parent, is_leak_checker, .. } = self.process()?;
         if !is_leak_checker || !matches!(request, ATTACH | DETACH | GET_REGISTERS | GET_REGISTER_SET) {
             return Err(self.host.unsupported("ptrace", Errno::ENOSYS));

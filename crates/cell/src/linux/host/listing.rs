@@ -34,7 +34,7 @@ impl Context<'_> {
     ///
     /// A reader sees a snapshot of the directory, taken at the reader's first call. The file offset identifies the snapshot
     /// and an index into it.
-    pub(super) fn list_directory(&mut self, fd: Fd, output: Pointer, capacity: u32) -> Outcome {
+    pub(crate) fn list_directory(&mut self, fd: Fd, output: Pointer, capacity: u32) -> Outcome {
         let directory = self.file(fd)?;
         let Location { path, place, .. } = self.host.locate_file(&directory);
         if place == Place::Outside {

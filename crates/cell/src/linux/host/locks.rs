@@ -54,7 +54,7 @@ impl Context<'_> {
     }
 
     /// Handles `flock`.
-    pub(super) fn lock_file(&mut self, fd: Fd, operation: i32) -> Outcome {
+    pub(crate) fn lock_file(&mut self, fd: Fd, operation: i32) -> Outcome {
         let attempt = match operation {
             libc::LOCK_SH => FlockOperation::NonBlockingLockShared,
             libc::LOCK_EX => FlockOperation::NonBlockingLockExclusive,

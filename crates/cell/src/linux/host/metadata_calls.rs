@@ -21,7 +21,7 @@ use crate::linux::syscalls::succeed;
 
 /// The structure in which a call passes the access and modification times.
 #[derive(Clone, Copy)]
-pub(super) enum TimeFormat {
+pub(crate) enum TimeFormat {
     Utimbuf,
     Timeval,
     Timespec,
@@ -87,7 +87,7 @@ impl Context<'_> {
         })
     }
 
-    pub(super) fn stat(&mut self, base: Fd, name: Option<Pointer>, output: Pointer, flags: i32) -> Outcome {
+    pub(crate) fn stat(&mut self, base: Fd, name: Option<Pointer>, output: Pointer, flags: i32) -> Outcome {
         let (identity, mode, size, times) = match self.find_subject(base, name, flags)? {
             Subject::Simulated(_, stat) => {
                 let inode = *self.host.disk.inode(stat.st_ino);
@@ -140,7 +140,7 @@ impl Context<'_> {
     }
 
     /// Handles `statfs` and `fstatfs`.
-    pub(super) fn describe_file_system(
+    pub(crate) fn describe_file_system(
         &mut self,
         base: Fd,
         name: Option<Pointer>,
@@ -172,7 +172,7 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
-    pub(super) fn access(&mut self, base: Fd, name: Pointer, wanted: u32, flags: i32) -> Outcome {
+    pub(crate) fn access(&mut self, base: Fd, name: Pointer, wanted: u32, flags: i32) -> Outcome {
         let mode = match self.find_subject(base, Some(name), flags)? {
             _ if wanted > 7 => return Err(Errno::EINVAL),
             Subject::Simulated(_, stat) | Subject::Anonymous(stat) => stat.st_mode,
@@ -183,7 +183,7 @@ impl Context<'_> {
         if mode >> 6 & wanted == wanted { Ok(succeed(0)) } else { Err(Errno::EACCES) }
     }
 
-    pub(super) fn change_mode(&mut self, base: Fd, name: Option<Pointer>, mode: u32) -> Outcome {
+    pub(crate) fn change_mode(&mut self, base: Fd, name: Option<Pointer>, mode: u32) -> Outcome {
         match self.find_subject(base, name, 0)? {
             Subject::Simulated(location, stat) => {
                 self.host.disk.inode(stat.st_ino).times[2] = self.host.disk.file_time();
@@ -200,11 +200,11 @@ impl Context<'_> {
     }
 
     /// Handles `chown` and its variants, which have no effect because a host has one user.
-    pub(super) fn change_owner(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Outcome {
+    pub(crate) fn change_owner(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Outcome {
         self.require(base, name, flags).map(|_| succeed(0))
     }
 
-    pub(super) fn set_times(
+    pub(crate) fn set_times(
         &mut self,
         base: Fd,
         name: Option<Pointer>,
@@ -236,7 +236,7 @@ impl Context<'_> {
     }
 
     /// Handles `getcwd`.
-    pub(super) fn working_directory(&self, output: Pointer, capacity: u64) -> Outcome {
+    pub(crate) fn working_directory(&self, output: Pointer, capacity: u64) -> Outcome {
         let Location { path, place, .. } = self.locate(CWD, Path::new("."), LastLink::Keep)?;
         if place == Place::Outside || path.as_os_str().as_bytes().ends_with(b" (deleted)") && !path.exists() {
             return Ok(PassThrough);
@@ -250,7 +250,7 @@ impl Context<'_> {
     }
 
     /// Handles `readlink` and `readlinkat`, which must not reveal real paths or inodes.
-    pub(super) fn read_link(&mut self, base: Fd, name: Pointer, output: Pointer, capacity: i32) -> Outcome {
+    pub(crate) fn read_link(&mut self, base: Fd, name: Pointer, output: Pointer, capacity: i32) -> Outcome {
         let name = name.read_path()?;
         if name.as_os_str().is_empty() || capacity <= 0 {
             return Ok(PassThrough);

@@ -140,20 +140,16 @@ impl Supervisor {
 
 impl Context<'_> {
     /// Handles `clone`, `fork` and `vfork`.
-    pub(super) fn clone_process(&mut self, flags: i32, stack: u64) -> Outcome {
+    pub(crate) fn clone_process(&mut self, flags: i32, stack: u64) -> Outcome {
         const NAMESPACES: i32 = libc::CLONE_NEWNS | 0x7e00_0000;
         if flags & NAMESPACES != 0 {
             return Err(self.host.unsupported("mounts and namespaces", Errno::EPERM));
         }
-        if flags & libc::CLONE_THREAD != 0 && !std::mem::replace(&mut self.process()?.has_had_threads, true) {
-            // This fails only if the process has been killed.
-            let _ = super::mutex_loops::count_locks(self.process()?.id);
-        }
-        let is_vfork = match self.program.decide(&self.call)? {
+        let is_vfork = match self.spawn(flags) {
             Decision::Spawn { is_vfork } if flags & libc::CLONE_THREAD == 0 => is_vfork,
             other => return Ok(other),
         };
-        let &mut Process { id: parent, group, limits, .. } = self.process()?;
+        let &mut Process { id: parent, group, limits, patches, .. } = self.process()?;
         let mut args = self.call.args;
         // `CLONE_UNTRACED` would hide the child from the supervisor, and has no other effect.
         let real_flags = flags & !libc::CLONE_UNTRACED | libc::CLONE_PARENT;
@@ -169,7 +165,8 @@ impl Context<'_> {
         let virtual_pid = self.program.next_pid;
         self.program.register_thread(child.id(), State::Running);
         if let Ok(process) = self.program.threads.process_of(child.id()) {
-            (process.parent, process.group, process.limits) = (parent, group, limits);
+            (process.parent, process.group, process.limits, process.patches) =
+                (parent, group, limits, patches);
             process.is_leak_checker = flags & HELPER_FLAGS == HELPER_FLAGS;
         }
         if is_vfork {
@@ -183,7 +180,7 @@ impl Context<'_> {
     }
 
     /// Handles `wait4`.
-    pub(super) fn wait_for_status(
+    pub(crate) fn wait_for_status(
         &mut self,
         target: i32,
         status: Option<Pointer>,
@@ -198,7 +195,7 @@ impl Context<'_> {
     }
 
     /// Handles `waitid`.
-    pub(super) fn wait_for_info(
+    pub(crate) fn wait_for_info(
         &mut self,
         kind: u32,
         id: i32,
@@ -258,12 +255,12 @@ impl Context<'_> {
     }
 
     /// Returns a process's group. Sessions are not distinguished from groups.
-    pub(super) fn group(&mut self, pid: u32) -> Outcome {
+    pub(crate) fn group(&mut self, pid: u32) -> Outcome {
         Ok(succeed(self.find_process(pid)?.group.into()))
     }
 
     /// Handles `setpgid`. The real processes stay in one group, so that they can be killed together.
-    pub(super) fn set_group(&mut self, pid: u32, group: u32) -> Outcome {
+    pub(crate) fn set_group(&mut self, pid: u32, group: u32) -> Outcome {
         let process = self.find_process(pid)?;
         let new = if group == 0 { process.virtual_pid } else { group };
         let old = std::mem::replace(&mut process.group, new);
@@ -274,7 +271,7 @@ impl Context<'_> {
     }
 
     /// Handles the `prctl` options that the filter intercepts.
-    pub(super) fn control_process(&mut self, option: i32, argument: u64) -> Outcome {
+    pub(crate) fn control_process(&mut self, option: i32, argument: u64) -> Outcome {
         match option {
             libc::PR_SET_PDEATHSIG if argument > LAST_SIGNAL => return Err(Errno::EINVAL),
             libc::PR_SET_PDEATHSIG => self.process()?.parent_death_signal = argument,

@@ -25,7 +25,7 @@ pub(super) struct Segment {
 
 impl Context<'_> {
     /// Handles `shmctl`.
-    pub(super) fn control_segment(&mut self, id: u32, command: i32, output: Pointer) -> Outcome {
+    pub(crate) fn control_segment(&mut self, id: u32, command: i32, output: Pointer) -> Outcome {
         let segment =
             self.program.guest.segments.iter_mut().find(|segment| segment.id == id).ok_or(Errno::EINVAL)?;
         match command {
@@ -47,7 +47,7 @@ impl Context<'_> {
     }
 
     /// Handles `shmat`.
-    pub(super) fn attach_segment(&self, id: u32, address: u64) -> Outcome {
+    pub(crate) fn attach_segment(&self, id: u32, address: u64) -> Outcome {
         let segment =
             self.program.guest.segments.iter().find(|segment| segment.id == id).ok_or(Errno::EINVAL)?;
         let fd = self.program.listener.add_fd(&self.call, segment.file.as_fd(), FdSlot::CloseOnExec)? as u64;
@@ -65,7 +65,7 @@ impl Context<'_> {
     }
 
     /// Handles `shmget`.
-    pub(super) fn get_segment(&mut self, key: i32, size: u64, flags: i32) -> Result<u32, Errno> {
+    pub(crate) fn get_segment(&mut self, key: i32, size: u64, flags: i32) -> Result<u32, Errno> {
         let segments = &mut self.program.guest.segments;
         match segments.iter().find(|segment| segment.key == key && key != libc::IPC_PRIVATE) {
             Some(_) if flags & libc::IPC_CREAT != 0 && flags & libc::IPC_EXCL != 0 => Err(Errno::EEXIST),

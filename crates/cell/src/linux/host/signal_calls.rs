@@ -25,7 +25,7 @@ pub(super) struct SignalPipe {
 
 impl Context<'_> {
     /// Handles `kill` and, given a `siginfo_t`, `sigqueue`.
-    pub(super) fn kill(&mut self, target: i32, signal: i32, queued: Option<Pointer>) -> Outcome {
+    pub(crate) fn kill(&mut self, target: i32, signal: i32, queued: Option<Pointer>) -> Outcome {
         let &mut Process { id: sender, group: own_group, virtual_pid, .. } = self.process()?;
         let number =
             u64::try_from(signal).ok().filter(|number| *number <= LAST_SIGNAL).ok_or(Errno::EINVAL)?;
@@ -67,12 +67,6 @@ impl Context<'_> {
         if is_found { Ok(succeed(0)) } else { Err(Errno::ESRCH) }
     }
 
-    /// Handles `tkill` and `tgkill`, whose first argument is a thread or its process.
-    pub(super) fn kill_thread(&mut self, target: u32) -> Outcome {
-        self.program.threads.position(self.program.real_id(target)).ok_or(Errno::ESRCH)?;
-        Ok(self.program.signal_call(&self.call))
-    }
-
     /// Sends a signal to the calling thread when its call returns.
     pub(super) fn raise(&mut self, signal: i32) -> Result<(), Errno> {
         let &mut Process { id: process, virtual_pid, .. } = self.process()?;
@@ -82,16 +76,21 @@ impl Context<'_> {
     }
 
     /// Handles `setitimer`. A timer that counts CPU time would never expire.
-    pub(super) fn set_interval_timer(&mut self, which: i32, setting: Option<Pointer>) -> Outcome {
+    pub(crate) fn set_real_timer(
+        &mut self,
+        which: i32,
+        setting: Option<Pointer>,
+        old: Option<Pointer>,
+    ) -> Outcome {
         let value = setting.map_or(Ok([0; 2]), |setting| setting.offset(16).read_words())?;
         if matches!(which, libc::ITIMER_VIRTUAL | libc::ITIMER_PROF) && value != [0; 2] {
             return Err(self.host.unsupported("profiling timers", Errno::EINVAL));
         }
-        self.program.decide(&self.call)
+        self.set_interval_timer(which, setting, old)
     }
 
     /// Handles `signalfd`.
-    pub(super) fn create_signal_pipe(&mut self, fd: Fd, mask: Pointer, flags: OFlag) -> Outcome {
+    pub(crate) fn create_signal_pipe(&mut self, fd: Fd, mask: Pointer, flags: OFlag) -> Outcome {
         let (process, [mask]) = (self.thread().process, mask.read_words()?);
         if fd != Fd(-1) {
             self.program

@@ -35,7 +35,7 @@ impl Context<'_> {
         ))
     }
 
-    pub(super) fn create_socket(&mut self, family: i32, kind: i32, protocol: i32) -> Outcome {
+    pub(crate) fn create_socket(&mut self, family: i32, kind: i32, protocol: i32) -> Outcome {
         let family = match family {
             libc::AF_UNIX => return Ok(PassThrough),
             libc::AF_INET => Family::Ipv4,
@@ -70,7 +70,7 @@ impl Context<'_> {
         self.return_file(program_end, flags & libc::SOCK_CLOEXEC != 0)
     }
 
-    pub(super) fn bind(&mut self, fd: Fd, address: Pointer, length: u32) -> Outcome {
+    pub(crate) fn bind(&mut self, fd: Fd, address: Pointer, length: u32) -> Outcome {
         let (file, id) = self.socket(fd)?;
         let Some(id) = id else { return self.bind_unix(&file, address, length) };
         match &self.host.network.sockets[id] {
@@ -81,7 +81,7 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
-    pub(super) fn listen(&mut self, fd: Fd) -> Outcome {
+    pub(crate) fn listen(&mut self, fd: Fd) -> Outcome {
         let (file, Some(id)) = self.socket(fd)? else { return Ok(PassThrough) };
         let network = &mut self.host.network;
         match network.sockets[id].state {
@@ -98,7 +98,7 @@ impl Context<'_> {
         Ok(succeed(0))
     }
 
-    pub(super) fn connect(&mut self, fd: Fd, address: Pointer, length: u32) -> Outcome {
+    pub(crate) fn connect(&mut self, fd: Fd, address: Pointer, length: u32) -> Outcome {
         let (file, id) = self.socket(fd)?;
         let Some(id) = id else { return self.connect_unix(&file, address, length) };
         let socket = &mut self.host.network.sockets[id];
@@ -151,7 +151,7 @@ impl Context<'_> {
         self.program.listener.add_fd(&self.call, program_end.as_fd(), slot).map(drop)
     }
 
-    pub(super) fn accept(&mut self, fd: Fd, address: Pointer, length: Pointer, flags: i32) -> Outcome {
+    pub(crate) fn accept(&mut self, fd: Fd, address: Pointer, length: Pointer, flags: i32) -> Outcome {
         let (file, id) = self.socket(fd)?;
         let Some(id) = id else {
             let is_listening = getsockopt(&file, sockopt::AcceptConn)?;
@@ -187,7 +187,7 @@ impl Context<'_> {
     }
 
     /// Handles `shutdown`. The kernel also shuts down the channel, which wakes the threads that wait for it.
-    pub(super) fn shut_down(&mut self, fd: Fd, how: i32) -> Outcome {
+    pub(crate) fn shut_down(&mut self, fd: Fd, how: i32) -> Outcome {
         let (file, Some(id)) = self.socket(fd)? else { return Ok(PassThrough) };
         if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
             return Err(Errno::EINVAL);
@@ -223,7 +223,7 @@ impl Context<'_> {
     }
 
     /// Handles `getsockname`.
-    pub(super) fn local_name(&mut self, fd: Fd, address: Pointer, length: Pointer) -> Outcome {
+    pub(crate) fn local_name(&mut self, fd: Fd, address: Pointer, length: Pointer) -> Outcome {
         let (file, id) = self.socket(fd)?;
         let Some(id) = id else {
             return self.unix_name(&file, nix::sys::socket::getsockname, address, length);
@@ -237,7 +237,7 @@ impl Context<'_> {
     }
 
     /// Handles `getpeername`.
-    pub(super) fn peer_name(&mut self, fd: Fd, address: Pointer, length: Pointer) -> Outcome {
+    pub(crate) fn peer_name(&mut self, fd: Fd, address: Pointer, length: Pointer) -> Outcome {
         let (file, id) = self.socket(fd)?;
         let Some(id) = id else {
             return self.unix_name(&file, nix::sys::socket::getpeername, address, length);

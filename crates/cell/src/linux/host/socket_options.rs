@@ -81,7 +81,7 @@ impl Socket {
 }
 
 impl Context<'_> {
-    pub(super) fn get_option(&mut self, fd: Fd, key: OptionKey, output: Pointer, length: Pointer) -> Outcome {
+    pub(crate) fn get_option(&mut self, fd: Fd, key: OptionKey, output: Pointer, length: Pointer) -> Outcome {
         let (file, id) = self.socket(fd)?;
         let mut value = match (key, id.map(|id| &mut self.host.network.sockets[id])) {
             ((SOL_SOCKET, libc::SO_PEERCRED), None) => {
@@ -112,7 +112,7 @@ impl Context<'_> {
         output.write_sized(length, &value).map(|()| succeed(0))
     }
 
-    pub(super) fn set_option(&mut self, fd: Fd, key: OptionKey, input: Pointer, length: u32) -> Outcome {
+    pub(crate) fn set_option(&mut self, fd: Fd, key: OptionKey, input: Pointer, length: u32) -> Outcome {
         let (_, Some(id)) = self.socket(fd)? else { return Ok(PassThrough) };
         let socket = &mut self.host.network.sockets[id];
         socket.check_option(key)?;

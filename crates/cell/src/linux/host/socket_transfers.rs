@@ -99,7 +99,7 @@ impl Context<'_> {
     }
 
     fn receive_stream(&mut self, id: SocketId, file: File) -> Outcome {
-        if self.process()?.is_go {
+        if self.process()?.patches.is_go {
             fcntl(
                 &file,
                 FcntlArg::F_SETFL(status_flags(&file)? | OFlag::from_bits_retain(DIRECT_READ_FLAG)),

@@ -52,7 +52,7 @@ impl PendingSync {
 
 impl Context<'_> {
     /// Handles an `mmap` that is shared.
-    pub(super) fn map_file(&mut self, protection: i32, fd: Fd) -> Outcome {
+    pub(crate) fn map_file(&mut self, protection: i32, fd: Fd) -> Outcome {
         let file = self.file(fd)?;
         let stat = fstat(&file)?;
         if file_type(&stat) != libc::S_IFREG
@@ -76,7 +76,7 @@ impl Context<'_> {
     }
 
     /// Handles an `mprotect` that allows writing.
-    pub(super) fn make_writable(&mut self, address: u64, length: u64) -> Decision {
+    pub(crate) fn make_writable(&mut self, address: u64, length: u64) -> Decision {
         if !self.program.guest.protected_files.is_empty() {
             for mapping in self.mappings_between(address, address.saturating_add(length)) {
                 if self.maps_disk(&mapping)
@@ -101,7 +101,7 @@ impl Context<'_> {
     }
 
     /// Handles `fsync` and `fdatasync`.
-    pub(super) fn sync_file(&mut self, fd: Fd) -> Outcome {
+    pub(crate) fn sync_file(&mut self, fd: Fd) -> Outcome {
         let file = self.file(fd)?;
         let stat = fstat(&file)?;
         if !matches!(file_type(&stat), libc::S_IFREG | libc::S_IFDIR)
@@ -114,14 +114,14 @@ impl Context<'_> {
     }
 
     /// Handles `sync` and `syncfs`.
-    pub(super) fn sync_all(&mut self, fd: Option<Fd>) -> Outcome {
+    pub(crate) fn sync_all(&mut self, fd: Option<Fd>) -> Outcome {
         // On a real server, a file outside the data directory may well be on the same file system.
         fd.map(|fd| self.file(fd)).transpose()?;
         Ok(self.wait_for_sync(SyncScope::Everything, 0))
     }
 
     /// Handles `msync`.
-    pub(super) fn sync_memory(&mut self, address: u64, length: u64, flags: i32) -> Outcome {
+    pub(crate) fn sync_memory(&mut self, address: u64, length: u64, flags: i32) -> Outcome {
         if flags & !libc::MS_INVALIDATE != libc::MS_SYNC || !address.is_multiple_of(PAGE) || length == 0 {
             return Ok(PassThrough);
         }

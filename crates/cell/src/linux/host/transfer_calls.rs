@@ -20,6 +20,7 @@ use super::unsynced::SECTOR;
 use crate::CrashPoint;
 use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::buffers::{self, Buffers};
+use crate::linux::random_device::HEADER_READ_BYTES;
 use crate::linux::syscalls::Decision::{self, PassThrough};
 use crate::linux::syscalls::succeed;
 use crate::linux::wait::{Condition, Deadline, is_ready};
@@ -88,11 +89,13 @@ impl Source {
 }
 
 impl Context<'_> {
-    pub(super) fn read(&mut self, fd: Fd) -> Outcome {
+    pub(crate) fn read(&mut self, fd: Fd) -> Outcome {
         let file = self.file(fd)?;
         let stat = fstat(&file)?;
         match file_type(&stat) {
-            libc::S_IFREG if stat.st_size > 0 => Ok(PassThrough),
+            libc::S_IFREG if stat.st_size > 0 && !HEADER_READ_BYTES.contains(&self.call.args[2]) => {
+                Ok(PassThrough)
+            }
             libc::S_IFSOCK if let Some(id) = self.host.network.find(stat.st_ino) => self.receive(id, file),
             libc::S_IFIFO if status_flags(&file)?.contains(OFlag::O_WRONLY) => Ok(PassThrough),
             _ => self.program.read_file(&self.call, file.into()),
@@ -105,14 +108,14 @@ impl Context<'_> {
     }
 
     /// Handles `write` and its variants. `flags` holds `RWF_*` flags.
-    pub(super) fn write(&mut self, fd: Fd, offset: Option<i64>, flags: i32) -> Outcome {
+    pub(crate) fn write(&mut self, fd: Fd, offset: Option<i64>, flags: i32) -> Outcome {
         let offset = offset.map(u64::try_from).transpose().map_err(|_| Errno::EINVAL)?;
         let file = self.file(fd)?;
         let source = Source::Memory { thread: self.call.thread, buffers: self.remaining_buffers()? };
         self.write_from(file, &source, offset, flags)
     }
 
-    pub(super) fn send_file(
+    pub(crate) fn send_file(
         &mut self,
         output: Fd,
         input: Fd,
@@ -133,7 +136,7 @@ impl Context<'_> {
     }
 
     /// Handles `copy_file_range`. Each file comes with a pointer to its position, unless the call uses the file's own.
-    pub(super) fn copy_range(
+    pub(crate) fn copy_range(
         &mut self,
         (input, position): (Fd, Option<Pointer>),
         (output, output_position): (Fd, Option<Pointer>),

@@ -11,7 +11,7 @@ use std::os::unix::fs::FileExt as _;
 use crate::Supervisor;
 use crate::linux::cycles::{find_all, is_go};
 use crate::linux::kernel::{Syscall, go_stub};
-use crate::linux::proc::mappings;
+use crate::linux::proc::{mappings, open_memory};
 use crate::linux::scheduler::MONITOR_SLEEP_NS;
 use crate::linux::threads::{State, Thread};
 use crate::linux::wait::{Condition, Deadline};
@@ -28,33 +28,33 @@ const PREFIXES: [&[u8]; 2] = [&[0x49, 0x89, 0xf2, 0x48, 0x89, 0xfa], &[0x49, 0xc
 const PARKED_NS: u64 = 250_000_000;
 const MILLISECOND: u64 = 1_000_000;
 
-/// Returns whether a program that has not started yet is written in Go. If so, stores the stub in the padding after its code,
-/// provided that it fits.
-pub(crate) fn prepare_go_program(process: u32) -> io::Result<bool> {
+pub(crate) fn is_go_program(process: u32) -> bool {
     let mut page = [0; 4_096];
-    File::open(format!("/proc/{process}/exe"))?.read_exact_at(&mut page, 0)?;
-    if !is_go(&page) {
-        return Ok(false);
-    }
-    let Some(code) =
-        mappings(process).into_iter().find(|mapping| mapping.is_executable && mapping.inode != 0)
-    else {
-        return Ok(true);
-    };
-    let memory = File::options().read(true).write(true).open(format!("/proc/{process}/mem"))?;
+    File::open(format!("/proc/{process}/exe")).and_then(|file| file.read_exact_at(&mut page, 0)).is_ok()
+        && is_go(&page)
+}
+
+/// Stores the stub in the padding after the code of a new Go program. Returns false if it does not fit, or if the code is not
+/// recognized.
+pub(crate) fn install_stub(process: u32) -> io::Result<bool> {
+    let code = mappings(process).into_iter().find(|mapping| mapping.is_executable && mapping.inode != 0);
+    let (code, memory) = (code.ok_or(io::ErrorKind::NotFound)?, open_memory(process)?);
     // The last instruction may end with zeros.
     let (stub, mut padding) = (code.end - go_stub().len() as u64, vec![0; go_stub().len() + 16]);
     memory.read_exact_at(&mut padding, stub - 16)?;
-    if padding.iter().all(|byte| *byte == 0) {
-        memory.write_all_at(go_stub(), stub)?;
-        for ((site, entry), prefix) in SITES.into_iter().zip(PREFIXES) {
-            let Some(found) = find_all(&memory, &code, &[prefix, site].concat()).next() else { continue };
-            let (start, length) = (found + prefix.len() as u64, site.len() - 2);
-            let [a, b, c, d] = ((stub + entry - start - length as u64) as u32).to_le_bytes();
-            memory.write_all_at(&[0x90, 0xe8, a, b, c, d][6 - length..], start)?; // nop; call
-        }
+    if padding.iter().any(|byte| *byte != 0) {
+        return Ok(false);
     }
-    Ok(true)
+    memory.write_all_at(go_stub(), stub)?;
+    let mut is_recognized = false;
+    for ((site, entry), prefix) in SITES.into_iter().zip(PREFIXES) {
+        let Some(found) = find_all(&memory, &code, &[prefix, site].concat()).next() else { continue };
+        let (start, length) = (found + prefix.len() as u64, site.len() - 2);
+        let [a, b, c, d] = ((stub + entry - start - length as u64) as u32).to_le_bytes();
+        memory.write_all_at(&[0x90, 0xe8, a, b, c, d][6 - length..], start)?; // nop; call
+        is_recognized = true;
+    }
+    Ok(is_recognized)
 }
 
 /// Returns whether a wait is one of those in which the runtime keeps an idle thread. glibc's futex calls look different.
@@ -78,8 +78,10 @@ impl Supervisor {
         condition: &Condition,
         deadline: Deadline,
     ) -> Option<Deadline> {
-        let (process, now) =
-            (self.threads.process_of(call.thread).ok().filter(|process| process.is_go)?, self.clock.now());
+        let (process, now) = (
+            self.threads.process_of(call.thread).ok().filter(|process| process.patches.is_go)?,
+            self.clock.now(),
+        );
         let (length, is_sleep) = (deadline.remaining(now), call.number == libc::SYS_nanosleep);
         if is_sleep && length == Some(MONITOR_SLEEP_NS) {
             process.go_monitor.get_or_insert(call.thread);

@@ -1,0 +1,61 @@
+//! The differences between supervising a node program and a program on a [host](super::host).
+
+use crate::MAX_SYSCALLS;
+
+/// A column of the [table of system calls](super::table).
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mode {
+    Node,
+    Host,
+}
+
+#[derive(Clone, Copy)]
+#[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]
+pub(crate) struct Policy {
+    pub(crate) mode: Mode,
+    /// The limit on intercepted calls in one call to `Supervisor::run`.
+    pub(crate) max_syscalls: u64,
+    /// Whether the supervisor is the real parent of every process, and so sends `SIGCHLD` and stops processes itself.
+    pub(crate) owns_processes: bool,
+    /// Whether every write is intercepted. The output pipes are then drained between writes. Otherwise they are enlarged, which
+    /// counts towards a quota that all of a user's pipes share.
+    pub(crate) intercepts_writes: bool,
+    /// Whether the first write to standard output ends a startup phase, in which threads run in a fixed order and may compute
+    /// for longer. A runtime reads real caches and temporary directories in that phase, so its calls differ between runs.
+    pub(crate) has_startup_phase: bool,
+    /// Whether the CPU-time clocks advance only when they are read, instead of following the monotonic clock.
+    pub(crate) separates_cpu_time: bool,
+    /// Whether a thread that makes many calls without blocking is assumed to busy-wait.
+    pub(crate) delays_busy_threads: bool,
+    /// Whether to apply the patches in `go.rs` and `mutex_loops.rs`.
+    pub(crate) patches_runtimes: bool,
+    /// Whether the seed preempts threads that could continue.
+    pub(crate) preempts: bool,
+}
+
+impl Policy {
+    pub(crate) const NODE: Self = Self {
+        mode: Mode::Node,
+        max_syscalls: MAX_SYSCALLS,
+        owns_processes: false,
+        intercepts_writes: false,
+        has_startup_phase: true,
+        separates_cpu_time: false,
+        delays_busy_threads: false,
+        patches_runtimes: false,
+        preempts: true,
+    };
+
+    pub(crate) const HOST: Self = Self {
+        mode: Mode::Host,
+        // File accesses are intercepted too.
+        max_syscalls: 10 * MAX_SYSCALLS,
+        owns_processes: true,
+        intercepts_writes: true,
+        has_startup_phase: false,
+        separates_cpu_time: true,
+        delays_busy_threads: true,
+        patches_runtimes: true,
+        preempts: false,
+    };
+}
