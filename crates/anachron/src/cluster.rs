@@ -17,24 +17,18 @@
 //! Linux on x86-64.
 
 mod actions;
-mod aim;
 mod assertions;
 mod coverage;
 mod debug;
 mod diagnostics;
-mod faults;
-mod file;
 mod history;
-mod hosts;
 mod html;
 mod identity;
 mod output;
-mod plan;
+mod python;
 mod run;
-mod schedule;
 mod shrink;
 mod trace;
-mod workload;
 
 use std::fs;
 use std::io;
@@ -44,6 +38,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anachron_cluster::HostSpec;
+use anachron_cluster::description::ClusterFile;
 use anachron_scenario::{Scenario, ScenarioError};
 
 pub use coverage::Coverage;
@@ -55,7 +50,6 @@ use crate::check::{Guarantee, Limits};
 use crate::output::display_path;
 use crate::runs::Status;
 use crate::sweeps::{self, Programs, Repeat, Repeatability, Sweep};
-use file::ClusterFile;
 
 /// An error that prevents a cluster from being tested. A failed test is a [`ClusterRun`], not an error.
 #[derive(Debug, thiserror::Error)]
@@ -137,7 +131,7 @@ impl Cluster {
         let text = fs::read_to_string(path).map_err(unreadable)?;
         let absolute = std::path::absolute(path).map_err(unreadable)?;
         let file = ClusterFile::parse(&text, absolute.parent().unwrap_or(&absolute)).map_err(Error::File)?;
-        let python = file.client.python_file().map(|_| hosts::find_python()).transpose()?;
+        let python = file.python_file().map(|_| python::find_interpreter()).transpose()?;
         Ok(Self { path: path.to_owned(), file, python, limits: Limits::default() })
     }
 
@@ -146,20 +140,14 @@ impl Cluster {
     /// # Errors
     /// Fails if the table has no such variable, because a misspelled name would silently test the wrong configuration.
     pub fn set_variable(&mut self, name: &str, value: &str) -> Result<(), Error> {
-        let Some(entry) = self.file.variables.get_mut(name) else {
-            let names: Vec<&str> = self.file.variables.keys().map(String::as_str).collect();
+        self.file.set_variable(name, value).map_err(|names| {
             let hint = if names.is_empty() {
                 "add an `[env]` table with a default value".to_owned()
             } else {
                 format!("the variables are: {}", names.join(", "))
             };
-            return Err(Error::Invalid(format!(
-                "`{}` has no variable `{name}`\nhint: {hint}",
-                display_path(&self.path)
-            )));
-        };
-        value.clone_into(entry);
-        Ok(())
+            Error::Invalid(format!("`{}` has no variable `{name}`\nhint: {hint}", display_path(&self.path)))
+        })
     }
 
     /// Overrides the guarantee that the file expects.
@@ -167,12 +155,7 @@ impl Cluster {
     /// # Errors
     /// Fails if the guarantee does not apply to the file's model, or if its client prints no history.
     pub fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), Error> {
-        self.file.workload.set_guarantee(guarantee).map_err(Error::Invalid)?;
-        // The table identifies the test in a sweep file, and a shrunk file is written from it.
-        if let Some(toml::Value::Table(clients)) = self.file.table.get_mut("clients") {
-            clients.insert("expect".to_owned(), guarantee.to_string().into());
-        }
-        Ok(())
+        self.file.set_guarantee(guarantee).map_err(Error::Invalid)
     }
 
     /// Sets the limits for checking a history, and the number of threads for shrinking.
@@ -195,7 +178,7 @@ impl Cluster {
         options: &RunOptions,
         interrupted: &AtomicBool,
     ) -> Result<ClusterRun, Error> {
-        ClusterRun::new(self, faults::plan(&self.file, seed), seed, options, interrupted)
+        ClusterRun::new(self, self.file.plan(seed), seed, options, interrupted)
     }
 
     /// Plans a sweep, which runs seeds in parallel and can be saved, sharded and merged like a scenario's sweep.
@@ -238,13 +221,11 @@ impl Cluster {
 
     /// Returns a hash of the file's settings, its variables and its Python client.
     fn digest(&self) -> String {
-        let client = self.file.client.python_file().and_then(|path| fs::read_to_string(path).ok());
-        sha256(
-            format!("{}{:?}{}", self.file.table, self.file.variables, client.unwrap_or_default()).as_bytes(),
-        )
+        let client = self.file.python_file().and_then(|path| fs::read_to_string(path).ok());
+        sha256((self.file.canonical_text() + &client.unwrap_or_default()).as_bytes())
     }
 
     fn hosts(&self, scenario: &Scenario, seed: u64) -> Vec<HostSpec> {
-        hosts::specs(&self.file, self.python.as_deref(), scenario.duration, seed)
+        self.file.hosts(self.python.as_deref(), python::PACKAGE, scenario.duration, seed)
     }
 }

@@ -10,6 +10,7 @@
 //!
 //! | Topic | Location |
 //! |---|---|
+//! | Cluster files, and the faults that a seed gives them | `description.rs` |
 //! | The adapter from a host and its program to a replica | `linux/machine.rs` |
 //! | Faults that act on a host's processes or disk | `linux/faults.rs` |
 //! | Setup commands that run once for all seeds | `linux/setup.rs` |
@@ -19,6 +20,7 @@
 //!
 //! This requires Linux on x86-64. Elsewhere, [`simulate`] returns an error.
 
+pub mod description;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
 mod options;

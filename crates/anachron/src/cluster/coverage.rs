@@ -54,10 +54,11 @@ impl ClusterRun {
                 *counts.entry(format!("{prefix}{name}")).or_default() += number;
             }
         };
+        let effects = self.plan.effects();
         for event in &self.outcome.events {
             match event.what {
                 EventKind::FaultBegins { fault, .. } => {
-                    let effect = self.plan.faults[fault].effect.as_ref();
+                    let effect = effects[fault].as_ref();
                     let parts = self.scenario.faults[fault].fault.parts().iter();
                     parts.filter_map(|part| fault_name(part, effect)).for_each(|name| add(FAULT, name, 1));
                 }

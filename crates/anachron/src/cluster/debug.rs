@@ -6,11 +6,8 @@ use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_vocabulary::NodeId;
-
-use super::file::{CLIENT_HOST, choose};
 use super::output::seconds;
-use super::{Cluster, ClusterRun, Error, RunOptions, faults};
+use super::{Cluster, ClusterRun, Error, RunOptions};
 
 impl Cluster {
     /// Runs one seed up to `time`, measured from the start of the workload, and calls `inspect` with the real IDs of the main
@@ -27,8 +24,7 @@ impl Cluster {
         interrupted: &AtomicBool,
         inspect: impl Fn(&[u32]) -> T + 'static,
     ) -> Result<T, Error> {
-        let names = self.file.servers.iter().map(|server| &*server.name).chain([CLIENT_HOST]);
-        let target = choose("host", host, names.zip((0..).map(NodeId))).map_err(Error::Invalid)?;
+        let target = self.file.find_host(host).map_err(Error::Invalid)?;
         let result = Rc::new(Cell::new(None));
         let shared = Rc::clone(&result);
         let inspector = Box::new(move |node, processes: &[u32]| {
@@ -39,7 +35,7 @@ impl Cluster {
         let options = RunOptions { until: Some(time), ..RunOptions::default() };
         let run = ClusterRun::with_inspector(
             self,
-            faults::plan(&self.file, seed),
+            self.file.plan(seed),
             seed,
             &options,
             Some(inspector),

@@ -1,5 +1,6 @@
 //! Parses and checks the history that the client has printed.
 
+use anachron_cluster::description::{ClientModel, ClusterFile, Initial};
 use anachron_cluster::{EPOCH, UPTIME};
 use anachron_history::format::Note;
 use anachron_history::format::raw::RawModel;
@@ -7,8 +8,6 @@ use anachron_history::{History, TimeUnit, Timestamp};
 use anachron_vocabulary::VirtualTime;
 use serde::Deserialize;
 
-use super::file::{ClusterFile, Initial};
-use super::workload::ClientModel;
 use crate::check::{Checker, Detail, Error, Input, Limits, ReadOptions, Report, Setting, Syntax};
 
 /// Spells a setting as a field of the cluster file, or as the option that applies it to the run or to its saved history.
@@ -80,10 +79,10 @@ pub(super) fn check(
     if let Some(ClientModel::Object(model)) = model {
         checker = checker.model(model);
     }
-    checker = match &file.initial {
+    checker = match &file.workload.initial {
         Some(Initial::Value(value)) => checker.initial(value.clone()),
         Some(Initial::Any) => checker.any_initial(),
-        None => checker,
+        _ => checker,
     };
     let expectation = file.workload.expectation.as_ref().filter(|_| !input.history().is_vacuous());
     let Some(expectation) = expectation else {

@@ -38,7 +38,7 @@ impl ClusterRun {
     /// installed modules.
     pub(super) fn files(&self) -> FileHashes {
         let (file, outcome) = (&self.cluster.file, &self.outcome);
-        let (text, real) = (format!("{}{:?}", file.table, file.variables), file.directory.canonicalize());
+        let (text, real) = (file.canonical_text(), file.directory.canonicalize());
         let is_own = |path: &PathBuf| {
             let is_installed = path.iter().any(|name| name.to_string_lossy().starts_with("python3"));
             path.starts_with(&file.directory)

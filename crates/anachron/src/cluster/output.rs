@@ -260,7 +260,7 @@ impl ClusterRun {
         }
         let details = [
             format!("seed {}", self.seed),
-            count(self.cluster.file.servers.len() as u64, "server"),
+            count(self.cluster.file.server_count() as u64, "server"),
             count(faults.len() as u64, "fault"),
             count(self.outcome.packets, "packet"),
             format!("{} of virtual time", seconds(self.end().0.cast_signed())),
@@ -396,7 +396,7 @@ impl ClusterRun {
         let input = self.report.report_input(&no_verdict);
         let summary = format!(
             "{} under {}, with {}.",
-            count(self.cluster.file.servers.len() as u64, "server"),
+            count(self.cluster.file.server_count() as u64, "server"),
             count(self.injected_faults().len() as u64, "fault"),
             count(input.history.records.len() as u64, "operation"),
         );

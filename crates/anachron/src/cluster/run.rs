@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use anachron_cluster::description::Plan;
 use anachron_cluster::{Command, Inspector, Outcome, START_LIMIT, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Kind};
 use anachron_experiment::run_failure::RunFailure;
@@ -19,7 +20,6 @@ use super::assertions::Assertions;
 use super::diagnostics::{SanitizerReport, log_excerpt};
 use super::identity::Repetition;
 use super::output::{merged_log, unsupported_note};
-use super::plan::Plan;
 use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
 use crate::output::display_path;

@@ -1,16 +1,16 @@
 //! Derives a run's network, clocks and fault schedule from a cluster file and a seed.
 
-use anachron_cluster::{Effect, ServerState};
 use anachron_experiment::swarm::{Kind, Swarm};
 use anachron_node::Random;
 use anachron_scenario::{Link, Model, Scenario, ScheduledFault};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Distribution, Fault, UnsyncedTail};
 
-use super::aim::{self, first_alternative, for_each_alternative};
-use super::file::ClusterFile;
-use super::plan::{Plan, PlannedFault};
+use super::aim::{self, for_each_alternative};
+use super::fault_settings::{FaultSettings, FaultType};
+use super::plan::{Plan, PlannedFault, first_alternative};
 use super::schedule::parse_scenario;
+use crate::{Effect, ServerState};
 
 /// The ID of the random stream for everything in this module.
 const STREAM: u64 = 0x636c_7573_7465_7200;
@@ -30,76 +30,22 @@ const MAX_CLIENT_FAULTS_PER_MINUTE: u64 = 16;
 /// The maximum number of schedules that are sampled in search of one that has a fault.
 const MAX_ATTEMPTS: usize = 100;
 
-/// A type of fault that a cluster file can ask for.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum FaultType {
-    /// A crash of the server's processes.
-    Kill,
-    /// A crash of the host.
-    PowerLoss,
-    DiskFull,
-    /// A graceful stop of the server.
-    Stop,
-    Stall,
-    /// Not a fault of its own: it makes some of the others target the leader.
-    Leader,
-    /// A fault that is used exactly as the swarm generator produces it.
-    Other(Kind),
-}
-
-impl FaultType {
-    /// The fault names that a cluster file accepts, and the types that each one enables.
-    pub(super) const ALL: [(&'static str, &'static [Self]); 19] = {
-        use FaultType::{DiskFull, Kill, Leader, Other, PowerLoss, Stall, Stop};
-        [
-            ("partition", &[Other(Kind::Partition), Other(Kind::Isolate), Other(Kind::Cut)]),
-            ("isolate", &[Other(Kind::Isolate)]),
-            ("cut", &[Other(Kind::Cut)]),
-            ("flapping", &[Other(Kind::Flapping)]),
-            ("slow-link", &[Other(Kind::SlowLink)]),
-            ("lossy", &[Other(Kind::Lossy)]),
-            ("crash", &[Kill, PowerLoss]),
-            ("kill", &[Kill]),
-            ("power-loss", &[PowerLoss]),
-            ("stop", &[Stop]),
-            ("pause", &[Other(Kind::Pause)]),
-            ("stall", &[Stall]),
-            ("clock", &[Other(Kind::ClockStep), Other(Kind::ClockDrift)]),
-            ("clock-step", &[Other(Kind::ClockStep)]),
-            ("clock-drift", &[Other(Kind::ClockDrift)]),
-            ("slow-disk", &[Other(Kind::SlowDisk)]),
-            ("disk-full", &[DiskFull]),
-            ("failing-write", &[Other(Kind::FailingWrite)]),
-            ("leader", &[Leader]),
-        ]
-    };
-
-    fn kinds(&self) -> &[Kind] {
-        match self {
-            Self::Kill | Self::PowerLoss | Self::Stop => &[Kind::Crash, Kind::Restart, Kind::CrashAll],
-            Self::Stall | Self::Leader => &[],
-            Self::DiskFull => &[Kind::FailingWrite],
-            Self::Other(kind) => std::slice::from_ref(kind),
-        }
-    }
-}
-
 /// Returns the plan of one seed.
-pub(super) fn plan(file: &ClusterFile, seed: u64) -> Plan {
-    let mut scenario =
-        parse_scenario(&file.servers, file.duration, &[]).expect("the host names have been validated");
+pub(super) fn plan(settings: &FaultSettings, seed: u64) -> Plan {
+    let mut scenario = parse_scenario(&settings.servers, settings.duration, &[])
+        .expect("the host names have been validated");
     let mut random = Random::new(seed, STREAM);
-    let fifth = VirtualDuration(file.latency.0 / 5);
-    let jitter = Distribution::Exponential { mean: VirtualDuration(file.latency.0 - fifth.0) };
+    let fifth = VirtualDuration(settings.latency.0 / 5);
+    let jitter = Distribution::Exponential { mean: VirtualDuration(settings.latency.0 - fifth.0) };
     let latency = Distribution::Shifted { by: fifth, rest: Box::new(jitter) };
     scenario.cluster.network.between_nodes = Link { fifo: true, ..Link::reliable(latency) };
-    for clock in &mut scenario.cluster.clocks[..file.servers.len()] {
+    for clock in &mut scenario.cluster.clocks[..settings.servers.len()] {
         clock.offset =
-            random.below(2 * file.clock_skew.0 + 1).cast_signed() - file.clock_skew.0.cast_signed();
+            random.below(2 * settings.clock_skew.0 + 1).cast_signed() - settings.clock_skew.0.cast_signed();
     }
-    let end = VirtualTime(file.duration.0);
+    let end = VirtualTime(settings.duration.0);
     let mut faults = Vec::new();
-    for PlannedFault { scheduled, effect } in &file.schedule {
+    for PlannedFault { scheduled, effect } in &settings.schedule {
         let mut resolved = scheduled.sample_times(std::array::from_fn(|_| random.bits()));
         resolved.until =
             (!resolved.fault.is_instantaneous()).then(|| resolved.until.map_or(end, |until| until.min(end)));
@@ -107,14 +53,14 @@ pub(super) fn plan(file: &ClusterFile, seed: u64) -> Plan {
             (resolved.at < end).then_some(PlannedFault { scheduled: resolved, effect: effect.clone() }),
         );
     }
-    let mut sampled = sample_faults(file, &mut random);
+    let mut sampled = sample_faults(settings, &mut random);
     // Linux may always stall a thread or shorten a send. A file with only a schedule asks for exactly those faults.
-    if !file.servers.is_empty() && (!file.table.contains_key("schedule") || file.has_random_faults()) {
+    if !settings.servers.is_empty() && (!settings.has_schedule || settings.has_random_faults()) {
         sampled.extend(
-            (seed & 1 != 0 && !file.faults.contains(&FaultType::Stall))
-                .then(|| aim::stall(file, &mut random)),
+            (seed & 1 != 0 && !settings.types.contains(&FaultType::Stall))
+                .then(|| aim::stall(settings, &mut random)),
         );
-        sampled.extend((seed & 2 != 0).then(|| aim::short_sends(file)));
+        sampled.extend((seed & 2 != 0).then(|| aim::short_sends(settings)));
     }
     for PlannedFault { scheduled, .. } in &mut sampled {
         scheduled.label = scheduled.fault.label(&|endpoint| scenario.endpoint_name(endpoint).to_owned());
@@ -126,19 +72,19 @@ pub(super) fn plan(file: &ClusterFile, seed: u64) -> Plan {
 }
 
 /// Returns whether any of the fault types in the file's `faults` can be generated for this cluster.
-pub(super) fn can_generate(file: &ClusterFile) -> bool {
-    !sample_faults(file, &mut Random::new(0, STREAM)).is_empty()
+pub(super) fn can_generate(settings: &FaultSettings) -> bool {
+    !sample_faults(settings, &mut Random::new(0, STREAM)).is_empty()
 }
 
 /// Samples random schedules and returns the first that has a fault. The result is empty if the file lists no fault types,
 /// or if all [`MAX_ATTEMPTS`] schedules are empty.
-fn sample_faults(file: &ClusterFile, random: &mut Random) -> Vec<PlannedFault> {
-    let attempts = if file.has_random_faults() { MAX_ATTEMPTS } else { 0 };
+fn sample_faults(settings: &FaultSettings, random: &mut Random) -> Vec<PlannedFault> {
+    let attempts = if settings.has_random_faults() { MAX_ATTEMPTS } else { 0 };
     let sample = |_| {
-        let mut faults = random_faults(file, random);
-        aim::aim_crashes(&mut faults, file, random);
-        aim::add_actions(&mut faults, file, random);
-        faults.extend(file.faults.contains(&FaultType::Stall).then(|| aim::stall(file, random)));
+        let mut faults = random_faults(settings, random);
+        aim::aim_crashes(&mut faults, settings, random);
+        aim::add_actions(&mut faults, settings, random);
+        faults.extend(settings.types.contains(&FaultType::Stall).then(|| aim::stall(settings, random)));
         faults
     };
     (0..attempts).map(sample).find(|faults| !faults.is_empty()).unwrap_or_default()
@@ -154,7 +100,7 @@ enum Outage {
 }
 
 /// Returns the outages that random faults may use.
-fn outages(file: &ClusterFile) -> Vec<Outage> {
+fn outages(settings: &FaultSettings) -> Vec<Outage> {
     let types = [
         (FaultType::Kill, Outage::Kill),
         (FaultType::PowerLoss, Outage::PowerLoss),
@@ -162,17 +108,17 @@ fn outages(file: &ClusterFile) -> Vec<Outage> {
     ];
     let enabled = types
         .into_iter()
-        .filter(|(fault_type, _)| file.faults.contains(fault_type))
+        .filter(|(fault_type, _)| settings.types.contains(fault_type))
         .map(|(_, outage)| outage);
-    enabled.chain(file.random_actions(ServerState::Stopped).cloned().map(Outage::Planned)).collect()
+    enabled.chain(settings.random_actions(ServerState::Stopped).cloned().map(Outage::Planned)).collect()
 }
 
 /// Converts a fault of the swarm generator to one of the types in the file. `choice` selects among those that it can become.
-fn convert(mut scheduled: ScheduledFault, file: &ClusterFile, choice: u64) -> PlannedFault {
-    let outages = outages(file);
+fn convert(mut scheduled: ScheduledFault, settings: &FaultSettings, choice: u64) -> PlannedFault {
+    let outages = outages(settings);
     let outage =
         choice.checked_rem(outages.len() as u64).and_then(|index| outages.get(usize::try_from(index).ok()?));
-    let has = |fault_type| file.faults.contains(&fault_type);
+    let has = |fault_type| settings.types.contains(&fault_type);
     let fills_disk =
         has(FaultType::DiskFull) && (choice >> 63 == 0 || !has(FaultType::Other(Kind::FailingWrite)));
     let mut effect = None;
@@ -195,16 +141,16 @@ fn convert(mut scheduled: ScheduledFault, file: &ClusterFile, choice: u64) -> Pl
 }
 
 /// Generates one random schedule, which may be empty, from the fault types in the file.
-fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<PlannedFault> {
-    let servers = file.servers.len();
-    let mut kinds: Vec<Kind> = file.faults.iter().flat_map(FaultType::kinds).copied().collect();
-    kinds.extend(file.random_actions(ServerState::Stopped).map(|_| Kind::Crash));
-    let has_leader = file.faults.contains(&FaultType::Leader);
-    let mut faults = generate(file, servers, kinds.clone(), has_leader, random.bits());
+fn random_faults(settings: &FaultSettings, random: &mut Random) -> Vec<PlannedFault> {
+    let servers = settings.servers.len();
+    let mut kinds: Vec<Kind> = settings.types.iter().flat_map(FaultType::kinds).copied().collect();
+    kinds.extend(settings.random_actions(ServerState::Stopped).map(|_| Kind::Crash));
+    let has_leader = settings.types.contains(&FaultType::Leader);
+    let mut faults = generate(settings, servers, kinds.clone(), has_leader, random.bits());
     faults.dedup_by(|next, previous| (next.at, &next.fault) == (previous.at, &previous.fault));
     let is_crash = |fault: &Fault| matches!(first_alternative(fault), Fault::Crash { .. });
-    limit_rate(&mut faults, file, MAX_CRASHES_PER_MINUTE, is_crash, random);
-    limit_rate(&mut faults, file, MAX_FAULTS_PER_MINUTE, |_| true, random);
+    limit_rate(&mut faults, settings, MAX_CRASHES_PER_MINUTE, is_crash, random);
+    limit_rate(&mut faults, settings, MAX_FAULTS_PER_MINUTE, |_| true, random);
     // Most anomalies need clients that reach both sides of a partition, so only some seeds disturb the clients' links.
     // With a single server, those are the only links, so every seed does.
     let link_kinds = [Kind::Cut, Kind::Flapping, Kind::SlowLink, Kind::Lossy]
@@ -212,16 +158,16 @@ fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<PlannedFault> {
         .filter(|kind| kinds.contains(kind));
     if servers == 1 || random.below(4) == 0 {
         let client = Endpoint::Node(NodeId::from_index(servers));
-        let mut with_client = generate(file, servers + 1, link_kinds.collect(), false, random.bits());
+        let mut with_client = generate(settings, servers + 1, link_kinds.collect(), false, random.bits());
         with_client.retain(|scheduled| scheduled.fault.endpoints().contains(&client));
-        limit_rate(&mut with_client, file, MAX_CLIENT_FAULTS_PER_MINUTE, |_| true, random);
+        limit_rate(&mut with_client, settings, MAX_CLIENT_FAULTS_PER_MINUTE, |_| true, random);
         faults.extend(with_client);
     }
     // Simultaneous faults have the same type, as in a power failure of a whole rack.
     let salt = random.bits();
     let to_planned = |scheduled: ScheduledFault| {
         let choice = Random::new(salt, scheduled.at.0).bits();
-        convert(scheduled, file, choice)
+        convert(scheduled, settings, choice)
     };
     faults.into_iter().map(to_planned).collect()
 }
@@ -230,13 +176,14 @@ fn random_faults(file: &ClusterFile, random: &mut Random) -> Vec<PlannedFault> {
 /// The limit is never less than the number of servers. Simultaneous faults are kept or removed together.
 fn limit_rate(
     faults: &mut Vec<ScheduledFault>,
-    file: &ClusterFile,
+    settings: &FaultSettings,
     per_minute: u64,
     is_counted: fn(&Fault) -> bool,
     random: &mut Random,
 ) {
-    let limit =
-        (per_minute * file.duration.0).div_ceil(VirtualDuration::secs(60).0).max(file.servers.len() as u64);
+    let limit = (per_minute * settings.duration.0)
+        .div_ceil(VirtualDuration::secs(60).0)
+        .max(settings.servers.len() as u64);
     let mut starts: Vec<VirtualTime> = faults
         .iter()
         .filter(|scheduled| is_counted(&scheduled.fault))
@@ -252,17 +199,18 @@ fn limit_rate(
 
 /// Generates faults among the first `nodes` hosts.
 fn generate(
-    file: &ClusterFile,
+    settings: &FaultSettings,
     nodes: usize,
     kinds: Vec<Kind>,
     has_leader: bool,
     seed: u64,
 ) -> Vec<ScheduledFault> {
     let mut scenario = Scenario::new(Model::Register, nodes, "cluster");
-    let mut swarm = Swarm::new(&scenario, VirtualTime::ZERO..VirtualTime(file.duration.0));
-    swarm.timeout = file.timeout.min(VirtualDuration(file.duration.0 / 5)).max(VirtualDuration::millis(1));
+    let mut swarm = Swarm::new(&scenario, VirtualTime::ZERO..VirtualTime(settings.duration.0));
+    swarm.timeout =
+        settings.timeout.min(VirtualDuration(settings.duration.0 / 5)).max(VirtualDuration::millis(1));
     (swarm.kinds, swarm.max_patterns, swarm.max_drift_ppm) = (kinds, MAX_PATTERNS, 100_000);
-    swarm.max_down = file.max_down.unwrap_or(swarm.max_down);
+    swarm.max_down = settings.max_down.unwrap_or(swarm.max_down);
     swarm.has_leader = has_leader;
     swarm.add_faults(&mut scenario, seed);
     scenario.faults
@@ -273,7 +221,7 @@ mod tests {
     use std::collections::BTreeSet;
     use std::path::Path;
 
-    use super::super::schedule;
+    use super::super::{ClusterFile, schedule};
     use super::*;
 
     const ACTIONS: &str = "[actions.compact]\nrun = ''\n[actions.replace]\nrun = ''\nserver = 'stopped'";
@@ -304,7 +252,7 @@ mod tests {
             let (file, mut found) = (file(&format!("'{name}'"), 3), BTreeSet::new());
             // These seeds add no stalls or short sends of their own.
             for seed in (0..120).step_by(4) {
-                let faults = plan(&file, seed).faults;
+                let faults = file.plan(seed).faults;
                 assert!(!faults.is_empty(), "{name} {seed}");
                 for PlannedFault { scheduled, effect } in &faults {
                     found.extend(scheduled.fault.parts().iter().map(|part| {
@@ -331,20 +279,20 @@ mod tests {
             [1, 2, 3].into_iter().flat_map(|servers| (0..25).map(move |seed| (servers, seed)))
         {
             let mut file = file(&names.join(", "), servers);
-            let original = plan(&file, seed);
+            let original = file.plan(seed);
             file.table.remove("faults");
             file.table.insert("schedule".to_owned(), schedule::write(&original).unwrap().into());
             let written = ClusterFile::parse(&file.table.to_string(), Path::new("/")).unwrap();
-            assert_eq!(plan(&written, seed).faults, original.faults, "{servers} {seed}");
+            assert_eq!(written.plan(seed).faults, original.faults, "{servers} {seed}");
         }
     }
 
     #[test]
     fn aimed_crashes_respect_max_down() {
         let (mut file, mut aimed) = (file("'crash', 'pause', 'stop'", 3), 0);
-        file.max_down = Some(1);
+        file.faults.max_down = Some(1);
         for seed in (0..400).step_by(4) {
-            let faults = plan(&file, seed).faults;
+            let faults = file.plan(seed).faults;
             aimed +=
                 faults.iter().filter(|fault| matches!(fault.effect, Some(Effect::AimedCrash { .. }))).count();
             for at in faults.iter().map(|fault| fault.scheduled.at) {

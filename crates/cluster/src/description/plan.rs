@@ -1,9 +1,10 @@
 //! The fault plan of one run: a scenario, and the effects that replace some of its faults.
 
-use anachron_cluster::{CrashPoint, Effect, Outcome};
 use anachron_scenario::{Scenario, ScheduledFault};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Fault, UnsyncedTail};
+
+use crate::{CrashPoint, Effect, Outcome};
 
 /// The names of the points at which a crash can be aimed, and their descriptions in labels.
 pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
@@ -14,6 +15,11 @@ pub(super) const CRASH_POINTS: [(&str, CrashPoint, &str); 6] = [
     ("send", CrashPoint::Send, "after a send"),
     ("unsynced-send", CrashPoint::UnsyncedSend, "after a send with unsynced data"),
 ];
+
+/// Returns a fault or, if it targets the leader, its first alternative.
+pub(super) fn first_alternative(fault: &Fault) -> &Fault {
+    if let Fault::AtLeader(by_leader) = fault { &by_leader[0] } else { fault }
+}
 
 /// A fault of a cluster. If it has an effect other than an aimed crash, `scheduled` is a pause that supplies only the times and
 /// the targets.
@@ -68,8 +74,9 @@ impl PlannedFault {
     }
 }
 
+/// The network, clocks and faults of one run.
 #[derive(Clone, Debug)]
-pub(super) struct Plan {
+pub struct Plan {
     /// The hosts, their links and clocks, and the duration. It has no faults. The last node is the client's host.
     pub(super) scenario: Scenario,
     /// The faults in the order of their starts. All have fixed times.
@@ -78,7 +85,7 @@ pub(super) struct Plan {
 
 impl Plan {
     /// Returns the scenario with the faults and their labels.
-    pub(super) fn labelled_scenario(&self) -> Scenario {
+    pub fn labelled_scenario(&self) -> Scenario {
         let label = |fault: &PlannedFault| ScheduledFault {
             label: fault.label(&self.scenario.cluster.nodes),
             ..fault.scheduled.clone()
@@ -87,7 +94,8 @@ impl Plan {
     }
 
     /// Returns the plan for a copy of its [scenario](Self::labelled_scenario) in which faults were removed or ended earlier.
-    pub(super) fn reduced_to(&self, scenario: &Scenario) -> Self {
+    #[must_use]
+    pub fn reduced_to(&self, scenario: &Scenario) -> Self {
         let labelled = self.labelled_scenario().faults;
         let mut originals = labelled.into_iter().zip(&self.faults);
         let restore = |kept: &ScheduledFault| {
@@ -104,13 +112,22 @@ impl Plan {
         }
     }
 
-    pub(super) fn effects(&self) -> Vec<Option<Effect>> {
+    /// Returns this plan without the faults that have found no leader.
+    #[must_use]
+    pub fn without_empty_faults(mut self) -> Self {
+        self.faults.retain(|fault| !fault.scheduled.fault.parts().is_empty());
+        self
+    }
+
+    /// Returns the effect of each fault, for [`Options::effects`](crate::Options::effects).
+    pub fn effects(&self) -> Vec<Option<Effect>> {
         self.faults.iter().map(|fault| fault.effect.clone()).collect()
     }
 
     /// Returns this plan with each fault that targets the leader replaced by what it did in a run. One that found no leader has
     /// no parts.
-    pub(super) fn resolve(&self, outcome: &Outcome) -> Self {
+    #[must_use]
+    pub fn resolve(&self, outcome: &Outcome) -> Self {
         let mut resolved = self.clone();
         for (PlannedFault { scheduled, .. }, fault) in resolved.faults.iter_mut().zip(&outcome.faults) {
             if scheduled.fault != *fault {

@@ -2,14 +2,14 @@
 //!
 //! The choices use only the seed and the cluster file, so they suit any server.
 
-use anachron_cluster::{CrashPoint, Effect, ServerState};
 use anachron_node::Random;
 use anachron_scenario::ScheduledFault;
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 use anachron_world::{Fault, UnsyncedTail};
 
-use super::file::ClusterFile;
-use super::plan::PlannedFault;
+use super::fault_settings::FaultSettings;
+use super::plan::{PlannedFault, first_alternative};
+use crate::{CrashPoint, Effect, ServerState};
 
 /// The points at which crashes are aimed, each as often as it is listed.
 const POINTS: [CrashPoint; 10] = {
@@ -31,8 +31,8 @@ fn pick<T: Clone>(items: &[T], random: &mut Random) -> T {
     items[usize::try_from(random.below(items.len() as u64)).expect("the index is in range")].clone()
 }
 
-fn servers(file: &ClusterFile) -> Vec<NodeId> {
-    (0..file.servers.len()).map(NodeId::from_index).collect()
+fn servers(settings: &FaultSettings) -> Vec<NodeId> {
+    (0..settings.servers.len()).map(NodeId::from_index).collect()
 }
 
 /// Applies `change` to a fault or, if it targets the leader, to each of its alternatives.
@@ -43,46 +43,48 @@ pub(super) fn for_each_alternative(fault: &mut Fault, mut change: impl FnMut(&mu
     }
 }
 
-/// Returns a fault or, if it targets the leader, its first alternative.
-pub(super) fn first_alternative(fault: &Fault) -> &Fault {
-    if let Fault::AtLeader(by_leader) = fault { &by_leader[0] } else { fault }
-}
-
 /// Returns stalls for the whole run on all servers, or on one.
-pub(super) fn stall(file: &ClusterFile, random: &mut Random) -> PlannedFault {
-    let (all, limit) = (servers(file), pick(&STALL_LIMITS, random));
+pub(super) fn stall(settings: &FaultSettings, random: &mut Random) -> PlannedFault {
+    let (all, limit) = (servers(settings), pick(&STALL_LIMITS, random));
     let nodes = if random.below(2) == 0 { vec![pick(&all, random)] } else { all };
-    PlannedFault::new(Effect::Stall(limit), &nodes, [VirtualTime::ZERO, VirtualTime(file.duration.0)])
+    PlannedFault::new(Effect::Stall(limit), &nodes, [VirtualTime::ZERO, VirtualTime(settings.duration.0)])
 }
 
-pub(super) fn short_sends(file: &ClusterFile) -> PlannedFault {
-    PlannedFault::new(Effect::ShortSends, &servers(file), [VirtualTime::ZERO, VirtualTime(file.duration.0)])
+pub(super) fn short_sends(settings: &FaultSettings) -> PlannedFault {
+    PlannedFault::new(
+        Effect::ShortSends,
+        &servers(settings),
+        [VirtualTime::ZERO, VirtualTime(settings.duration.0)],
+    )
 }
 
 /// Adds some of the random actions that leave the server running. Half of them start with another fault, so that an aimed crash
 /// can interrupt the work that they cause.
-pub(super) fn add_actions(faults: &mut Vec<PlannedFault>, file: &ClusterFile, random: &mut Random) {
+pub(super) fn add_actions(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, random: &mut Random) {
     let starts: Vec<(VirtualTime, Vec<NodeId>)> =
         faults.iter().map(|fault| (fault.scheduled.at, fault.scheduled.fault.nodes())).collect();
-    let limit = (MAX_ACTIONS_PER_MINUTE * file.duration.0).div_ceil(VirtualDuration::secs(60).0);
-    for action in file.random_actions(ServerState::Running) {
+    let limit = (MAX_ACTIONS_PER_MINUTE * settings.duration.0).div_ceil(VirtualDuration::secs(60).0);
+    for action in settings.random_actions(ServerState::Running) {
         let count = if random.below(3) == 0 { 0 } else { 1 + random.below(limit) };
         for _ in 0..count {
             let (at, nodes) = if starts.is_empty() || random.below(2) == 0 {
-                (VirtualTime(random.below(file.duration.0)), Vec::new())
+                (VirtualTime(random.below(settings.duration.0)), Vec::new())
             } else {
                 pick(&starts, random)
             };
-            let is_one_server = nodes.len() == 1 && nodes[0].index() < file.servers.len();
-            let node =
-                if is_one_server && random.below(2) == 0 { nodes[0] } else { pick(&servers(file), random) };
+            let is_one_server = nodes.len() == 1 && nodes[0].index() < settings.servers.len();
+            let node = if is_one_server && random.below(2) == 0 {
+                nodes[0]
+            } else {
+                pick(&servers(settings), random)
+            };
             faults.push(PlannedFault::new(action.clone(), &[node], [at, at + PlannedFault::ACTION_LENGTH]));
         }
     }
 }
 
 /// Aims some of the crashes at system calls, and follows some with a crash during recovery.
-pub(super) fn aim_crashes(faults: &mut Vec<PlannedFault>, file: &ClusterFile, random: &mut Random) {
+pub(super) fn aim_crashes(faults: &mut Vec<PlannedFault>, settings: &FaultSettings, random: &mut Random) {
     // As in swarm testing, each seed concentrates on a few choices.
     let (percent, recovery_percent) = (pick(&[0, 50, 100, 100], random), pick(&[0, 0, 25, 50], random));
     let points = [pick(&POINTS, random), pick(&POINTS, random)];
@@ -98,7 +100,7 @@ pub(super) fn aim_crashes(faults: &mut Vec<PlannedFault>, file: &ClusterFile, ra
             continue;
         }
         let (downtime, is_aimed) = (until.since(at), random.below(100) < percent);
-        let latest = latest_end(faults, index, file);
+        let latest = latest_end(faults, index, settings);
         // The time of a restart must be known to aim at the recovery. Which host was the leader is not.
         let repeats = random.below(100) < recovery_percent
             && latest > until
@@ -115,16 +117,16 @@ pub(super) fn aim_crashes(faults: &mut Vec<PlannedFault>, file: &ClusterFile, ra
 }
 
 /// Returns the time up to which a crash may wait for its call. It must not add to the number of servers that are down at once.
-fn latest_end(faults: &[PlannedFault], index: usize, file: &ClusterFile) -> VirtualTime {
+fn latest_end(faults: &[PlannedFault], index: usize, settings: &FaultSettings) -> VirtualTime {
     let own = &faults[index].scheduled;
     let (until, nodes) = (own.until.unwrap_or(own.at), own.fault.nodes());
     let conflicts = |other: &&ScheduledFault| {
         other.at >= until
             && matches!(first_alternative(&other.fault), Fault::Crash { .. } | Fault::Pause { .. })
-            && (file.max_down.is_some() || other.fault.nodes().iter().any(|node| nodes.contains(node)))
+            && (settings.max_down.is_some() || other.fault.nodes().iter().any(|node| nodes.contains(node)))
     };
     let others = faults.iter().map(|fault| &fault.scheduled).filter(conflicts).map(|other| other.at);
-    others.fold(VirtualTime(file.duration.0).min(until + file.timeout), VirtualTime::min)
+    others.fold(VirtualTime(settings.duration.0).min(until + settings.timeout), VirtualTime::min)
 }
 
 fn aimed(

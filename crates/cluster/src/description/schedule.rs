@@ -4,16 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use anachron_cluster::Effect;
 use anachron_scenario::{Scenario, parse_duration};
 use anachron_vocabulary::{Endpoint, NodeId, VirtualDuration, VirtualTime};
 use anachron_world::Fault;
 use serde_json::{Value as Json, json};
 use toml::{Spanned, Table};
 
-use super::aim::first_alternative;
-use super::file::{CLIENT_HOST, Diagnostics, Server, choose};
-use super::plan::{CRASH_POINTS, Plan, PlannedFault};
+use super::errors::{Diagnostics, choose};
+use super::plan::{CRASH_POINTS, Plan, PlannedFault, first_alternative};
+use super::servers::CLIENT_HOST;
+use crate::Effect;
 
 const CRASH_PARAMETERS: [&str; 3] = ["restart", "unsynced", "wipe"];
 
@@ -22,11 +22,11 @@ const DEFAULT_STALL: VirtualDuration = VirtualDuration::millis(2);
 
 /// Builds a scenario from a cluster's hosts and the given faults, using the scenario parser to validate them.
 pub(super) fn parse_scenario(
-    servers: &[Server],
+    servers: &[String],
     duration: VirtualDuration,
     faults: &[Json],
 ) -> Result<Scenario, Vec<String>> {
-    let hosts: Vec<&str> = servers.iter().map(|server| &*server.name).chain([CLIENT_HOST]).collect();
+    let hosts: Vec<&str> = servers.iter().map(String::as_str).chain([CLIENT_HOST]).collect();
     // A scenario needs a strategy and a client, but neither is run.
     let scenario = json!({
         "strategy": "raft",
@@ -42,7 +42,7 @@ pub(super) fn parse_scenario(
 /// Parses the entries of a `schedule`, adding any problems to `errors`. A lasting fault with no end heals after `duration`.
 pub(super) fn parse(
     entries: &[Spanned<Table>],
-    servers: &[Server],
+    servers: &[String],
     actions: &BTreeMap<String, Effect>,
     duration: VirtualDuration,
     errors: &mut Diagnostics<'_>,

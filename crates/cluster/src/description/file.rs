@@ -1,27 +1,20 @@
 //! Parses and validates a cluster file. `docs/reference/cluster-file.md` describes the format.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use anachron_cluster::{Effect, ServerState, SetupCache};
-use anachron_scenario::{ScenarioError, nearest, parse_duration};
-use anachron_vocabulary::VirtualDuration;
+use anachron_checker::Guarantee;
+use anachron_scenario::ScenarioError;
+use anachron_vocabulary::{NodeId, VirtualDuration};
 use serde::Deserialize;
 use toml::{Spanned, Table};
 
-use super::actions::{self, RawAction};
-use super::faults::{self, FaultType};
-use super::plan::PlannedFault;
-use super::schedule;
-use super::workload::Workload;
-use crate::check::Value;
-
-/// The name of the host that runs the client program.
-pub(super) const CLIENT_HOST: &str = "client";
-
-const MAX_SERVERS: usize = 64;
-const MAX_DURATION: VirtualDuration = VirtualDuration::secs(24 * 3_600);
+use super::errors::{Diagnostics, choose};
+use super::fault_settings::{FaultSettings, RawAction, resolve_actions, resolve_fault_names};
+use super::plan::Plan;
+use super::servers::{self, CLIENT_HOST, RawServer, Server};
+use super::workload::{RawClients, Workload};
+use super::{generator, schedule};
 
 /// The top-level fields whose value is a duration.
 const DURATION_FIELDS: [&str; 4] = ["duration", "timeout", "latency", "clock_skew"];
@@ -50,44 +43,6 @@ struct RawFile {
     clients: Spanned<RawClients>,
 }
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawServer {
-    count: Option<Spanned<usize>>,
-    setup: Option<String>,
-    #[serde(default)]
-    cache_setup: bool,
-    run: String,
-    #[serde(default)]
-    restart: bool,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(super) struct RawClients {
-    pub(super) python: Option<Spanned<String>>,
-    run: Option<String>,
-    count: Option<Spanned<u16>>,
-    rate: Option<Spanned<f64>>,
-    pub(super) model: Option<Spanned<String>>,
-    pub(super) initial: Option<Spanned<toml::Value>>,
-    pub(super) expect: Option<Spanned<String>>,
-    pub(super) keys: Option<Spanned<u32>>,
-    pub(super) history: Option<Spanned<bool>>,
-}
-
-/// One server host.
-#[derive(Clone, Debug)]
-pub(super) struct Server {
-    pub(super) name: String,
-    /// The position in its group, starting at 1.
-    pub(super) number: usize,
-    pub(super) setup: Option<String>,
-    pub(super) setup_cache: Option<SetupCache>,
-    pub(super) run: String,
-    pub(super) restarts: bool,
-}
-
 #[derive(Clone, Debug)]
 pub(super) enum ClientProgram {
     /// The absolute path of a Python file, a colon, and the name of a client class in it.
@@ -95,39 +50,16 @@ pub(super) enum ClientProgram {
     Shell(String),
 }
 
-impl ClientProgram {
-    /// Returns the path of the Python file that defines the client class, or `None` for a shell command.
-    pub(super) fn python_file(&self) -> Option<&str> {
-        match self {
-            Self::Python(class) => Some(class.rsplit_once(':')?.0),
-            Self::Shell(_) => None,
-        }
-    }
-}
-
+/// A valid cluster file.
 #[derive(Clone, Debug)]
-pub(super) enum Initial {
-    Value(Value),
-    Any,
-}
-
-#[derive(Clone, Debug)]
-pub(super) struct ClusterFile {
+pub struct ClusterFile {
     /// The file as it was written.
     pub(super) table: Table,
     /// The absolute path of the directory against which relative paths are resolved.
-    pub(super) directory: PathBuf,
-    pub(super) seed: Option<u64>,
-    pub(super) duration: VirtualDuration,
-    /// The servers' failure-detection timeout. It only scales the durations of random faults.
-    pub(super) timeout: VirtualDuration,
-    pub(super) latency: VirtualDuration,
-    pub(super) clock_skew: VirtualDuration,
-    pub(super) faults: Vec<FaultType>,
-    pub(super) max_down: Option<u16>,
-    /// The actions that are listed among the fault types.
-    pub(super) actions: Vec<Effect>,
-    pub(super) schedule: Vec<PlannedFault>,
+    pub directory: PathBuf,
+    /// The seed to use by default.
+    pub seed: Option<u64>,
+    pub(super) faults: FaultSettings,
     pub(super) has_writeback_journal: bool,
     pub(super) variables: BTreeMap<String, String>,
     pub(super) servers: Vec<Server>,
@@ -136,97 +68,29 @@ pub(super) struct ClusterFile {
     pub(super) clients: u16,
     /// The total number of operations per second.
     pub(super) rate: f64,
-    pub(super) workload: Workload,
-    pub(super) initial: Option<Initial>,
-}
-
-/// Collects the errors in a file.
-pub(super) struct Diagnostics<'a> {
-    text: &'a str,
-    errors: Vec<ScenarioError>,
-}
-
-impl Diagnostics<'_> {
-    pub(super) fn add(&mut self, span: Range<usize>, message: impl Into<String>) {
-        let (before, after) = self.text.split_at(self.text.floor_char_boundary(span.start));
-        let start_of_line = before.rsplit('\n').next().unwrap_or_default();
-        self.errors.push(ScenarioError {
-            line: before.matches('\n').count() + 1,
-            column: start_of_line.chars().count() + 1,
-            path: ".".to_owned(),
-            message: message.into(),
-            source_line: start_of_line.to_owned() + after.lines().next().unwrap_or_default(),
-        });
-    }
-
-    /// Converts a value, or records why it cannot be converted.
-    pub(super) fn convert<T, U>(
-        &mut self,
-        value: Option<&Spanned<T>>,
-        convert: impl FnOnce(&T) -> Result<U, String>,
-    ) -> Option<U> {
-        let value = value?;
-        convert(value.get_ref()).map_err(|message| self.add(value.span(), message)).ok()
-    }
-
-    fn duration(
-        &mut self,
-        value: Option<&Spanned<String>>,
-        minimum: VirtualDuration,
-    ) -> Option<VirtualDuration> {
-        self.convert(value, |text| match parse_duration(text)? {
-            duration if (minimum..=MAX_DURATION).contains(&duration) => Ok(duration),
-            _ => Err(format!("the duration must be between {minimum} and 24 hours")),
-        })
-    }
-}
-
-/// Returns the choice called `name`, or a message that lists the choices.
-pub(super) fn choose<'a, T>(
-    kind: &str,
-    name: &str,
-    choices: impl IntoIterator<Item = (&'a str, T)>,
-) -> Result<T, String> {
-    let (names, values): (Vec<&str>, Vec<T>) = choices.into_iter().unzip();
-    let found = names.iter().zip(values).find(|(choice, _)| **choice == name);
-    found.map(|(_, value)| value).ok_or_else(|| {
-        let suggestion =
-            nearest(name, names.iter().copied()).map(|near| format!("\nhint: did you mean `{near}`?"));
-        format!(
-            "unknown {kind} `{name}`{}\nhint: the choices are: {}",
-            suggestion.unwrap_or_default(),
-            names.join(", ")
-        )
-    })
+    /// What the clients do, and what they may observe.
+    pub workload: Workload,
 }
 
 impl ClusterFile {
-    pub(super) fn has_random_faults(&self) -> bool {
-        !self.faults.is_empty() || !self.actions.is_empty()
-    }
-
-    /// Returns the actions that run at random times, and during which the server has `state`.
-    pub(super) fn random_actions(&self, state: ServerState) -> impl Iterator<Item = &Effect> {
-        self.actions
-            .iter()
-            .filter(move |action| matches!(action, Effect::Action { server, .. } if *server == state))
-    }
-
     /// Parses the text of a cluster file. `directory` is the absolute path of the directory that contains the file.
-    pub(super) fn parse(text: &str, directory: &Path) -> Result<Self, Vec<ScenarioError>> {
+    ///
+    /// # Errors
+    /// Returns every error in the file.
+    pub fn parse(text: &str, directory: &Path) -> Result<Self, Vec<ScenarioError>> {
         let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-        let mut errors = Diagnostics { text, errors: Vec::new() };
+        let mut errors = Diagnostics::new(text);
         match text.parse().and_then(|table| Ok((table, toml::from_str(text)?))) {
             Ok((table, raw)) => {
                 let file = Self::resolve(table, &raw, directory, &mut errors);
                 if let Some(fault) =
-                    raw.faults.first().filter(|_| errors.errors.is_empty() && !faults::can_generate(&file))
+                    raw.faults.first().filter(|_| errors.is_empty() && !generator::can_generate(&file.faults))
                 {
                     let hint = "hint: `isolate` needs several servers, and crashes and pauses need `max_down` to be at least 1";
                     errors
                         .add(fault.span(), format!("none of these faults can occur in this cluster\n{hint}"));
                 }
-                if errors.errors.is_empty() {
+                if errors.is_empty() {
                     return Ok(file);
                 }
             }
@@ -242,8 +106,64 @@ impl ClusterFile {
                 errors.add(span, format!("{}{hint}", error.message()));
             }
         }
-        anachron_sorted::by_key(&mut errors.errors, |error| (error.line, error.column));
-        Err(errors.errors)
+        Err(errors.finish())
+    }
+
+    /// Overrides a variable in the `env` table.
+    ///
+    /// # Errors
+    /// Returns the names of the variables if there is no such one.
+    pub fn set_variable(&mut self, name: &str, value: &str) -> Result<(), Vec<String>> {
+        let Some(entry) = self.variables.get_mut(name) else {
+            return Err(self.variables.keys().cloned().collect());
+        };
+        value.clone_into(entry);
+        Ok(())
+    }
+
+    /// Overrides the expected guarantee.
+    ///
+    /// # Errors
+    /// Fails if the guarantee does not apply to the model, or if the client prints no history.
+    pub fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {
+        self.workload.set_guarantee(guarantee)?;
+        // The table identifies the test in a sweep file, and a shrunk file is written from it.
+        if let Some(toml::Value::Table(clients)) = self.table.get_mut("clients") {
+            clients.insert("expect".to_owned(), guarantee.to_string().into());
+        }
+        Ok(())
+    }
+
+    /// Returns a text with every field and variable, which does not depend on the file's comments and layout.
+    pub fn canonical_text(&self) -> String {
+        format!("{}{:?}", self.table, self.variables)
+    }
+
+    /// Returns the number of servers.
+    pub fn server_count(&self) -> usize {
+        self.servers.len()
+    }
+
+    /// Returns the host called `name`.
+    ///
+    /// # Errors
+    /// Returns a message that lists the hosts.
+    pub fn find_host(&self, name: &str) -> Result<NodeId, String> {
+        let names = self.servers.iter().map(|server| &*server.name).chain([CLIENT_HOST]);
+        choose("host", name, names.zip((0..).map(NodeId)))
+    }
+
+    /// Returns the path of the Python file that defines the client class, or `None` if the client is a shell command.
+    pub fn python_file(&self) -> Option<&str> {
+        match &self.client {
+            ClientProgram::Python(class) => Some(class.rsplit_once(':')?.0),
+            ClientProgram::Shell(_) => None,
+        }
+    }
+
+    /// Returns the plan of one seed.
+    pub fn plan(&self, seed: u64) -> Plan {
+        generator::plan(&self.faults, seed)
     }
 
     fn resolve(table: Table, raw: &RawFile, base: &Path, errors: &mut Diagnostics<'_>) -> Self {
@@ -254,12 +174,8 @@ impl ClusterFile {
             .convert(raw.directory.as_ref(), find)
             .or(base.canonicalize().ok())
             .unwrap_or(base.to_owned());
-        let millisecond = VirtualDuration::millis(1);
-        let duration =
-            errors.duration(raw.duration.as_ref(), millisecond).unwrap_or(VirtualDuration::secs(20));
-        let servers = resolve_servers(&raw.servers, errors);
-        let defined_actions = actions::resolve(&raw.actions, errors);
-        let (faults, actions) = actions::resolve_fault_names(&raw.faults, &defined_actions, errors);
+        let servers = servers::resolve(&raw.servers, errors);
+        let faults = resolve_faults(raw, &servers, table.contains_key("schedule"), errors);
         let journal = |name: &String| choose("journal mode", name, [("ordered", false), ("writeback", true)]);
         if let Some(fault) = raw.faults.first().filter(|_| servers.is_empty()) {
             errors.add(
@@ -291,16 +207,7 @@ impl ClusterFile {
         };
         Self {
             seed: raw.seed,
-            duration,
-            timeout: errors.duration(raw.timeout.as_ref(), millisecond).unwrap_or(VirtualDuration::secs(2)),
-            latency: errors
-                .duration(raw.latency.as_ref(), VirtualDuration::micros(10))
-                .unwrap_or(millisecond),
-            clock_skew: errors.duration(raw.clock_skew.as_ref(), VirtualDuration::ZERO).unwrap_or_default(),
             faults,
-            max_down: raw.max_down,
-            actions,
-            schedule: schedule::parse(&raw.schedule, &servers, &defined_actions, duration, errors),
             has_writeback_journal: errors.convert(raw.journal.as_ref(), journal).unwrap_or(false),
             variables: raw
                 .env
@@ -311,7 +218,6 @@ impl ClusterFile {
             clients: errors.convert(clients.count.as_ref(), count).unwrap_or(5),
             rate: errors.convert(clients.rate.as_ref(), rate).unwrap_or(50.0),
             workload: Workload::resolve(clients, errors),
-            initial: errors.convert(clients.initial.as_ref(), resolve_initial),
             servers,
             table,
             directory,
@@ -319,47 +225,29 @@ impl ClusterFile {
     }
 }
 
-fn resolve_servers(
-    groups: &BTreeMap<Spanned<String>, RawServer>,
+fn resolve_faults(
+    raw: &RawFile,
+    servers: &[Server],
+    has_schedule: bool,
     errors: &mut Diagnostics<'_>,
-) -> Vec<Server> {
-    let mut groups: Vec<_> = groups.iter().collect();
-    anachron_sorted::by_key(&mut groups, |(name, _)| name.span().start);
-    let mut servers: Vec<Server> = Vec::new();
-    for (group, RawServer { count, setup, cache_setup, run, restart }) in groups {
-        let in_range = |&count: &usize| {
-            let fits = count > 0 && count <= MAX_SERVERS.saturating_sub(servers.len());
-            fits.then_some(count).ok_or(format!(
-                "a group needs at least 1 server, and a cluster can have at most {MAX_SERVERS}"
-            ))
-        };
-        for number in 1..=errors.convert(count.as_ref(), in_range).unwrap_or(1) {
-            let name = if count.is_some() { format!("{group}{number}") } else { group.to_string() };
-            let is_valid = name.len() < 64
-                && name.starts_with(|first: char| first.is_ascii_lowercase())
-                && name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
-            if !is_valid {
-                let hint =
-                    "hint: use at most 63 lowercase letters, digits and hyphens, and start with a letter";
-                errors.add(group.span(), format!("invalid host name `{name}`\n{hint}"));
-                break;
-            } else if [CLIENT_HOST, "clients", "nodes", "leader", "localhost"].contains(&&*name)
-                || servers.iter().any(|other| other.name == name)
-            {
-                errors.add(group.span(), format!("the host name `{name}` is reserved or already in use"));
-                break;
-            }
-            servers.push(Server {
-                name,
-                number,
-                setup: setup.clone(),
-                setup_cache: cache_setup.then(SetupCache::default),
-                run: run.clone(),
-                restarts: *restart,
-            });
-        }
+) -> FaultSettings {
+    let millisecond = VirtualDuration::millis(1);
+    let duration = errors.duration(raw.duration.as_ref(), millisecond).unwrap_or(VirtualDuration::secs(20));
+    let servers: Vec<String> = servers.iter().map(|server| server.name.clone()).collect();
+    let defined_actions = resolve_actions(&raw.actions, errors);
+    let (types, actions) = resolve_fault_names(&raw.faults, &defined_actions, errors);
+    FaultSettings {
+        duration,
+        timeout: errors.duration(raw.timeout.as_ref(), millisecond).unwrap_or(VirtualDuration::secs(2)),
+        latency: errors.duration(raw.latency.as_ref(), VirtualDuration::micros(10)).unwrap_or(millisecond),
+        clock_skew: errors.duration(raw.clock_skew.as_ref(), VirtualDuration::ZERO).unwrap_or_default(),
+        types,
+        max_down: raw.max_down,
+        actions,
+        schedule: schedule::parse(&raw.schedule, &servers, &defined_actions, duration, errors),
+        has_schedule,
+        servers,
     }
-    servers
 }
 
 fn resolve_class(class: &str, directory: &Path) -> Result<ClientProgram, String> {
@@ -390,15 +278,6 @@ fn resolve_variable(
         }
         other => Ok(other.to_string()),
     }))
-}
-
-fn resolve_initial(value: &toml::Value) -> Result<Initial, String> {
-    match value {
-        toml::Value::String(text) if text == "any" => Ok(Initial::Any),
-        toml::Value::String(text) => Ok(Initial::Value(text.as_str().into())),
-        &toml::Value::Integer(number) => Ok(Initial::Value(Value::Integer(number))),
-        _ => Err("expected an integer, a string or \"any\"".to_owned()),
-    }
 }
 
 #[cfg(test)]

@@ -1,20 +1,59 @@
 //! What the clients do and what they may observe: the model, the number of keys and the expected guarantee.
 
+use anachron_checker::{Guarantee, Model};
+use anachron_vocabulary::Value;
+use serde::Deserialize;
 use toml::Spanned;
 
-use super::file::{Diagnostics, RawClients, choose};
-use crate::check::{Guarantee, Model};
+use super::errors::{Diagnostics, choose};
 
 const MAX_KEYS: u32 = 10_000;
 
 /// The default number of keys if the file sets `initial`.
 const PRELOADED_KEYS: u32 = 3;
 
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct RawClients {
+    pub(super) python: Option<Spanned<String>>,
+    pub(super) run: Option<String>,
+    pub(super) count: Option<Spanned<u16>>,
+    pub(super) rate: Option<Spanned<f64>>,
+    model: Option<Spanned<String>>,
+    initial: Option<Spanned<toml::Value>>,
+    expect: Option<Spanned<String>>,
+    keys: Option<Spanned<u32>>,
+    history: Option<Spanned<bool>>,
+}
+
+/// A value of `initial`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Initial {
+    /// Every object starts with this value.
+    Value(Value),
+    /// The value is unknown.
+    Any,
+}
+
+fn resolve_initial(value: &toml::Value) -> Result<Initial, String> {
+    match value {
+        toml::Value::String(text) if text == "any" => Ok(Initial::Any),
+        toml::Value::String(text) => Ok(Initial::Value(text.as_str().into())),
+        &toml::Value::Integer(number) => Ok(Initial::Value(Value::Integer(number))),
+        _ => Err("expected an integer, a string or \"any\"".to_owned()),
+    }
+}
+
 /// A value of `model`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum ClientModel {
+#[non_exhaustive]
+pub enum ClientModel {
+    /// Objects of one data type.
     Object(Model),
+    /// Transfers between accounts.
     Bank,
+    /// Registers, and streams of their changes.
     Watch,
 }
 
@@ -23,11 +62,12 @@ impl ClientModel {
         Model::ALL.iter().copied().map(Self::Object).chain([Self::Bank, Self::Watch])
     }
 
-    pub(super) fn from_name(name: &str) -> Option<Self> {
+    /// Returns the model that a cluster file calls `name`.
+    pub fn from_name(name: &str) -> Option<Self> {
         Self::all().find(|model| model.name() == name)
     }
 
-    pub(super) fn name(self) -> &'static str {
+    fn name(self) -> &'static str {
         match self {
             Self::Object(model) => model.name(),
             Self::Bank => "bank",
@@ -38,10 +78,12 @@ impl ClientModel {
 
 /// A value of `expect` other than `linearizable`.
 #[derive(Clone, Debug)]
-pub(super) struct Expectation {
+#[non_exhaustive]
+pub struct Expectation {
     /// The name as it was written.
-    pub(super) name: String,
-    pub(super) guarantee: Guarantee,
+    pub name: String,
+    /// The guarantee that the name stands for.
+    pub guarantee: Guarantee,
 }
 
 impl Expectation {
@@ -63,8 +105,11 @@ impl Expectation {
         self.guarantee.models().map(Model::name).collect::<Vec<_>>().join(separator)
     }
 
-    /// Fails unless the guarantee is defined for `model`.
-    pub(super) fn validate(&self, model: ClientModel) -> Result<(), String> {
+    /// Checks that the guarantee is defined for `model`.
+    ///
+    /// # Errors
+    /// Returns a message that lists the models for which it is.
+    pub fn validate(&self, model: ClientModel) -> Result<(), String> {
         if self.guarantee.models().any(|other| ClientModel::Object(other) == model) {
             return Ok(());
         }
@@ -79,12 +124,17 @@ impl Expectation {
 
 /// The fields of `[clients]` that describe the workload.
 #[derive(Clone, Debug)]
-pub(super) struct Workload {
-    pub(super) model: Option<ClientModel>,
-    pub(super) expectation: Option<Expectation>,
+#[non_exhaustive]
+pub struct Workload {
+    /// The model, unless it is to be inferred.
+    pub model: Option<ClientModel>,
+    /// The guarantee to check, unless that is linearizability.
+    pub expectation: Option<Expectation>,
+    /// The initial value, unless it is the default of the model.
+    pub initial: Option<Initial>,
     keys: Option<u32>,
     /// Whether the client's standard output is a history.
-    pub(super) has_history: bool,
+    pub has_history: bool,
 }
 
 impl Workload {
@@ -112,7 +162,14 @@ impl Workload {
         {
             errors.add(span, "`history = false` cannot be used with `python`, `model`, `initial` or `expect`\nhint: remove it");
         }
-        Self { model, expectation: expectation.flatten(), keys, has_history: without_history.is_none() }
+        let initial = errors.convert(clients.initial.as_ref(), resolve_initial);
+        Self {
+            model,
+            expectation: expectation.flatten(),
+            initial,
+            keys,
+            has_history: without_history.is_none(),
+        }
     }
 
     pub(super) fn set_guarantee(&mut self, guarantee: Guarantee) -> Result<(), String> {

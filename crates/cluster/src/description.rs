@@ -1,0 +1,29 @@
+//! What a cluster file describes: the hosts, the workload and each seed's faults. Nothing here runs a program.
+//!
+//! Each module imports only those in later rows.
+//!
+//! | Topic | Location |
+//! |---|---|
+//! | The commands and environment of each host, and files for shrunk runs | `hosts.rs`, `write.rs` |
+//! | The file's top-level fields | `file.rs` |
+//! | Random faults | `generator.rs`, then `aim.rs` |
+//! | `faults`, `[actions]` and `schedule` | `fault_settings.rs`, `schedule.rs` |
+//! | `[servers]` and `[clients]` | `servers.rs`, `workload.rs` |
+//! | The faults of one run | `plan.rs` |
+//! | Error messages | `errors.rs` |
+
+mod aim;
+mod errors;
+mod fault_settings;
+mod file;
+mod generator;
+mod hosts;
+mod plan;
+mod schedule;
+mod servers;
+mod workload;
+mod write;
+
+pub use file::ClusterFile;
+pub use plan::Plan;
+pub use workload::{ClientModel, Expectation, Initial, Workload};

@@ -1,0 +1,117 @@
+//! Builds the commands and the environment of each host.
+
+use std::env;
+use std::ffi::{OsStr, OsString};
+use std::path::{Path, PathBuf};
+
+use anachron_vocabulary::VirtualDuration;
+
+use super::file::{ClientProgram, ClusterFile};
+use super::servers::CLIENT_HOST;
+use crate::HostSpec;
+
+/// The environment variables that programs inherit unchanged, because they locate other programs and libraries. Inheriting the
+/// rest of the environment could change a run.
+const INHERITED: [&str; 4] = ["LD_LIBRARY_PATH", "PYTHONPATH", "JAVA_HOME", "NODE_PATH"];
+
+/// Returns `PATH` without its missing and repeated directories, padded to a multiple of 2,048 bytes with one that does not exist.
+///
+/// The size of the environment shifts a program's memory and with it the times of garbage collections, so a run would otherwise
+/// differ between two shells that find the same programs.
+fn padded_path() -> OsString {
+    const UNIT: usize = 2_048;
+    let inherited = env::var_os("PATH").unwrap_or("/usr/local/bin:/usr/bin:/bin".into());
+    let mut seen = std::collections::BTreeSet::new();
+    let is_useful = |directory: &PathBuf| {
+        directory.is_relative() || directory.canonicalize().is_ok_and(|real| seen.insert(real))
+    };
+    let mut path = env::join_paths(env::split_paths(&inherited).filter(is_useful)).unwrap_or_default();
+    path.push(":/nonexistent");
+    path.push("/".repeat(path.len().next_multiple_of(UNIT) - path.len()));
+    path
+}
+
+/// Pads an absolute path to a multiple of 256 bytes with at least eight leading slashes, for the same reason as [`padded_path`].
+fn padded(path: impl AsRef<OsStr>) -> OsString {
+    let length = path.as_ref().len();
+    let mut padded = OsString::from("/".repeat((length + 8).next_multiple_of(256) - length));
+    padded.push(path);
+    padded
+}
+
+impl ClusterFile {
+    /// Returns the specification of each server's host, followed by that of the client's host. A Python client runs with the
+    /// interpreter `python`, on a disk that starts with the files in `package`.
+    pub fn hosts(
+        &self,
+        python: Option<&Path>,
+        package: &'static [(&'static str, &'static str)],
+        duration: VirtualDuration,
+        seed: u64,
+    ) -> Vec<HostSpec> {
+        let variable =
+            |name: &str, value: &dyn AsRef<OsStr>| (OsString::from(name), value.as_ref().to_owned());
+        let mut common: Vec<_> =
+            INHERITED.iter().filter_map(|name| Some(variable(name, &env::var_os(name)?))).collect();
+        common.push(variable("PATH", &padded_path()));
+        // `HOME` is the host's disk, so Python would not find the packages that the user has installed.
+        common.push(variable("PYTHONUSERBASE", &padded(env::home_dir().unwrap_or_default().join(".local"))));
+        common.extend(
+            [
+                ("LANG", "C.UTF-8"),
+                ("TZ", "UTC"),
+                ("USER", "anachron"),
+                ("JAVA_TOOL_OPTIONS", ""),
+                ("ERL_AFLAGS", ""),
+            ]
+            .map(|(name, value)| variable(name, &value)),
+        );
+        common.push(variable("CLUSTER_DIR", &padded(&self.directory)));
+        common.extend(self.variables.iter().map(|(name, value)| variable(name, value)));
+        let host = |name: &str, run: &str, extra: &[(OsString, OsString)]| {
+            let mut spec = HostSpec::default();
+            (spec.name, spec.run, spec.environment) =
+                (name.to_owned(), run.to_owned(), [&common, extra].concat());
+            spec
+        };
+        let mut specs = Vec::new();
+        for server in &self.servers {
+            let mut spec = host(&server.name, &server.run, &[variable("INDEX", &server.number.to_string())]);
+            (spec.setup, spec.restarts) = (server.setup.clone(), server.restarts);
+            spec.setup_cache.clone_from(&server.setup_cache);
+            spec.has_writeback_journal = self.has_writeback_journal;
+            specs.push(spec);
+        }
+        let names: Vec<&str> = self.servers.iter().map(|server| &*server.name).collect();
+        let mut client_variables = vec![
+            variable("ANACHRON_SEED", &seed.to_string()),
+            // A fixed width keeps the addresses on the stack unchanged when shrinking shortens a run.
+            variable(
+                "ANACHRON_DURATION",
+                &format!("{:015.9}", std::time::Duration::from_nanos(duration.0).as_secs_f64()),
+            ),
+            variable("ANACHRON_CLIENTS", &self.clients.to_string()),
+            variable("ANACHRON_RATE", &self.rate.to_string()),
+            variable("ANACHRON_SERVERS", &names.join(" ")),
+        ];
+        client_variables.extend(self.workload.variables().map(|(name, value)| variable(name, &value)));
+        specs.push(match &self.client {
+            ClientProgram::Shell(command) => host(CLIENT_HOST, command, &client_variables),
+            ClientProgram::Python(class) => {
+                client_variables.extend([
+                    variable("ANACHRON_PYTHON", &python.map_or("python3".into(), padded)),
+                    variable("ANACHRON_CLASS", &padded(class)),
+                ]);
+                // Python finds the package in the working directory.
+                let mut spec = host(
+                    CLIENT_HOST,
+                    r#"exec "$ANACHRON_PYTHON" -m anachron._lab.simulated "$ANACHRON_CLASS""#,
+                    &client_variables,
+                );
+                spec.files = package;
+                spec
+            }
+        });
+        specs
+    }
+}

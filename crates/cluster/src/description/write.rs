@@ -1,0 +1,52 @@
+//! Writes a cluster file that has an explicit schedule.
+
+use std::path::{Path, PathBuf};
+
+use super::file::ClusterFile;
+use super::plan::Plan;
+use super::schedule;
+
+impl ClusterFile {
+    /// Returns the text of this file with the seed, duration and faults of `plan`, and the current values of its
+    /// variables. Its `directory` is adjusted for a file saved at `path`.
+    ///
+    /// # Errors
+    /// Fails if TOML cannot represent the plan.
+    pub fn with_plan(&self, plan: &Plan, path: &Path) -> Result<String, String> {
+        let scenario = &plan.scenario;
+        let seed = i64::try_from(scenario.variants[0].seed).map_err(|_| "the seed is too large for TOML")?;
+        let mut head = toml::Table::new();
+        let target = std::path::absolute(path).ok().and_then(|path| path.parent()?.canonicalize().ok());
+        if let Some(directory) =
+            target.map(|target| relative_path(&target, &self.directory)).filter(|path| path != Path::new(""))
+        {
+            head.insert("directory".to_owned(), directory.to_string_lossy().into_owned().into());
+        }
+        head.insert("seed".to_owned(), seed.into());
+        head.insert("duration".to_owned(), schedule::format_duration(scenario.duration).into());
+        let mut rest = self.table.clone();
+        rest.retain(|key, _| {
+            !["directory", "seed", "duration", "faults", "max_down", "schedule"].contains(&key)
+        });
+        if !self.variables.is_empty() {
+            rest.insert("env".to_owned(), self.variables.clone().into());
+        }
+        // One fault per line is easier to read than an array of tables.
+        let faults =
+            schedule::write(plan)?.iter().fold(String::new(), |lines, entry| format!("{lines}  {entry},\n"));
+        Ok(format!("{head}schedule = [\n{faults}]\n\n{rest}"))
+    }
+}
+
+/// Returns the relative path from one absolute directory to another, or `to` itself if they share at most the root.
+fn relative_path(from: &Path, to: &Path) -> PathBuf {
+    let shared = from.components().zip(to.components()).take_while(|(left, right)| left == right).count();
+    if shared <= 1 {
+        return to.to_owned();
+    }
+    from.components()
+        .skip(shared)
+        .map(|_| std::path::Component::ParentDir)
+        .chain(to.components().skip(shared))
+        .collect()
+}
