@@ -137,7 +137,7 @@ pub enum CrashPoint {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LostChange {
-    /// A write of these bytes of a file. Paths are relative to the disk's root.
+    /// A write of these bytes of a file. Paths are relative to `$DATA`, or else absolute in the host's root.
     Write(PathBuf, Range<u64>),
     /// A change of a file's length to this value.
     Resize(PathBuf, u64),
@@ -147,6 +147,18 @@ pub enum LostChange {
     Removal(PathBuf),
     /// A rename from the first path to the second.
     Rename(PathBuf, PathBuf),
+}
+
+impl LostChange {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    fn paths(&mut self) -> Vec<&mut PathBuf> {
+        match self {
+            Self::Write(path, _) | Self::Resize(path, _) | Self::Creation(path) | Self::Removal(path) => {
+                vec![path]
+            }
+            Self::Rename(from, to) => vec![from, to],
+        }
+    }
 }
 
 impl fmt::Display for LostChange {

@@ -94,6 +94,12 @@ fn executable_exists(call: &Syscall) -> bool {
     path.strip_prefix("/proc/self")
         .map_or_else(|_| proc_directory.join("cwd").join(path), |rest| proc_directory.join(rest))
         .exists()
+        || has_own_root(&proc_directory)
+}
+
+/// Returns whether a process has another root than the supervisor, in which case its host has checked the path.
+fn has_own_root(proc_directory: &Path) -> bool {
+    fs::read_link(proc_directory.join("ns/mnt")).ok() != fs::read_link("/proc/self/ns/mnt").ok()
 }
 
 /// Returns the signal and ptrace event at which a traced process has stopped, without blocking.

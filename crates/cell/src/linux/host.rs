@@ -1,7 +1,7 @@
 //! A simulated machine, on which unmodified servers get a network, a disk and a process tree.
 //!
 //! A [`Host`] plays the part of the kernel: it outlives the programs that [run on it](crate::Supervisor::start_on), and
-//! exchanges [packets](Packet) with other hosts through its caller. It needs no privileges or namespaces.
+//! exchanges [packets](Packet) with other hosts through its caller. It needs no privileges, and namespaces only for a [root](Host::set_root).
 //!
 //! | Topic | Location |
 //! |---|---|
@@ -10,6 +10,7 @@
 //! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
+//! | Private roots | `root.rs` |
 //! | Copies of a disk | `image.rs` |
 //! | Reproducible paths, inodes and times | `paths.rs`, `metadata_calls.rs`, `listing.rs` |
 //! | Processes, signals and shared memory | `processes.rs`, `signal_calls.rs`, `shared_memory.rs` |
@@ -17,10 +18,12 @@
 //! | LeakSanitizer's use of `ptrace` | `leak_check.rs` |
 //! | Aimed crashes, stalls and short sends | `process_faults.rs` |
 //! | System call traces and packet captures | `call_trace.rs`, `wire.rs` |
+//! | Stopping a process for a debugger | `breakpoint.rs` |
 //! | Host names, `/proc`, limits and the user | `system.rs`, `identity.rs` |
 
 mod addresses;
 mod aio;
+mod breakpoint;
 mod call_trace;
 mod channel;
 mod control_messages;
@@ -42,6 +45,7 @@ mod process_faults;
 mod processes;
 mod real_files;
 mod reports;
+mod root;
 mod shared_memory;
 mod signal_calls;
 mod socket;
@@ -68,6 +72,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use nix::errno::Errno;
 
 use crate::{Clocks, LostChange};
+use breakpoint::Breakpoint;
 use disk::Disk;
 pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
@@ -78,6 +83,8 @@ use network::Network;
 pub use network::Packet;
 use process_faults::ProcessFaults;
 pub use reports::{ChildCrash, SDK_OUTPUT};
+pub(crate) use root::Step;
+use root::{DATA_MOUNT, Root};
 pub(crate) use sync_calls::PendingSync;
 use unix_sockets::UnixNames;
 pub use wire::PacketEncoder;
@@ -121,6 +128,7 @@ pub(crate) struct HostState {
     hosts: Vec<(String, Ipv4Addr)>,
     network: Network,
     disk: Disk,
+    root: Option<Root>,
     /// The real directory of the files that stand in for `/dev/shm` and for sockets outside the disk.
     private_files: PathBuf,
     /// The real directory whose empty subdirectories stand in for those of `/proc` and `/sys`.
@@ -134,6 +142,7 @@ pub(crate) struct HostState {
     has_symlinks: bool,
     reports: reports::Reports,
     process_faults: ProcessFaults,
+    breakpoint: Option<Breakpoint>,
     /// The descriptions of recent system calls, or `None` if they are not traced.
     traced_calls: Option<Vec<String>>,
     pub(crate) usage: Usage,
@@ -161,6 +170,7 @@ impl Host {
                 hosts: hosts.to_vec(),
                 network: Network::new(address, BTreeSet::new(), 0)?,
                 disk: Disk::new(disk.canonicalize()?, backups),
+                root: None,
                 private_files: private_files.canonicalize()?,
                 system_directories: scratch.canonicalize()?.join("system"),
                 unix_names: UnixNames::default(),
@@ -169,6 +179,7 @@ impl Host {
                 has_symlinks: false,
                 reports: reports::Reports::default(),
                 process_faults: ProcessFaults::default(),
+                breakpoint: None,
                 traced_calls: None,
                 usage: Usage::default(),
             })),
@@ -189,7 +200,7 @@ impl Host {
         self.is_interrupted.load(Ordering::Relaxed)
     }
 
-    /// Boots the host, which clears its connections and shared memory. The seed determines ports and segment boundaries.
+    /// Boots the host, which clears its connections, its shared memory and the `/run` of its root. The seed determines ports and segment boundaries.
     ///
     /// # Errors
     /// Fails if this process is out of file descriptors, or if the shared memory directory cannot be recreated.
@@ -199,6 +210,7 @@ impl Host {
             Network::new(host.address, host.hosts.iter().map(|(_, address)| *address).collect(), seed)?;
         host.listing_salt.get_or_insert(seed);
         (host.unix_names, host.anonymous_inodes) = (UnixNames::default(), BTreeMap::new());
+        host.root.iter_mut().try_for_each(Root::unmount)?;
         fs::remove_dir_all(&host.private_files)?;
         create_private_directory(&host.private_files)
     }
@@ -259,25 +271,41 @@ impl Host {
     /// # Errors
     /// Fails if the real files cannot be changed.
     pub fn lose_power(&self, mode: PowerLossMode, seed: u64) -> io::Result<()> {
-        self.lock().disk.lose_power(mode, seed)
+        let host = &mut *self.lock();
+        let unlocked =
+            host.root.as_ref().map(|root| real_files::unlock_directories(&root.changes)).transpose()?;
+        host.disk.lose_power(mode, seed)?;
+        unlocked
+            .into_iter()
+            .flatten()
+            .try_for_each(|(directory, permissions)| directory.set_permissions(permissions))
     }
 
     /// Returns the changes that power losses have undone since the last call.
     pub fn take_lost_changes(&self) -> Vec<LostChange> {
-        std::mem::take(&mut self.lock().disk.lost_changes)
+        let host = &mut *self.lock();
+        let mut changes = std::mem::take(&mut host.disk.lost_changes);
+        for path in changes.iter_mut().flat_map(LostChange::paths) {
+            if let Ok(relative) = path.strip_prefix(DATA_MOUNT) {
+                *path = relative.to_owned();
+            } else if let Some(inside) = host.path_in_root(path) {
+                *path = inside;
+            }
+        }
+        changes
     }
 
-    /// Deletes every file on the disk. No program may be running.
+    /// Deletes every file on the disk, and every change to the root. No program may be running.
     ///
     /// # Errors
     /// Fails if the real files cannot be deleted.
     pub fn erase_disk(&self) -> io::Result<()> {
-        self.lock().disk.erase()
+        self.lock().erase()
     }
 
     /// Returns the external files and unsupported features that the host's programs have used so far.
     pub fn usage(&self) -> Usage {
-        self.lock().usage.clone()
+        self.lock().real_usage()
     }
 }
 
@@ -286,8 +314,21 @@ impl HostState {
         (self.network.now, self.disk.now) = (now.monotonic, now);
     }
 
-    pub(crate) fn root(&self) -> &Path {
-        self.disk.root()
+    fn erase(&mut self) -> io::Result<()> {
+        self.disk.erase()?;
+        self.root.iter_mut().try_for_each(Root::erase)
+    }
+
+    /// Returns the usage, with the paths of the originals in place of those in the root.
+    fn real_usage(&self) -> Usage {
+        let mut usage = self.usage.clone();
+        if let Some(root) = &self.root {
+            for paths in [&mut usage.binaries, &mut usage.outside_reads] {
+                let outside = paths.iter().filter(|path| !path.starts_with(DATA_MOUNT));
+                *paths = outside.map(|path| root.source_of(path)).collect();
+            }
+        }
+        usage
     }
 
     /// Prepares for the program to run. Returns whether a socket has changed since the program last ran.

@@ -28,7 +28,7 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal};
 
-use crate::linux::host::{Limits, USER_ID};
+use crate::linux::host::{Limits, Step, USER_ID};
 use crate::linux::proc::signal_sets;
 
 /// The message that a child sends after installing its filter: its PID, and the listener's file descriptor or
@@ -129,6 +129,13 @@ pub(crate) fn reset_inherited_state(command: &mut Command) {
     };
     // SAFETY: the closure only makes system calls.
     unsafe { command.pre_exec(reset) };
+}
+
+/// Makes the child perform `steps` before its `exec`.
+pub(crate) fn run_before_exec(command: &mut Command, steps: Vec<Step>) {
+    // SAFETY: the steps only make system calls. They do not lock, and allocate only for a path of over 1,000 bytes, which the C
+    // library allows after its `fork`.
+    unsafe { command.pre_exec(move || Step::run_all(&steps)) };
 }
 
 /// Sets a soft limit of a process, as far as its hard limit allows. Process 0 is the caller.

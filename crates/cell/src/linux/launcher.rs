@@ -9,7 +9,7 @@ use std::os::fd::{AsRawFd as _, OwnedFd, RawFd};
 use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
 use std::sync::mpsc::{self, Receiver, Sender};
-use std::thread;
+use std::thread::{self, JoinHandle};
 
 use nix::errno::Errno;
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_open};
@@ -68,11 +68,28 @@ impl Launcher {
     }
 }
 
-/// Gives the calling thread a file descriptor table with only the standard streams and copies of the four given
-/// descriptors. Returns the copies.
-fn keep_only([a, b, c, d]: [RawFd; 4]) -> Result<[OwnedFd; 4], Errno> {
+/// Calls `fork` in a new thread, whose only file apart from the standard streams is the one that it is passed.
+pub(crate) fn with_only_file<T: Send + 'static>(
+    file: OwnedFd,
+    fork: impl FnOnce(OwnedFd) -> io::Result<T> + Send + 'static,
+) -> io::Result<JoinHandle<io::Result<T>>> {
+    let (fd, (copying, copied)) = (file.as_raw_fd(), mpsc::channel::<()>());
+    let thread = thread::Builder::new().name("launcher".to_owned()).spawn(move || {
+        let [file] = keep_only([fd])?;
+        drop(copying);
+        fork(file)
+    })?;
+    let _ = copied.recv();
+    drop(file);
+    Ok(thread)
+}
+
+/// Gives the calling thread a file descriptor table with only the standard streams and copies of the given descriptors.
+/// Returns the copies.
+fn keep_only<const N: usize>(fds: [RawFd; N]) -> Result<[OwnedFd; N], Errno> {
     unshare_files()?;
     let process = pidfd_open(getpid(), PidfdFlags::empty()).map_err(to_nix_errno)?;
     let copy = |fd| pidfd_getfd(&process, fd, PidfdGetfdFlags::empty()).map_err(to_nix_errno);
-    Ok([copy(a)?, copy(b)?, copy(c)?, copy(d)?])
+    let copies: Vec<OwnedFd> = fds.into_iter().map(copy).collect::<Result<_, _>>()?;
+    Ok(copies.try_into().expect("there is one copy of each descriptor"))
 }

@@ -27,7 +27,7 @@ const LIBRARY: &str = "libstdc++.so";
 /// The lengths of the read with which a dynamic loader gets the headers of a library.
 pub(crate) const HEADER_READ_BYTES: RangeInclusive<u64> = 800..=1_000;
 
-/// The device, inode, change time and offset of a file's code.
+/// The length, inode, change time and offset of a file's code. The device would differ in every host's root.
 type CodeKey = (u64, u64, [i64; 2], u64);
 
 /// The offsets of the vendor names in the code that has been searched.
@@ -45,7 +45,7 @@ pub(crate) fn patch(process: u32, memory: &File, code: &Mapping) -> std::io::Res
     let offsets = fs::metadata(format!("/proc/{process}/root{}", code.path)).map_or_else(
         |_| search(),
         |file| {
-            let key = (file.dev(), file.ino(), [file.ctime(), file.ctime_nsec()], code.offset);
+            let key = (file.len(), file.ino(), [file.ctime(), file.ctime_nsec()], code.offset);
             SITES.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_insert_with(search).clone()
         },
     );

@@ -97,13 +97,14 @@ impl Supervisor {
     /// host, but cannot see each other's processes, and all of them must be [run](Self::run) when one may have woken another.
     ///
     /// # Errors
-    /// The same as [`start`](Self::start).
+    /// The same as [`start`](Self::start). If the host's [root](Host::set_root) cannot be mounted, the [`StartError::Program`] has an
+    /// error of kind [`io::ErrorKind::Unsupported`], with a hint.
     pub fn start_on(host: &Host, mut command: Command, seed: u64, now: Clocks) -> Result<Self, StartError> {
         // The supervisor holds a file for each socket and each unsynced file, and servers derive settings from this limit.
         if let Ok((_, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
             let _ = setrlimit(Resource::RLIMIT_NOFILE, hard.min(MAX_OPEN_FILES), hard);
         }
-        command.current_dir(host.lock().root());
+        host.lock().enter(&mut command).map_err(StartError::Program)?;
         reset_inherited_state(&mut command);
         Self::launch(Some(host.clone()), Policy::HOST, command, seed, now)
     }

@@ -88,6 +88,9 @@ impl Supervisor {
         let mut host = host.as_ref().map(Host::lock);
         if let Some(host) = &mut host {
             self.enter_host(host, &call)?;
+            if host.holds(self.threads.all[index].process) {
+                return Ok(Wait(Condition::Time, Deadline::Never));
+            }
         }
         self.patch_before_call(call.thread);
         match (classify(self.policy.mode, call.number), host.as_deref_mut()) {

@@ -85,12 +85,12 @@ fn unhandled(number: i64) -> Class {
         // The state of the calling thread or process.
         | SYS_rt_sigaction | SYS_rt_sigprocmask | SYS_rt_sigreturn | SYS_rt_sigpending | SYS_sigaltstack | SYS_restart_syscall
         | SYS_arch_prctl | SYS_modify_ldt | SYS_set_thread_area | SYS_get_thread_area | SYS_set_tid_address | SYS_get_robust_list
-        | SYS_personality | SYS_seccomp | SYS_umask | SYS_chdir | SYS_fchdir
+        | SYS_personality | SYS_seccomp | SYS_umask | SYS_fchdir
         // Constants.
         | SYS_clock_getres | SYS_sched_get_priority_max | SYS_sched_get_priority_min
         // File descriptors.
         | SYS_lseek | SYS_dup | SYS_pipe | SYS_pipe2 | SYS_socketpair | SYS_eventfd | SYS_eventfd2 | SYS_epoll_create
-        | SYS_epoll_create1 | SYS_epoll_ctl | SYS_inotify_init | SYS_inotify_init1 | SYS_inotify_add_watch | SYS_inotify_rm_watch
+        | SYS_epoll_create1 | SYS_epoll_ctl | SYS_inotify_init | SYS_inotify_init1 | SYS_inotify_rm_watch
         | SYS_readahead | SYS_fadvise64
         // Extended attributes, which a power loss never reverts.
         | SYS_setxattr..=SYS_fremovexattr => Class::PassThrough,
@@ -232,7 +232,8 @@ calls! { process_calls(cx):
     SYS_clone(flags, stack: u64) node => Ok(cx.spawn(flags)), host => cx.clone_process(flags, stack);
     SYS_fork() node => Ok(cx.spawn(SIGCHLD)), host => cx.clone_process(SIGCHLD, 0);
     SYS_vfork() node => Ok(cx.spawn(CLONE_VFORK)), host => cx.clone_process(CLONE_VM | CLONE_VFORK | SIGCHLD, 0);
-    SYS_execve | SYS_execveat() all => Ok(Decision::Exec);
+    SYS_execve(path: Pointer) node => Ok(Decision::Exec), host => cx.execute(path);
+    SYS_execveat() all => Ok(Decision::Exec);
     SYS_exit() all => cx.exit_thread();
     SYS_exit_group() all => Ok(Decision::ExitProcess);
     // A new thread usually starts with one of these, and stops there until it is scheduled.
@@ -372,6 +373,8 @@ calls! { file_calls(cx):
     SYS_access(path, mode) host => cx.access(CWD, path, mode, 0);
     SYS_faccessat(base, path, mode) host => cx.access(base, path, mode, 0);
     SYS_faccessat2(base, path, mode, flags) host => cx.access(base, path, mode, flags);
+    SYS_chdir(path) host => cx.pass_path(path);
+    SYS_inotify_add_watch(fd: i32, path) host => cx.pass_path(path);
     SYS_chmod(path, mode) host => cx.change_mode(CWD, Some(path), mode);
     SYS_fchmod(fd, mode) host => cx.change_mode(fd, None, mode);
     SYS_fchmodat(base, path, mode) host => cx.change_mode(base, Some(path), mode);

@@ -142,7 +142,7 @@ impl HostState {
         let text = path.to_string_lossy();
         let inode = text.strip_prefix("socket:[").and_then(|rest| rest.trim_end_matches(']').parse().ok());
         let socket = inode.and_then(|inode| self.network.find(inode)).map(|id| &self.network.sockets[id]);
-        match (socket, path.strip_prefix(self.disk.root())) {
+        match (socket, path.strip_prefix(self.data_path())) {
             (Some(socket), _) => match socket.remote {
                 Some(remote) => format!("{fd}<{}->{remote}>", socket.local),
                 None => format!("{fd}<{}>", socket.local),

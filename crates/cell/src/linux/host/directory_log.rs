@@ -8,12 +8,13 @@
 //! [checks](DirectoryLog::confirm) whether it happened.
 
 use std::collections::VecDeque;
-use std::fs::{self, Metadata};
+use std::fs;
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::disk::Timestamp;
+use super::real_files::entry_metadata;
 use crate::LostChange;
 
 /// A change to a directory entry. The paths are real, not virtual.
@@ -84,10 +85,6 @@ pub(super) struct DirectoryLog {
     backups: PathBuf,
     records: VecDeque<Record>,
     expected: Option<Record>,
-}
-
-fn entry_metadata(path: &Path) -> Option<Metadata> {
-    fs::symlink_metadata(path).ok()
 }
 
 impl DirectoryLog {

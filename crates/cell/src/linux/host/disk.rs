@@ -12,7 +12,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{Rng as _, SeedableRng as _};
 
 use super::directory_log::{DirectoryLog, EntryChange};
-use super::real_files::{force_open, proc_fd_path, unlock_directories};
+use super::real_files::{force_open, proc_fd_path, remove_tree, unlock_directories};
 use super::unsynced::{Change, Descriptor, UnsyncedFile, WHOLE_FILE};
 use crate::{Clocks, LostChange};
 
@@ -113,6 +113,8 @@ pub(super) struct Disk {
     next_mapping_scan: u64,
     /// The real inode of a file that the kernel may be truncating, and that change.
     expected_truncation: Option<(u64, Change)>,
+    /// Whether the expected change to a directory cannot be undone, so that it commits the log.
+    pub(super) expects_commit: bool,
     /// The first failure to track a change, after which a power loss cannot be simulated.
     tracking_error: Option<io::Error>,
 }
@@ -134,6 +136,7 @@ impl Disk {
             next_writeback: 0,
             next_mapping_scan: 0,
             expected_truncation: None,
+            expects_commit: false,
             tracking_error: None,
         }
     }
@@ -155,6 +158,11 @@ impl Disk {
             self.sequence += 1;
             Inode { number: self.sequence + 1, times, reserved: 0 }
         })
+    }
+
+    /// Replaces the virtual metadata of a real inode.
+    pub(super) fn set_inode(&mut self, real: u64, inode: Inode) {
+        self.inodes.insert(real, inode);
     }
 
     /// Returns the wall clock in seconds and nanoseconds.
@@ -286,6 +294,13 @@ impl Disk {
             self.inode(inode).reserved = 0;
             self.record(inode, Some(change));
         }
+        self.confirm_entry();
+        if std::mem::take(&mut self.expects_commit) {
+            self.log.commit(|_| true);
+        }
+    }
+
+    fn confirm_entry(&mut self) {
         let Some(record) = self.log.confirm() else { return };
         let (inodes, directories) = (record.inodes.clone(), record.change.paths().count());
         let is_new =
@@ -411,8 +426,7 @@ impl Disk {
         self.confirm();
         self.log.commit(|_| true);
         (self.unsynced, self.inodes) = (BTreeMap::new(), BTreeMap::new());
-        unlock_directories(&self.root)?;
-        fs::remove_dir_all(&self.root)?;
+        remove_tree(&self.root)?;
         super::create_private_directory(&self.root)
     }
 }

@@ -91,7 +91,11 @@ impl Supervisor {
 
     /// Gives the program, at its first call, the file descriptors that all of its descendants inherit.
     fn install_host_fds(&mut self, host: &HostState, call: &Syscall) -> io::Result<()> {
-        self.listener.add_fd(call, File::open(host.disk.root())?.as_fd(), FdSlot::Replace(DATA_FD))?;
+        self.listener.add_fd(
+            call,
+            File::open(host.view(host.disk.root()))?.as_fd(),
+            FdSlot::Replace(DATA_FD),
+        )?;
         let (reader, writer) = io::pipe()?;
         kill_group_on_hangup(reader.as_fd(), self.threads.process_of(call.thread)?.id)?;
         self.listener.add_fd(call, reader.as_fd(), FdSlot::Replace(LIFELINE_FD))?;

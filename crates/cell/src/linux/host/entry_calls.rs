@@ -1,7 +1,7 @@
 //! Handles the calls that create, remove or rename a directory entry.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 
@@ -16,15 +16,17 @@ use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::succeed;
 
 impl Context<'_> {
-    fn locate_entry(&self, base: Fd, path: Pointer) -> Result<Location, Errno> {
-        self.locate_for_change(base, &path.read_path()?, LastLink::Keep)
+    fn locate_entry(&mut self, base: Fd, path: Pointer) -> Result<Location, Errno> {
+        let location = self.locate_through_links(base, &path.read_path()?, LastLink::Keep)?;
+        self.host.move_name_to_disk(location)
     }
 
     pub(crate) fn create_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
         let Location { path, place, .. } = self.locate_entry(base, name)?;
         match place {
             Place::System if self.system_entry(&path).is_none() => return Err(Errno::ENOENT),
-            _ if place == Place::System || fs::symlink_metadata(&path).is_ok() => return Err(Errno::EEXIST),
+            _ if place == Place::System || self.host.exists(&path) => return Err(Errno::EEXIST),
+            Place::Memory => {}
             Place::Disk => self.host.expect_creation(path)?,
             // Only the regular files in `/dev/shm` are private.
             _ => self.host.record_outside_access(&self.host.virtual_path(path), true),
@@ -46,6 +48,7 @@ impl Context<'_> {
                     && self.host.usage.outside_writes.contains(&self.host.virtual_path(path.clone())) => {}
             Place::Private => return fs::remove_file(path).map(|()| succeed(0)).map_err(to_errno),
             Place::System => return Err(Errno::EACCES),
+            Place::Source | Place::Memory => {}
             Place::Outside => self.host.record_outside_access(&path, fs::symlink_metadata(&path).is_ok()),
         }
         Ok(PassThrough)
@@ -58,16 +61,20 @@ impl Context<'_> {
         match target.place {
             place if place != source.place => Err(Errno::EXDEV),
             Place::Private => fs::hard_link(source.path, target.path).map(|()| succeed(0)).map_err(to_errno),
-            _ if fs::symlink_metadata(&target.path).is_ok() => Ok(PassThrough),
+            _ if self.host.exists(&target.path) => Ok(PassThrough),
             _ => self.create_entry(to.0, to.1),
         }
     }
 
     pub(crate) fn rename(&mut self, from: (Fd, Pointer), to: (Fd, Pointer), flags: u32) -> Outcome {
-        let (from, to) = (self.locate_entry(from.0, from.1)?, self.locate_entry(to.0, to.1)?);
+        let from = self.locate_for_change(from.0, &from.1.read_path()?, LastLink::Keep)?;
+        let to = self.locate_entry(to.0, to.1)?;
         match to.place {
             // The disk is a file system of its own, so that a power loss cannot affect files outside it.
             place if place != from.place => return Err(Errno::EXDEV),
+            _ if self.host.root.as_ref().is_some_and(|root| root.is_fixed(&from.path)) => {
+                return Err(Errno::EXDEV);
+            }
             Place::System => return Err(Errno::EACCES),
             Place::Outside => self.host.record_outside_access(&to.path, true),
             _ if flags & !libc::RENAME_NOREPLACE != 0 => {
@@ -77,6 +84,7 @@ impl Context<'_> {
             }
             Place::Private if flags != 0 && to.path.exists() => return Err(Errno::EEXIST),
             Place::Private => return fs::rename(from.path, to.path).map(|()| succeed(0)).map_err(to_errno),
+            Place::Source | Place::Memory => {}
             Place::Disk => self.host.expect(EntryChange::Rename { from: from.path, to: to.path }),
         }
         Ok(PassThrough)
@@ -87,7 +95,13 @@ impl HostState {
     /// Prepares for a change to a directory of the disk that the kernel is about to attempt.
     fn expect(&mut self, change: EntryChange) {
         self.process_faults.reach(CrashPoint::Rename);
+        self.disk.expects_commit = self.root.as_ref().is_some_and(|root| root.is_irreversible(&change));
         self.disk.expect(change);
+    }
+
+    /// Returns whether programs see an entry at a real path.
+    fn exists(&self, path: &Path) -> bool {
+        fs::symlink_metadata(self.view(path)).is_ok()
     }
 
     /// Prepares for the kernel to create the entry at a real path.

@@ -11,7 +11,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 
 use super::dispatch::{Context, Outcome};
 use super::paths::{LastLink, Location, Place, names_directory};
-use super::real_files::{PAGE, force_open, proc_fd_path, read_data, to_errno};
+use super::real_files::{PAGE, entry_metadata, force_open, proc_fd_path, read_data, to_errno};
 use super::reports::is_sanitizer_log;
 use super::system::SystemEntry;
 use super::{DATA_FD, LIFELINE_FD};
@@ -45,12 +45,15 @@ impl Context<'_> {
             let stderr = self.file(Fd(libc::STDERR_FILENO))?;
             return self.return_file(stderr, flags.contains(OFlag::O_CLOEXEC));
         }
-        let Location { path, place, is_redirected } = if flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC) {
+        let may_change = is_writable(flags) || flags.intersects(OFlag::O_CREAT | OFlag::O_TRUNC);
+        let Location { path, place, is_redirected } = if may_change {
             self.locate_for_change(base, &name, last)?
         } else {
             self.locate(base, &name, last)?
         };
-        if place == Place::Private && self.host.virtual_path(path.clone()) == Path::new(super::SDK_OUTPUT) {
+        if matches!(place, Place::Private | Place::Memory)
+            && self.host.virtual_path(path.clone()) == Path::new(super::SDK_OUTPUT)
+        {
             let real = self.host.reports.sdk_path()?;
             return self.open_on_behalf(
                 &real,
@@ -58,13 +61,17 @@ impl Context<'_> {
                 mode,
             );
         }
+        if let Some(inside) = self.host.path_in_root(&path).filter(|_| !may_change && place != Place::Memory)
+        {
+            self.host.record_outside_access(&inside, false);
+        }
         match place {
             Place::Disk if flags.contains(OFlag::O_TMPFILE) => return Err(Errno::EOPNOTSUPP),
             Place::Disk if flags.contains(OFlag::O_PATH) || names_directory(&name) => {}
+            Place::Disk if flags.contains(OFlag::O_CREAT) && entry_metadata(&path).is_none() => {
+                self.host.expect_creation(path.clone())?;
+            }
             Place::Disk => match lstat(&path) {
-                Err(Errno::ENOENT) if flags.contains(OFlag::O_CREAT) => {
-                    self.host.expect_creation(path.clone())?;
-                }
                 Ok(stat)
                     if file_type(&stat) == libc::S_IFREG
                         && !is_exclusive
@@ -87,7 +94,7 @@ impl Context<'_> {
                 self.host.disk.forget_inode(lstat(&path)?.st_ino);
                 return Ok(outcome);
             }
-            Place::Private => {}
+            Place::Private | Place::Source | Place::Memory => {}
             Place::System => {
                 return match self.system_entry(&path).ok_or(Errno::ENOENT)? {
                     SystemEntry::Text(text) => self.open_text(&text, flags),
@@ -104,7 +111,7 @@ impl Context<'_> {
             }
             Place::Outside => match self.host.configuration_file(&path) {
                 Some(text) => return self.open_text(&text, flags),
-                None => self.host.record_outside_access(&path, is_writable(flags)),
+                None => self.host.record_outside_access(&path, may_change),
             },
         }
         if is_redirected { self.open_on_behalf(&path, flags, mode) } else { Ok(PassThrough) }
@@ -114,6 +121,7 @@ impl Context<'_> {
     fn open_on_behalf(&self, path: &Path, flags: OFlag, mode: u32) -> Outcome {
         // Seccomp cannot install an `O_PATH` descriptor, and opening a pipe must not block the supervisor.
         let own_flags = flags.difference(OFlag::O_PATH) | OFlag::O_CLOEXEC | OFlag::O_NONBLOCK;
+        let path = &self.host.view(path);
         let is_new = lstat(path).is_err();
         let file = open(path, own_flags, Mode::S_IRWXU)?;
         fcntl(&file, FcntlArg::F_SETFL(flags))?;
@@ -173,6 +181,8 @@ impl Context<'_> {
         let Location { path, place, .. } = self.locate_for_change(CWD, &name, LastLink::Follow)?;
         if place == Place::Private {
             return nix::unistd::truncate(&path, size.cast_signed()).map(|()| succeed(0));
+        } else if place != Place::Disk && self.host.root.is_some() {
+            return Ok(PassThrough);
         } else if place != Place::Disk {
             self.host.record_outside_access(&self.host.virtual_path(path), true);
             return Ok(PassThrough);

@@ -1,8 +1,10 @@
 //! Lists directories in an order that depends on the seed, and not on the real file system.
 
+use std::ffi::OsStr;
 use std::fs::{self, File, FileType};
-use std::os::unix::ffi::OsStringExt as _;
+use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::os::unix::fs::{DirEntryExt as _, MetadataExt as _};
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
@@ -53,7 +55,7 @@ impl Context<'_> {
                 };
                 names.map(describe).collect()
             } else {
-                self.list(&directory).map_err(to_errno)?
+                self.list(&directory, &path).map_err(to_errno)?
             };
             let guest = &mut self.program.guest;
             let next = guest.last_listing % MAX_LISTINGS + 1;
@@ -95,7 +97,7 @@ impl Context<'_> {
     }
 
     /// Returns `.`, `..` and the other entries of a directory, which are in hash order, as on ext4.
-    fn list(&mut self, directory: &File) -> std::io::Result<Listing> {
+    fn list(&mut self, directory: &File, path: &Path) -> std::io::Result<Listing> {
         let dirent_type = |kind: FileType| match () {
             () if kind.is_dir() => libc::DT_DIR,
             () if kind.is_file() => libc::DT_REG,
@@ -109,9 +111,15 @@ impl Context<'_> {
             entries.push((entry.file_name().into_vec(), dirent_type(entry.file_type()?), entry.ino()));
         }
         entries[2..].sort_by_cached_key(|(name, ..)| hash_name(self.host.listing_salt.unwrap_or(0), name));
-        for (.., inode) in &mut entries {
-            *inode = self.host.disk.inode(*inode).number;
-        }
+        let (disk, root) = (&mut self.host.disk, self.host.root.as_ref());
+        let inside = root.and_then(|root| Some((root, root.path_of(path)?)));
+        entries.retain_mut(|(name, _, inode)| {
+            let number = match &inside {
+                Some((root, directory)) => root.listed_inode(directory, OsStr::from_bytes(name), disk),
+                None => Some(disk.inode(*inode).number),
+            };
+            number.map(|number| *inode = number).is_some()
+        });
         Ok(entries)
     }
 }

@@ -6,14 +6,16 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
-use nix::sys::stat::{fstat, lstat, stat};
+use nix::sys::stat::{lstat, stat};
 
+use super::HostState;
 use super::dispatch::{Context, Outcome};
 use super::file_calls::file_type;
 use super::identity::USER_ID;
 use super::listing::hash_name;
 use super::paths::{LastLink, Location, Place, names_directory};
 use super::real_files::{PAGE, to_errno};
+use super::root::source_inode;
 use super::system::SystemEntry;
 use crate::linux::arguments::{CWD, Fd, Pointer};
 use crate::linux::syscalls::Decision::PassThrough;
@@ -31,6 +33,8 @@ pub(crate) enum TimeFormat {
 enum Subject {
     /// A file on the disk or a private file.
     Simulated(Location, libc::stat),
+    /// A file of the root that the host has not changed.
+    Source(Location, libc::stat),
     /// A pipe, a socket or another file without a name.
     Anonymous(libc::stat),
     /// A simulated entry of `/proc` or `/sys`, and its mode.
@@ -38,7 +42,38 @@ enum Subject {
     Outside(Location),
 }
 
+impl HostState {
+    fn subject(&self, location: Location, mut stat: libc::stat) -> Subject {
+        match (&self.root, location.place) {
+            (_, Place::Source) => return Subject::Source(location, stat),
+            (Some(root), Place::Memory) => stat.st_ino = root.memory_inode(stat.st_ino, stat.st_rdev != 0),
+            _ => {}
+        }
+        Subject::Simulated(location, stat)
+    }
+}
+
 impl Context<'_> {
+    /// Like [`find_subject`](Self::find_subject), for a file that is about to change. The caller must change a file of the root
+    /// itself, because an open file still refers to the original.
+    fn find_changed_subject(
+        &mut self,
+        base: Fd,
+        name: Option<Pointer>,
+        flags: i32,
+    ) -> Result<Subject, Errno> {
+        match self.find_subject(base, name, flags)? {
+            Subject::Source(location, _) => match self.host.move_to_disk(location)? {
+                Location { path, place: place @ Place::Disk, .. } => {
+                    let stat = lstat(&path)?;
+                    Ok(Subject::Simulated(Location { path, place, is_redirected: true }, stat))
+                }
+                _ => Err(Errno::EPERM),
+            },
+            subject => Ok(subject),
+        }
+    }
+
     /// Finds the file at a path or, without a path, the open file `base`. `flags` holds `AT_*` flags.
     fn find_subject(&mut self, base: Fd, name: Option<Pointer>, flags: i32) -> Result<Subject, Errno> {
         let name = match name.map(Pointer::read_path).transpose()? {
@@ -49,9 +84,11 @@ impl Context<'_> {
         };
         let Some(name) = name else {
             let file = self.file(base)?;
-            let (location, stat) = (self.host.locate_file(&file), fstat(&file)?);
+            let (location, stat) = self.host.describe_file(&file)?;
             return Ok(match location.place {
-                Place::Disk | Place::Private => Subject::Simulated(location, stat),
+                Place::Disk | Place::Private | Place::Source | Place::Memory => {
+                    self.host.subject(location, stat)
+                }
                 Place::System if file_type(&stat) == libc::S_IFDIR => {
                     Subject::System(location.path, SystemEntry::Directory.mode())
                 }
@@ -68,11 +105,11 @@ impl Context<'_> {
         let follows = flags & libc::AT_SYMLINK_NOFOLLOW == 0 || names_directory(&name);
         let location = self.locate(base, &name, if follows { LastLink::Follow } else { LastLink::Keep })?;
         Ok(match location.place {
-            Place::Disk | Place::Private => match lstat(&location.path) {
+            Place::Disk | Place::Private | Place::Source | Place::Memory => match lstat(&location.path) {
                 Ok(stat) if names_directory(&name) && file_type(&stat) != libc::S_IFDIR => {
                     return Err(Errno::ENOTDIR);
                 }
-                Ok(stat) => Subject::Simulated(location, stat),
+                Ok(stat) => self.host.subject(location, stat),
                 // The subdirectories of `/dev/shm` are real.
                 Err(_) if location.place == Place::Private && name.is_absolute() && name.is_dir() => {
                     Subject::Outside(Location { path: name, place: Place::Outside, is_redirected: false })
@@ -88,7 +125,20 @@ impl Context<'_> {
     }
 
     pub(crate) fn stat(&mut self, base: Fd, name: Option<Pointer>, output: Pointer, flags: i32) -> Outcome {
-        let (identity, mode, size, times) = match self.find_subject(base, name, flags)? {
+        let subject = self.find_subject(base, name, flags)?;
+        let device = if let Subject::Simulated(_, stat) = &subject { stat.st_rdev } else { 0 };
+        let (identity, mode, size, times) = match subject {
+            Subject::Source(Location { path, .. }, stat) => {
+                let path = self.host.path_in_root(&path).unwrap_or(path);
+                let inode = self
+                    .host
+                    .root
+                    .as_ref()
+                    .map_or(source_inode(&path), |root| root.inode(&path, stat.st_mtime));
+                let size =
+                    if file_type(&stat) == libc::S_IFDIR { PAGE } else { stat.st_size.cast_unsigned() };
+                ([1, inode.number, 1], stat.st_mode, size, inode.times)
+            }
             Subject::Simulated(_, stat) => {
                 let inode = *self.host.disk.inode(stat.st_ino);
                 let (links, size) = match file_type(&stat) {
@@ -123,7 +173,7 @@ impl Context<'_> {
             }
         };
         let user = u64::from(USER_ID);
-        let fields = [u64::from(mode) | user << 32, user, 0, size, PAGE, size.div_ceil(512)];
+        let fields = [u64::from(mode) | user << 32, user, device, size, PAGE, size.div_ceil(512)];
         output.write_words(&[&identity[..], &fields, times.as_flattened(), &[0; 3]].concat())?;
         Ok(succeed(0))
     }
@@ -175,7 +225,7 @@ impl Context<'_> {
     pub(crate) fn access(&mut self, base: Fd, name: Pointer, wanted: u32, flags: i32) -> Outcome {
         let mode = match self.find_subject(base, Some(name), flags)? {
             _ if wanted > 7 => return Err(Errno::EINVAL),
-            Subject::Simulated(_, stat) | Subject::Anonymous(stat) => stat.st_mode,
+            Subject::Simulated(_, stat) | Subject::Source(_, stat) | Subject::Anonymous(stat) => stat.st_mode,
             Subject::System(_, mode) => mode,
             Subject::Outside(location) if location.is_redirected => stat(&location.path)?.st_mode,
             Subject::Outside(_) => return Ok(PassThrough),
@@ -184,16 +234,19 @@ impl Context<'_> {
     }
 
     pub(crate) fn change_mode(&mut self, base: Fd, name: Option<Pointer>, mode: u32) -> Outcome {
-        match self.find_subject(base, name, 0)? {
+        match self.find_changed_subject(base, name, 0)? {
+            // The devices of a root are those of the machine.
+            Subject::Simulated(_, stat) if stat.st_rdev != 0 => return Err(Errno::EPERM),
             Subject::Simulated(location, stat) => {
                 self.host.disk.inode(stat.st_ino).times[2] = self.host.disk.file_time();
-                if location.is_redirected && name.is_some() {
-                    fs::set_permissions(location.path, Permissions::from_mode(mode)).map_err(to_errno)?;
+                if location.is_redirected && (name.is_some() || location.place == Place::Disk) {
+                    fs::set_permissions(self.host.view(&location.path), Permissions::from_mode(mode))
+                        .map_err(to_errno)?;
                     return Ok(succeed(0));
                 }
             }
             Subject::Anonymous(_) => {}
-            Subject::System(..) => return Err(Errno::EPERM),
+            Subject::System(..) | Subject::Source(..) => return Err(Errno::EPERM),
             Subject::Outside(Location { path, .. }) => self.host.record_outside_access(&path, path.exists()),
         }
         Ok(PassThrough)
@@ -214,8 +267,13 @@ impl Context<'_> {
     ) -> Outcome {
         const NOW: u64 = libc::UTIME_NOW.cast_unsigned();
         const OMIT: u64 = libc::UTIME_OMIT.cast_unsigned();
-        let Subject::Simulated(_, stat) = self.find_subject(base, name, flags)? else {
-            return Ok(PassThrough);
+        let stat = match self.find_changed_subject(base, name, flags)? {
+            Subject::Simulated(_, stat) => stat,
+            Subject::Outside(Location { path, .. }) => {
+                self.host.record_outside_access(&path, path.exists());
+                return Ok(PassThrough);
+            }
+            _ => return Ok(PassThrough),
         };
         let requested = match (times, format) {
             (None, _) => [[0, NOW]; 2],

@@ -1,10 +1,10 @@
 //! Accesses the real files behind a disk in the same way for every user, whatever their permissions.
 
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File, Metadata, Permissions};
 use std::io;
 use std::ops::Range;
 use std::os::fd::{AsFd, AsRawFd as _};
-use std::os::unix::fs::{FileExt as _, PermissionsExt as _};
+use std::os::unix::fs::{FileExt as _, FileTypeExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
@@ -57,6 +57,22 @@ pub(super) fn unlock_directories(root: &Path) -> io::Result<Vec<(File, Permissio
         }
     }
     Ok(unlocked)
+}
+
+/// Removes a directory, whatever the permissions of those below it.
+pub(super) fn remove_tree(root: &Path) -> io::Result<()> {
+    unlock_directories(root)?;
+    fs::remove_dir_all(root)
+}
+
+/// Returns whether a file is the device with which overlayfs marks a removed name.
+pub(super) fn is_whiteout(metadata: &Metadata) -> bool {
+    metadata.file_type().is_char_device() && metadata.rdev() == 0
+}
+
+/// Returns the metadata of a directory entry, unless it is missing or a whiteout.
+pub(super) fn entry_metadata(path: &Path) -> Option<Metadata> {
+    fs::symlink_metadata(path).ok().filter(|metadata| !is_whiteout(metadata))
 }
 
 /// Reads a range of a file, which stops early at the end of the file.

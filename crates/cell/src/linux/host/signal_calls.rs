@@ -113,7 +113,7 @@ impl Context<'_> {
 impl Supervisor {
     /// Returns the real IDs of the program's main processes. A shell that waits for its children stands for them.
     pub fn main_processes(&self) -> Vec<u32> {
-        let shell = fs::canonicalize("/bin/sh").ok();
+        let shell = self.host.as_ref().and_then(|host| host.lock().shell());
         let is_wrapper = |process: &Process| {
             self.threads.has_children(process.id)
                 && fs::read_link(format!("/proc/{}/exe", process.id)).ok() == shell

@@ -3,7 +3,6 @@
 //! Syncs of the disk never reach the kernel. As on Linux, signals do not interrupt them.
 
 use std::collections::btree_map::Entry;
-use std::path::Path;
 
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
@@ -14,6 +13,7 @@ use super::HostState;
 use super::disk::{StartedSync, SyncScope};
 use super::dispatch::{Context, Outcome};
 use super::file_calls::{file_type, status_flags};
+use super::paths::Place;
 use super::real_files::{PAGE, force_open, proc_fd_path, to_errno};
 use super::unsynced::{Descriptor, WHOLE_FILE};
 use crate::CrashPoint;
@@ -97,16 +97,16 @@ impl Context<'_> {
     }
 
     fn maps_disk(&self, mapping: &Mapping) -> bool {
-        mapping.is_shared && Path::new(&mapping.path).starts_with(self.host.disk.root())
+        mapping.is_shared && self.host.locate_open(mapping.path.clone().into()).place == Place::Disk
     }
 
     /// Handles `fsync` and `fdatasync`.
     pub(crate) fn sync_file(&mut self, fd: Fd) -> Outcome {
         let file = self.file(fd)?;
-        let stat = fstat(&file)?;
+        let (location, stat) = self.host.describe_file(&file)?;
         if !matches!(file_type(&stat), libc::S_IFREG | libc::S_IFDIR)
             || status_flags(&file)?.contains(OFlag::O_PATH)
-            || !self.host.is_on_disk(&file)
+            || location.place != Place::Disk
         {
             return Ok(PassThrough);
         }

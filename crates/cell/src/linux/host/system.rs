@@ -19,6 +19,17 @@ const PROCESS_ENTRIES: [&str; 14] = [
     "status", "task",
 ];
 
+/// The paths for which [`HostState::configuration_file`] has a text.
+pub(super) const CONFIGURATION_FILES: [&str; 7] = [
+    "/etc/group",
+    "/etc/hostname",
+    "/etc/hosts",
+    "/etc/mtab",
+    "/etc/nsswitch.conf",
+    "/etc/passwd",
+    "/etc/resolv.conf",
+];
+
 type Generator = fn(&Context<'_>) -> String;
 
 /// The files that do not belong to a process.

@@ -1,6 +1,6 @@
 //! Confines named Unix sockets to their host.
 //!
-//! A socket whose path is on the host's disk is left to the kernel. Any other name is replaced with an abstract one that is
+//! A socket whose path is on the host's disk or in its root is left to the kernel. Any other name is replaced with an abstract one that is
 //! private to the host, so that hosts neither collide nor reach the real machine's services. A path also gets a
 //! [private file](Place::Private), on which calls such as `chmod` and `unlink` act.
 
@@ -77,7 +77,7 @@ impl Context<'_> {
     /// Returns the real address for a destination, or `None` if it is on the disk.
     fn unix_destination(&mut self, address: Pointer, length: u32) -> Result<Option<UnixAddr>, Errno> {
         let real = match self.read_unix_name(address, length, LastLink::Follow)? {
-            (_, Some(Location { place: Place::Disk, .. })) => return Ok(None),
+            (_, Some(Location { place: Place::Disk | Place::Memory, .. })) => return Ok(None),
             (_, Some(Location { place: Place::Private, path, .. })) => self.name_of_private_file(&path)?,
             (_, Some(_)) => return Err(Errno::ENOENT),
             // `recvfrom` returns real names.
@@ -97,7 +97,8 @@ impl Context<'_> {
         if name.is_empty() {
             name = format!("\0{count:05x}").into();
         }
-        let real = match location {
+        let real = match location.map(|location| self.host.move_to_disk(location)).transpose()? {
+            Some(Location { place: Place::Source | Place::Memory, .. }) => return Ok(PassThrough),
             Some(Location { place: Place::Disk, path, .. }) => {
                 return self.host.expect_creation(path).map(|()| PassThrough);
             }
