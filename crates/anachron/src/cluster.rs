@@ -77,7 +77,7 @@ pub enum Error {
         /// The complete logs of all hosts.
         log: String,
     },
-    /// This machine cannot run programs in virtual time. The message has the cause, and continues with hints.
+    /// This machine cannot run programs in virtual time, or cannot mount a root. The message has the cause, and continues with hints.
     #[error("{0}")]
     Unsupported(String),
     /// The simulation failed, for example because a resource ran out.
@@ -108,6 +108,9 @@ pub struct RunOptions {
     pub captures_packets: bool,
     /// Whether to keep the system calls for [`ClusterRun::write_calls`].
     pub traces_calls: bool,
+    /// Whether to return a run that has broken before its first operation, so that its trace can be written, instead of the error.
+    /// [`ClusterRun::boot_error`] then has the error.
+    pub keeps_failed_boot: bool,
 }
 
 /// A cluster file that is ready to run.
@@ -131,7 +134,7 @@ impl Cluster {
         let text = fs::read_to_string(path).map_err(unreadable)?;
         let absolute = std::path::absolute(path).map_err(unreadable)?;
         let file = ClusterFile::parse(&text, absolute.parent().unwrap_or(&absolute)).map_err(Error::File)?;
-        let python = file.python_file().map(|_| python::find_interpreter()).transpose()?;
+        let python = file.needs_python().then(python::find_interpreter).transpose()?;
         Ok(Self { path: path.to_owned(), file, python, limits: Limits::default() })
     }
 

@@ -9,6 +9,7 @@
 //! | Random faults | `generator.rs`, then `aim.rs` |
 //! | `faults`, `[actions]` and `schedule` | `fault_settings.rs`, `schedule.rs` |
 //! | `[servers]` and `[clients]` | `servers.rs`, `workload.rs` |
+//! | `root`, and the starting date and timeouts | `root.rs`, `times.rs` |
 //! | The faults of one run | `plan.rs` |
 //! | Error messages | `errors.rs` |
 
@@ -19,11 +20,14 @@ mod file;
 mod generator;
 mod hosts;
 mod plan;
+mod root;
 mod schedule;
 mod servers;
+mod times;
 mod workload;
 mod write;
 
 pub use file::ClusterFile;
 pub use plan::Plan;
+pub use times::Times;
 pub use workload::{ClientModel, Expectation, Initial, Workload};

@@ -38,13 +38,13 @@ use anachron_trace::{Event, Fingerprint};
 use anachron_vocabulary::{NodeId, VirtualDuration, VirtualTime};
 pub use options::{Effect, Inspector, Options, ServerState};
 
-/// The time limit for the client to print its first line.
+/// The default time limit for the client to print its first line.
 pub const START_LIMIT: VirtualDuration = VirtualDuration::secs(120);
 
 /// The initial reading of the monotonic clock of a host that boots at the start of a run, in nanoseconds.
 pub const UPTIME: u64 = 1_000_000_000_000;
 
-/// The wall-clock time at the start of a run (1 January 2026), in nanoseconds since the Unix epoch.
+/// The default wall-clock time at the start of a run (1 January 2026), in nanoseconds since the Unix epoch.
 pub const EPOCH: u64 = 1_767_225_600_000_000_000;
 
 /// The start of a log line that the command of an action has written.
@@ -78,6 +78,18 @@ pub struct HostSpec {
     /// The relative paths and contents of the files that the disk starts with. They are not restored if the disk is
     /// erased, which happens before `setup` runs and in a crash that wipes the disk.
     pub files: &'static [(&'static str, &'static str)],
+    /// The host's private root. Without one, it shares the machine's files.
+    pub root: Option<Root>,
+}
+
+/// The directories of which a host gets a private, writable view.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Root {
+    /// The canonical path of the directory that becomes `/`.
+    pub source: PathBuf,
+    /// The canonical path of the test's directory, and its path on the host.
+    pub test_directory: [PathBuf; 2],
 }
 
 /// The disk that one host's setup command has left. Clones share it.
@@ -144,7 +156,7 @@ pub struct PacketRecord {
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Outcome {
-    /// A hash of the history, and of the time, endpoints and length of every packet.
+    /// A hash of the history without its memory addresses, and of the time, endpoints and length of every packet.
     pub fingerprint: Fingerprint,
     /// The client's standard output.
     pub history: String,
@@ -170,6 +182,8 @@ pub struct Outcome {
     pub finish: Option<VirtualTime>,
     /// The exit that ended the run early, if there was one.
     pub termination: Option<Termination>,
+    /// The number of the last system call on the host of [`Options::breakpoint`], ignoring those of shells if there are others.
+    pub last_call: Option<u64>,
     /// The number of packets between hosts.
     pub packets: u64,
     /// The executables, libraries and Java archives that the hosts tried to load.
@@ -186,11 +200,13 @@ pub struct Outcome {
 /// client's first line. Returns `None` if `interrupted` is set.
 ///
 /// `environment` has one node per host and no clients, and its faults have fixed times and targets. Each host's disk is a
-/// subdirectory of `directory`, which must be empty. The disks are kept after the run.
+/// subdirectory of `directory`, which must be empty. The disks are kept after the run, and the changes to a host's root
+/// are in `NAME.root`.
 ///
 /// # Errors
 /// Fails if this machine cannot supervise programs, or if the directories cannot be written. A cached setup that
-/// contacts another host gives an error of kind [`io::ErrorKind::InvalidInput`] that has no OS error code.
+/// contacts another host gives an error of kind [`io::ErrorKind::InvalidInput`] that has no OS error code, and so does
+/// a root without a shell. If a root cannot be mounted, the kind is [`io::ErrorKind::Unsupported`].
 pub fn simulate(
     hosts: &[HostSpec],
     environment: &Environment,

@@ -24,8 +24,8 @@ use anachron_trace::{Event, EventKind, Observer, TraceLevel};
 use anachron_vocabulary::{NodeId, VirtualTime};
 
 use crate::{
-    ACTION_PREFIX, HostSpec, Inspector, Options, Outcome, PacketRecord, SDK_PREFIX, START_LIMIT, Termination,
-    UNFINISHED_SDK_PREFIX,
+    ACTION_PREFIX, EPOCH, HostSpec, Inspector, Options, Outcome, PacketRecord, Root, SDK_PREFIX, START_LIMIT,
+    Termination, UNFINISHED_SDK_PREFIX,
 };
 use capture::Capture;
 use faults::HostFaults;
@@ -57,6 +57,8 @@ struct Cluster {
     faults: RefCell<HostFaults>,
     progress: RefCell<Progress>,
     inspector: Option<Inspector>,
+    /// The wall-clock time at the start of the run.
+    epoch: u64,
 }
 
 #[derive(Default)]
@@ -106,20 +108,26 @@ pub(crate) fn simulate(
     let addresses: Vec<_> =
         specs.iter().enumerate().map(|(index, spec)| (spec.name.clone(), address(index))).collect();
     let hosts = create_hosts(specs, &addresses, directory)?;
-    let image =
-        |(index, spec)| setup::cached_disk(spec, &addresses, index, &directory.join(SCRATCH), interrupted);
+    let (epoch, start_limit) = (options.epoch.unwrap_or(EPOCH), options.start_limit.unwrap_or(START_LIMIT));
+    let image = |(index, spec)| {
+        setup::cached_disk(spec, &addresses, index, epoch, &directory.join(SCRATCH), interrupted)
+    };
     let cluster = Rc::new(Cluster {
         specs: specs.to_vec(),
         hosts,
         images: RefCell::new(specs.iter().enumerate().map(image).collect::<io::Result<_>>()?),
         faults: RefCell::new(HostFaults::new(environment, &options.effects)),
         inspector: options.inspector,
+        epoch,
         progress: RefCell::new(Progress { starts: vec![0; specs.len()], ..Progress::default() }),
     });
     if options.traces_calls {
         cluster.hosts.iter().for_each(Host::trace_calls);
     }
-    let capture = options.captures_packets.then(Capture::new);
+    if let Some((node, call)) = options.breakpoint {
+        cluster.hosts[node.index()].set_breakpoint(call);
+    }
+    let capture = options.captures_packets.then(|| Capture::new(epoch));
     let mut recorder = Recorder {
         cluster: &cluster,
         events: Vec::new(),
@@ -131,13 +139,14 @@ pub(crate) fn simulate(
     let stage = || cluster.progress.borrow().stage();
     let simulated = cluster.faults.borrow().for_simulator(environment);
     let run = with_interrupts(&cluster.hosts, interrupted, || {
-        simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, START_LIMIT, &stage)
+        simulate_in_stages::<Machine>(&simulated, &cluster, &mut recorder, interrupted, start_limit, &stage)
     });
     recorder.now.0 = recorder.now.0.max(cluster.progress.borrow().finish.unwrap_or_default());
     recorder.collect_last_words();
     // Apply any pending power loss to the disks of hosts that were still down when the run ended.
     for (index, host) in cluster.hosts.iter().enumerate() {
         cluster.faults.borrow_mut().apply_power_loss(index, host, environment.seed)?;
+        host.close_root();
     }
     fs::remove_dir_all(directory.join(SCRATCH))?;
     let Progress { history, start, finish, termination, error, actions, traffic, .. } =
@@ -159,6 +168,7 @@ pub(crate) fn simulate(
         start,
         finish,
         termination,
+        last_call: cluster.hosts.iter().find_map(Host::last_call),
         packets: run.statistics.sent,
         binaries: BTreeSet::new(),
         outside_reads: BTreeSet::new(),
@@ -192,6 +202,21 @@ fn with_interrupts<T>(hosts: &[Host], interrupted: &AtomicBool, run: impl FnOnce
     })
 }
 
+/// Creates a host with an empty disk. The changes to its root are beside the disk.
+fn create_host(
+    spec: &HostSpec,
+    addresses: &[(String, Ipv4Addr)],
+    index: usize,
+    disk: &Path,
+    scratch: &Path,
+) -> io::Result<Host> {
+    let host = Host::new(addresses, index, disk, scratch)?;
+    if let Some(Root { source, test_directory: [real, inside] }) = &spec.root {
+        host.set_root(source, [real, inside], &disk.with_added_extension("root"))?;
+    }
+    Ok(host)
+}
+
 fn create_hosts(
     specs: &[HostSpec],
     addresses: &[(String, Ipv4Addr)],
@@ -200,7 +225,7 @@ fn create_hosts(
     fs::create_dir(directory.join(SCRATCH))?;
     let create = |(index, spec): (usize, &HostSpec)| {
         let disk = directory.join(&spec.name);
-        let host = Host::new(addresses, index, &disk, &directory.join(SCRATCH).join(&spec.name))?;
+        let host = create_host(spec, addresses, index, &disk, &directory.join(SCRATCH).join(&spec.name))?;
         host.set_writeback_journal(spec.has_writeback_journal);
         for (name, contents) in spec.files {
             let path = disk.join(name);

@@ -50,16 +50,22 @@ pub enum ServerState {
 /// Receives a host and the real IDs of its main processes.
 pub type Inspector = Box<dyn Fn(NodeId, &[u32])>;
 
-/// The options of [`simulate_with`](crate::simulate_with). Only `effects` affects the run.
+/// The options of [`simulate_with`](crate::simulate_with). Only the first three affect the run.
 #[derive(Default)]
 #[non_exhaustive]
 pub struct Options {
     /// The effect, if any, of each fault of the environment, by index.
     pub effects: Vec<Option<Effect>>,
+    /// The time limit for the client's first line, in place of [`START_LIMIT`](crate::START_LIMIT).
+    pub start_limit: Option<VirtualDuration>,
+    /// The wall-clock time at the start, in place of [`EPOCH`](crate::EPOCH).
+    pub epoch: Option<u64>,
     /// Whether to fill [`Outcome::capture`](crate::Outcome::capture).
     pub captures_packets: bool,
     /// Whether to fill [`Outcome::calls`](crate::Outcome::calls).
     pub traces_calls: bool,
     /// Called at the end of the run for each host whose program is running, before that is killed.
     pub inspector: Option<Inspector>,
+    /// Ends the run before a host makes the system call with this number. The inspector gets that process first.
+    pub breakpoint: Option<(NodeId, u64)>,
 }

@@ -38,7 +38,7 @@ from .leader import report_leaders
 from .workload import Workload
 
 AVAILABILITY_TIMEOUT = 60.0
-"""Seconds that the cluster may take to start, and to recover after the faults have healed."""
+"""Seconds that the cluster may take to start, and to recover after the faults have healed, by default."""
 
 CLIENT_BUG, BAD_INPUT, UNAVAILABLE = 1, 2, 75
 """Exit codes."""
@@ -158,26 +158,28 @@ def _inspect_when_available(factory: ClientFactory, errors: Counter[str]) -> Cli
 
 @contextmanager
 def _deadline(errors: Counter[str], pool: ClientPool | None = None) -> Iterator[None]:
-    """Exits the process, even if a client is blocked, if the block makes no progress for `AVAILABILITY_TIMEOUT`.
+    """Exits the process, even if a client is blocked, if the block makes no progress within its timeout.
 
     The block runs the final phase of `pool`, or else waits for the cluster to start.
     """
     done = threading.Event()
+    name = "ANACHRON_BOOT_TIMEOUT" if pool is None else "ANACHRON_RECOVERY_TIMEOUT"
+    timeout = _setting(name, float, minimum=0.0) if name in os.environ else AVAILABILITY_TIMEOUT
 
     def watch() -> None:
-        remaining = AVAILABILITY_TIMEOUT
+        remaining = timeout
         while remaining > 0:
             if done.wait(remaining):
                 return
             progressed_at = -math.inf if pool is None else pool.final_phase.progressed_at
-            remaining = progressed_at + AVAILABILITY_TIMEOUT - time.monotonic()
+            remaining = progressed_at + timeout - time.monotonic()
         problem = "the cluster did not become available"
         if pool is not None:
             if pool.fatal_error is not None:
                 _exit_with_traceback(pool.fatal_error)
             pending = min(pool.final_phase.pending.copy().values(), default="an operation did not return")
             problem = f"the cluster did not recover: {pending}"
-        _exit(UNAVAILABLE, f"{_error_summary(errors)}{problem} within {AVAILABILITY_TIMEOUT:g} s\n")
+        _exit(UNAVAILABLE, f"{_error_summary(errors)}{problem} within {timeout:g} s\n")
 
     threading.Thread(target=watch, daemon=True).start()
     try:

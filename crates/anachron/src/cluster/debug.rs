@@ -6,6 +6,8 @@ use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use anachron_cluster::{Options, Outcome};
+
 use super::output::seconds;
 use super::{Cluster, ClusterRun, Error, RunOptions};
 
@@ -13,6 +15,9 @@ impl Cluster {
     /// Runs one seed up to `time`, measured from the start of the workload, and calls `inspect` with the real IDs of the main
     /// processes on `host`. All of their threads are blocked in system calls, so a debugger can attach to them. The run does not
     /// continue afterwards.
+    ///
+    /// If the run ends before that time, as after a failed boot, `inspect` is called at its end. If the cause is an exit on `host`,
+    /// the first process is the one that has failed, at its last system call.
     ///
     /// # Errors
     /// Fails as [`run`](Self::run) does, if there is no such host, or if nothing runs on it at that time.
@@ -25,29 +30,35 @@ impl Cluster {
         inspect: impl Fn(&[u32]) -> T + 'static,
     ) -> Result<T, Error> {
         let target = self.file.find_host(host).map_err(Error::Invalid)?;
-        let result = Rc::new(Cell::new(None));
-        let shared = Rc::clone(&result);
-        let inspector = Box::new(move |node, processes: &[u32]| {
-            if node == target {
-                shared.set(Some(inspect(processes)));
-            }
-        });
-        let options = RunOptions { until: Some(time), ..RunOptions::default() };
-        let run = ClusterRun::with_inspector(
-            self,
-            self.file.plan(seed),
-            seed,
-            &options,
-            Some(inspector),
-            interrupted,
-        );
-        match (result.take(), run) {
-            (Some(result), _) => Ok(result),
-            (None, Err(error)) => Err(error),
-            (None, Ok(_)) => Err(Error::Invalid(format!(
-                "nothing is running on `{host}` at that time\nhint: choose a time before its crash or exit"
-            ))),
+        let (result, inspect) = (Rc::new(Cell::new(None)), Rc::new(inspect));
+        let options = RunOptions { until: Some(time), keeps_failed_boot: true, ..RunOptions::default() };
+        let run = |call| {
+            let (result, inspect, mut extras) = (Rc::clone(&result), Rc::clone(&inspect), Options::default());
+            extras.breakpoint = Some((target, call));
+            extras.inspector = Some(Box::new(move |node, processes: &[u32]| {
+                if node == target {
+                    result.set(Some(inspect(processes)));
+                }
+            }));
+            let run =
+                ClusterRun::with_extras(self, self.file.plan(seed), seed, &options, extras, interrupted);
+            run.map(|run| run.outcome)
+        };
+        let mut outcome = run(u64::MAX);
+        if let Some(result) = result.take() {
+            return Ok(result);
+        } else if let Ok(Outcome { termination: Some(exit), last_call: Some(call), .. }) = &outcome
+            && exit.node == target
+        {
+            outcome = run(*call);
         }
+        result.take().ok_or_else(|| {
+            outcome.err().unwrap_or_else(|| {
+                Error::Invalid(format!(
+                    "nothing is running on `{host}` at that time\nhint: choose a time before its crash or exit"
+                ))
+            })
+        })
     }
 }
 

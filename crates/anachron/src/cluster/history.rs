@@ -1,7 +1,7 @@
 //! Parses and checks the history that the client has printed.
 
+use anachron_cluster::UPTIME;
 use anachron_cluster::description::{ClientModel, ClusterFile, Initial};
-use anachron_cluster::{EPOCH, UPTIME};
 use anachron_history::format::Note;
 use anachron_history::format::raw::RawModel;
 use anachron_history::{History, TimeUnit, Timestamp};
@@ -69,7 +69,7 @@ pub(super) fn check(
         Input::parse(text.as_bytes(), &options)
     };
     let mut input = input.map_err(invalid)?;
-    align_timestamps(&mut input, start);
+    align_timestamps(&mut input, file.times.epoch, start);
     let declared = header.model.as_deref().and_then(ClientModel::from_name);
     if declared.is_some() {
         input.0.notes.retain(|note| !matches!(note, Note::NotRead(_) | Note::Understood(_)));
@@ -119,9 +119,9 @@ pub(super) fn complete_lines(text: &str) -> &str {
 
 /// Shifts the history's timestamps so that they are relative to `start`, as the times of the faults are. Does nothing unless
 /// they are nanosecond readings of the client's wall clock or monotonic clock.
-fn align_timestamps(Input(parsed): &mut Input, start: VirtualTime) {
+fn align_timestamps(Input(parsed): &mut Input, epoch: u64, start: VirtualTime) {
     let first = parsed.history.records.iter().map(|record| record.call.0).min().unwrap_or(0);
-    let Some(base) = [EPOCH, UPTIME].into_iter().find(|base| first >= base.cast_signed()) else { return };
+    let Some(base) = [epoch, UPTIME].into_iter().find(|base| first >= base.cast_signed()) else { return };
     if parsed.history.time_unit == TimeUnit::Nanoseconds {
         let origin = (base + start.0).cast_signed().min(first);
         for record in &mut parsed.history.records {

@@ -34,7 +34,7 @@ impl ClusterRun {
     }
 
     /// Returns the hashes of the binaries that the run has loaded, and of the test's own files among those that it has read.
-    /// These are the files in the cluster's directory, those that the cluster file names, and any other scripts except Python's
+    /// These are the files in the cluster's directory and its images, those that the cluster file names, and any other scripts except Python's
     /// installed modules.
     pub(super) fn files(&self) -> FileHashes {
         let (file, outcome) = (&self.cluster.file, &self.outcome);
@@ -42,6 +42,7 @@ impl ClusterRun {
         let is_own = |path: &PathBuf| {
             let is_installed = path.iter().any(|name| name.to_string_lossy().starts_with("python3"));
             path.starts_with(&file.directory)
+                || file.images().any(|image| path.starts_with(image))
                 || real.as_ref().is_ok_and(|real| path.starts_with(real))
                 || path.to_str().is_some_and(|path| text.contains(path))
                 || is_script(path) && !is_installed

@@ -40,6 +40,18 @@ pub(super) fn unsupported_note(outcome: &Outcome) -> Option<String> {
     })
 }
 
+/// Returns a warning about the machine's files that programs have tried to change, if there are any.
+pub(super) fn shared_files_warning(outcome: &Outcome) -> Option<String> {
+    let paths =
+        outcome.outside_writes.iter().take(5).map(|path| format!("`{}`", printable(&display_path(path))));
+    let paths = paths.reduce(|text, path| format!("{text}, {path}"))?;
+    Some(format!(
+        "warning: programs tried to change files outside their hosts' disks: {paths}\n\
+         hint: all hosts and runs share such files, and faults do not affect them; move them to `$DATA`, or give each host its own \
+         with `root = \"/\"` at the top of the cluster file"
+    ))
+}
+
 /// Returns the logs of all hosts and the faults as lines on one timeline.
 pub(super) fn merged_log<'a>(
     scenario: &'a Scenario,
@@ -246,7 +258,8 @@ impl ClusterRun {
             parts.reverse();
         }
         let nondeterminism = self.nondeterminism().map(|text| {
-            let hint = "hint: look for state that a program keeps outside `$DATA`";
+            let hint =
+                "hint: look for state that a program keeps outside `$DATA`, which a `root` makes private";
             format!("{} NOT DETERMINISTIC: {text}\n{hint}\n\n", style.verdict(false))
         });
         let (mut out, faults) =
@@ -281,18 +294,11 @@ impl ClusterRun {
         remarks.extend(unsupported_note(&self.outcome));
         remarks.extend(self.assertions.warning(&self.scenario));
         remarks.extend(self.ineffective_faults());
-        if !self.outcome.outside_writes.is_empty() {
-            let paths: Vec<String> = self
-                .outcome
-                .outside_writes
-                .iter()
-                .take(5)
-                .map(|path| format!("`{}`", display_path(path)))
-                .collect();
+        remarks.extend(shared_files_warning(&self.outcome));
+        if self.finding == Some(Finding::NoRecovery) {
+            let timeout = self.cluster.file.times.recovery_timeout;
             remarks.push(format!(
-                "warning: programs tried to change files outside their hosts' disks: {}\n\
-                 hint: all hosts and runs share such files, and faults do not affect them; move them to `$DATA`",
-                paths.join(", ")
+                "note: if a correct cluster needs more than {timeout} to recover, raise `recovery_timeout`"
             ));
         }
         remarks

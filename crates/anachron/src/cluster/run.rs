@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use anachron_cluster::description::Plan;
-use anachron_cluster::{Command, Inspector, Outcome, START_LIMIT, Termination, simulate_with};
+use anachron_cluster::description::{Plan, Times};
+use anachron_cluster::{Command, HostSpec, Options, Outcome, Termination, simulate_with};
 use anachron_experiment::assess::{self, Assessment, Kind};
 use anachron_experiment::run_failure::RunFailure;
 use anachron_experiment::watch::InvariantViolation;
@@ -19,15 +19,12 @@ use anachron_world::Environment;
 use super::assertions::Assertions;
 use super::diagnostics::{SanitizerReport, log_excerpt};
 use super::identity::Repetition;
-use super::output::{merged_log, unsupported_note};
+use super::output::{merged_log, shared_files_warning, unsupported_note};
 use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
 use crate::output::display_path;
 use crate::runs::Status;
 use crate::sweeps::Entry;
-
-/// The time allowed for the client to exit after the faults have healed.
-const FINISH_LIMIT: VirtualDuration = VirtualDuration::secs(180);
 
 /// The exit code with which the client reports that the cluster is unavailable (`EX_TEMPFAIL`).
 const UNAVAILABLE: i32 = 75;
@@ -37,7 +34,7 @@ const UNAVAILABLE: i32 = 75;
 pub(super) enum Finding {
     /// A server has exited or one of its processes has crashed, although no disk fault had affected it.
     Exit(Termination),
-    /// The client reported that the cluster was unavailable, or did not exit within [`FINISH_LIMIT`].
+    /// The client reported that the cluster was unavailable, or did not exit in time.
     NoRecovery,
     /// The test broke after the client had printed some operations.
     Broken(Breakage),
@@ -100,19 +97,20 @@ impl ClusterRun {
         options: &RunOptions,
         interrupted: &AtomicBool,
     ) -> Result<Self, Error> {
-        Self::with_inspector(cluster, plan, seed, options, None, interrupted)
+        Self::with_extras(cluster, plan, seed, options, Options::default(), interrupted)
     }
 
-    pub(super) fn with_inspector(
+    /// Like [`new`](Self::new), with the inspector and the breakpoint of `extras`.
+    pub(super) fn with_extras(
         cluster: &Cluster,
         plan: Plan,
         seed: u64,
         options: &RunOptions,
-        inspector: Option<Inspector>,
+        mut extras: Options,
         interrupted: &AtomicBool,
     ) -> Result<Self, Error> {
-        let scenario = plan.labelled_scenario();
-        let limit = scenario.duration + FINISH_LIMIT;
+        let (scenario, times) = (plan.labelled_scenario(), cluster.file.times);
+        let limit = scenario.duration + times.finish_limit;
         let until = options
             .until
             .map(|until| VirtualDuration(u64::try_from(until.as_nanos()).unwrap_or(u64::MAX)))
@@ -125,32 +123,18 @@ impl ClusterRun {
             afterwards: None,
             ..scenario.environment(&scenario.variants[0])
         };
-        let mut extras = anachron_cluster::Options::default();
-        (extras.effects, extras.inspector) = (plan.effects(), inspector);
+        (extras.effects, extras.epoch) = (plan.effects(), Some(times.epoch));
+        extras.start_limit = Some(times.start_limit);
         (extras.captures_packets, extras.traces_calls) = (options.captures_packets, options.traces_calls);
-        let temporary = options
-            .data
-            .is_none()
-            .then(|| tempfile::Builder::new().prefix("anachron-cluster-").tempdir())
-            .transpose()?;
-        let directory = match (&options.data, &temporary) {
-            (Some(path), _) => prepare_directory(path)?,
-            (None, temporary) => temporary.as_ref().expect("created above").path().canonicalize()?,
-        };
-        let mut outcome =
-            simulate_with(&cluster.hosts(&scenario, seed), &environment, extras, &directory, interrupted)
-                .map_err(|error| match (error.kind(), error.raw_os_error()) {
-                    (std::io::ErrorKind::InvalidInput, None) => Error::Invalid(error.to_string()),
-                    _ => Error::Simulation(error),
-                })?
-                .ok_or(Error::Interrupted)?;
+        let hosts = cluster.hosts(&scenario, seed);
+        let mut outcome = simulate(&hosts, &environment, extras, options.data.as_deref(), interrupted)?;
         let scenario = plan.resolve(&outcome).labelled_scenario();
         for event in &mut outcome.events {
             if let EventKind::FaultBegins { fault, label, .. } = &mut event.what {
                 label.clone_from(&scenario.faults[*fault].label);
             }
         }
-        let (start, mut finding) = classify(&scenario, &outcome, until.is_some())
+        let (start, mut finding) = classify(&scenario, &outcome, times, until.is_some())
             .unwrap_or_else(|breakage| (outcome.start.unwrap_or_default(), Some(Finding::Broken(breakage))));
         let (assertions, sanitizer_reports) = (Assertions::find(&outcome), SanitizerReport::find(&outcome));
         finding = finding.or_else(|| assertions.breakage(&scenario).map(Finding::Broken));
@@ -168,7 +152,10 @@ impl ClusterRun {
         if let Some(Finding::Broken(breakage)) = &finding
             && !checked.as_ref().is_ok_and(|report| !report.history().records.is_empty())
         {
-            return Err(breakage.to_error(&scenario, &outcome));
+            if !options.keeps_failed_boot {
+                return Err(breakage.to_error(&scenario, &outcome));
+            }
+            checked = check("");
         }
         let report = checked.map_err(Error::Invalid)?.named(cluster.name());
         Ok(Self {
@@ -214,6 +201,12 @@ impl ClusterRun {
     pub fn test_error(&self) -> Option<Error> {
         let Some(Finding::Broken(breakage)) = &self.finding else { return None };
         Some(breakage.to_error(&self.scenario, &self.outcome))
+    }
+
+    /// Returns the [error](Self::test_error) of a run that has no operations to check. Only [`RunOptions::keeps_failed_boot`] gives
+    /// such a run.
+    pub fn boot_error(&self) -> Option<Error> {
+        self.test_error().filter(|_| self.report.history().records.is_empty())
     }
 
     /// Runs the seed again, and returns the second run if it differs from this one.
@@ -364,7 +357,9 @@ impl ClusterRun {
 
     /// Returns the time at which the run ended.
     pub(super) fn end(&self) -> VirtualTime {
-        let limit = self.start + self.until.unwrap_or(self.scenario.duration + FINISH_LIMIT);
+        let times = self.cluster.file.times;
+        let length = self.until.unwrap_or(self.scenario.duration + times.finish_limit);
+        let limit = self.start + if self.outcome.start.is_some() { length } else { times.start_limit };
         self.outcome
             .finish
             .or(self.outcome.termination.as_ref().map(|termination| termination.time))
@@ -391,6 +386,30 @@ fn broken_test(problem: &str) -> assess::Finding {
     assess::Finding::new(Kind::BrokenTest, "test-error", problem)
 }
 
+/// Runs the simulation with the hosts' disks in `data`, or else in a temporary directory.
+fn simulate(
+    hosts: &[HostSpec],
+    environment: &Environment,
+    options: Options,
+    data: Option<&Path>,
+    interrupted: &AtomicBool,
+) -> Result<Outcome, Error> {
+    let temporary;
+    let directory = if let Some(path) = data {
+        prepare_directory(path)?
+    } else {
+        temporary = tempfile::Builder::new().prefix("anachron-cluster-").tempdir()?;
+        temporary.path().canonicalize()?
+    };
+    simulate_with(hosts, environment, options, &directory, interrupted)
+        .map_err(|error| match (error.kind(), error.raw_os_error()) {
+            (io::ErrorKind::InvalidInput, None) => Error::Invalid(error.to_string()),
+            (io::ErrorKind::Unsupported, None) => Error::Unsupported(error.to_string()),
+            _ => Error::Simulation(error),
+        })?
+        .ok_or(Error::Interrupted)
+}
+
 /// Creates the directory for the hosts' disks, and returns its canonical path. Fails if it exists and is not empty.
 fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
     let name = display_path(path);
@@ -407,6 +426,7 @@ fn prepare_directory(path: &Path) -> Result<PathBuf, Error> {
 fn classify(
     scenario: &Scenario,
     outcome: &Outcome,
+    times: Times,
     was_stopped: bool,
 ) -> Result<(VirtualTime, Option<Finding>), Breakage> {
     let hosts = &scenario.cluster.nodes;
@@ -414,8 +434,16 @@ fn classify(
     let error = |problem: String, nodes: &[NodeId], hint: &str| {
         let logs: String =
             nodes.iter().map(|&node| log_excerpt(outcome, node, &hosts[node.index()])).collect();
-        let note = unsupported_note(outcome).map(|note| note + "\n").unwrap_or_default();
-        Err(Breakage { problem, details: logs + &note + hint })
+        // A run with a history gets these remarks anyway.
+        let shared = shared_files_warning(outcome).filter(|_| outcome.history.trim().is_empty());
+        let remarks = unsupported_note(outcome).into_iter().chain(shared);
+        Err(Breakage { problem, details: remarks.fold(logs, |text, remark| text + &remark + "\n") + hint })
+    };
+    let boot_hint = |hint: &str| {
+        format!(
+            "hint: if the servers need more than {} to start, raise `boot_timeout`\nhint: {hint}",
+            times.boot_timeout
+        )
     };
     // A client may exit slightly early if the end of the workload falls between two operations.
     let slack = VirtualDuration(scenario.duration.0 / 20).min(VirtualDuration::secs(1));
@@ -432,7 +460,9 @@ fn classify(
         (None, Some(exit)) if exit.node == client && exit.code == Some(UNAVAILABLE) => error(
             "the cluster did not become available".to_owned(),
             &all,
-            "hint: check the client's errors above; a server must listen on `$IP` or 0.0.0.0, not on localhost",
+            &boot_hint(
+                "check the client's errors above; a server must listen on `$IP` or 0.0.0.0, not on localhost",
+            ),
         ),
         (_, Some(exit)) if exit.node == client => {
             let hint = "hint: if the client has found a bug, it should log `anachron: assertion failed: NAME: DETAILS`";
@@ -458,9 +488,9 @@ fn classify(
             error("the client exited without printing a history".to_owned(), &[client], "")
         }
         (None, None) => error(
-            format!("the client printed nothing within {START_LIMIT}"),
+            format!("the client printed nothing within {}", times.start_limit),
             &all,
-            "hint: check that the servers have started, and that the client flushes standard output",
+            &boot_hint("check that the servers have started, and that the client flushes standard output"),
         ),
         (Some(start), None) => match outcome.finish {
             // The client exited early, so a pass would say nothing about the faults that had not been injected yet.

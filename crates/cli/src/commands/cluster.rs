@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::Write as _;
 use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -29,18 +29,56 @@ const DEFAULT_DATA: &str = "cluster-data";
 
 const DEFAULT_DEBUGGER: &str = "gdb -p $PID";
 
+/// The files that describe one run. They are opened first, so that a wrong path does not waste the run.
+struct Files {
+    outputs: Outputs,
+    /// The history, the log, the report, the shrunk file, the system calls and the packets.
+    targets: [Option<OutputTarget>; 6],
+}
+
+impl Files {
+    fn open(args: &ClusterArgs) -> Result<Self, CliError> {
+        let (mut outputs, mut targets) = (Outputs::new(&[&args.file]), [const { None }; 6]);
+        let paths = [&args.history, &args.log, &args.report, &args.shrink, &args.strace, &args.pcap];
+        for (target, path) in targets.iter_mut().zip(paths) {
+            *target = path.as_deref().map(|path| outputs.open(path)).transpose()?;
+        }
+        args.logs.as_deref().map(check_directory).transpose()?;
+        Ok(Self { outputs, targets })
+    }
+
+    fn is_requested(&self, args: &ClusterArgs) -> bool {
+        args.logs.is_some() || self.targets.iter().any(Option::is_some)
+    }
+
+    /// Writes all files but the shrunk one, which it returns. `command` replays the run.
+    fn write(
+        mut self,
+        run: &ClusterRun,
+        command: &str,
+        args: &ClusterArgs,
+    ) -> Result<Option<OutputTarget>, CliError> {
+        let [history, log, html, shrunk, calls, capture] = self.targets;
+        if let Some(data) = run_options(args).data {
+            note(&format!("The hosts' disks are in {}", display_path(&data)));
+        }
+        history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
+        log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
+        args.logs.as_deref().map(|directory| write_logs(run, directory, &mut self.outputs)).transpose()?;
+        calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
+        capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
+        html.map(|target| target.write(|file| run.write_html_with(command, run.is_deterministic(), file)))
+            .transpose()?;
+        Ok(shrunk)
+    }
+}
+
 /// Runs one seed and reports on it. With `--seeds`, runs a sweep and then reports on its first failing seed, if any.
 pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, CliError> {
     check_support()?;
     let cluster = load(args)?;
-    let mut outputs = Outputs::new(&[&args.file]);
-    let mut open = |path: &Option<PathBuf>| path.as_deref().map(|path| outputs.open(path)).transpose();
-    let (history, log, html, shrunk) =
-        (open(&args.history)?, open(&args.log)?, open(&args.report)?, open(&args.shrink)?);
-    let (calls, capture) = (open(&args.strace)?, open(&args.pcap)?);
-    args.logs.as_deref().map(check_directory).transpose()?;
-    let writes_files = args.logs.is_some()
-        || [&history, &log, &html, &shrunk, &calls, &capture].iter().any(|target| target.is_some());
+    let files = Files::open(args)?;
+    let writes_files = files.is_requested(args);
 
     let search = args.search.options_if_requested(args.seeds)?;
     let totals = search.map(|options| sweep(&cluster, options, args, output)).transpose()?;
@@ -62,15 +100,13 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     let progress = Progress::start(&format!("running seed {seed}"), style);
     let result = cluster.run(seed, &options, &INTERRUPTED);
     drop(progress);
-    let mut run = match result {
-        Ok(run) => run,
-        Err(error) => {
-            if let (Error::BrokenTest { log: text, .. }, Some(target)) = (&error, log) {
-                target.write(|file| file.write_all(text.as_bytes()))?;
-            }
-            return Err(error.into());
-        }
-    };
+    let mut run = result?;
+    if let Some(error) = run.boot_error() {
+        files.write(&run, &replay_command(args, seed, None, Style::default()), args)?;
+        let error = CliError::from(error);
+        let hint = "to investigate, add `--log FILE`, `--strace FILE`, `--pcap FILE` or `--attach HOST@0s`";
+        return Err(if writes_files || args.attach.is_some() { error } else { error.with_hint(hint) });
+    }
     let elapsed = start.elapsed();
     let has_failed = run.status() != Status::Pass || earlier.is_some();
     if has_failed {
@@ -79,7 +115,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
     }
     let is_deterministic = run.is_deterministic();
     let is_replayed =
-        has_failed || html.is_some() || args.binaries.is_some() || args.replay.expect_run.is_some();
+        has_failed || args.report.is_some() || args.binaries.is_some() || args.replay.expect_run.is_some();
     // A run that stops early has another fingerprint, and may load fewer binaries.
     let is_whole = args.until.is_none();
     let identity = (is_replayed && is_whole && is_deterministic != Some(false)).then(|| run.identity());
@@ -102,18 +138,7 @@ pub(crate) fn cluster(args: &ClusterArgs, output: &mut Output) -> Result<Exit, C
             "hint: to investigate, replay with `--shrink FILE`, `--report FILE`, `--log FILE` or `--strace FILE`",
         );
     }
-    if let Some(data) = options.data {
-        note(&format!("The hosts' disks are in {}", display_path(&data)));
-    }
-
-    history.map(|target| target.write(|file| run.write_history(file))).transpose()?;
-    log.map(|target| target.write(|file| run.write_log(file))).transpose()?;
-    args.logs.as_deref().map(|directory| write_logs(&run, directory, &mut outputs)).transpose()?;
-    calls.map(|target| target.write(|file| run.write_calls(file))).transpose()?;
-    capture.map(|target| target.write(|file| run.write_capture(file))).transpose()?;
-    let command = command.unwrap_or_default();
-    html.map(|target| target.write(|file| run.write_html_with(&command, is_deterministic, file)))
-        .transpose()?;
+    let shrunk = files.write(&run, &command.unwrap_or_default(), args)?;
     if let Some((path, target)) = args.shrink.as_deref().zip(shrunk) {
         shrink(&run, path, target, output)?;
     }
@@ -181,6 +206,7 @@ fn load(args: &ClusterArgs) -> Result<Cluster, CliError> {
 
 fn run_options(args: &ClusterArgs) -> RunOptions {
     let mut options = RunOptions::default();
+    options.keeps_failed_boot = true;
     (options.traces_calls, options.captures_packets) = (args.strace.is_some(), args.pcap.is_some());
     (options.until, options.data) =
         (args.until, args.data.clone().or(args.until.map(|_| DEFAULT_DATA.into())));

@@ -12,18 +12,25 @@ use toml::{Spanned, Table};
 use super::errors::{Diagnostics, choose};
 use super::fault_settings::{FaultSettings, RawAction, resolve_actions, resolve_fault_names};
 use super::plan::Plan;
+use super::root::RootSource;
 use super::servers::{self, CLIENT_HOST, RawServer, Server};
+use super::times::{Times, parse_date};
 use super::workload::{RawClients, Workload};
 use super::{generator, schedule};
 
 /// The top-level fields whose value is a duration.
-const DURATION_FIELDS: [&str; 4] = ["duration", "timeout", "latency", "clock_skew"];
+const DURATION_FIELDS: [&str; 6] =
+    ["duration", "timeout", "latency", "clock_skew", "boot_timeout", "recovery_timeout"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct RawFile {
     directory: Option<Spanned<PathBuf>>,
+    root: Option<Spanned<PathBuf>>,
     seed: Option<u64>,
+    start_date: Option<Spanned<toml::Value>>,
+    boot_timeout: Option<Spanned<String>>,
+    recovery_timeout: Option<Spanned<String>>,
     duration: Option<Spanned<String>>,
     timeout: Option<Spanned<String>>,
     latency: Option<Spanned<String>>,
@@ -59,11 +66,14 @@ pub struct ClusterFile {
     pub directory: PathBuf,
     /// The seed to use by default.
     pub seed: Option<u64>,
+    /// The starting date and the time limits.
+    pub times: Times,
     pub(super) faults: FaultSettings,
     pub(super) has_writeback_journal: bool,
     pub(super) variables: BTreeMap<String, String>,
     pub(super) servers: Vec<Server>,
     pub(super) client: ClientProgram,
+    pub(super) client_root: Option<RootSource>,
     /// The number of clients.
     pub(super) clients: u16,
     /// The total number of operations per second.
@@ -161,6 +171,17 @@ impl ClusterFile {
         }
     }
 
+    /// Returns whether the client is a Python class that runs with the machine's interpreter.
+    pub fn needs_python(&self) -> bool {
+        self.python_file().is_some() && self.client_root.as_ref().is_none_or(RootSource::is_machine)
+    }
+
+    /// Returns the hosts' roots other than the machine's own.
+    pub fn images(&self) -> impl Iterator<Item = &Path> {
+        let roots = self.servers.iter().map(|server| &server.root).chain([&self.client_root]).flatten();
+        roots.filter(|root| !root.is_machine()).map(|root| &*root.directory)
+    }
+
     /// Returns the plan of one seed.
     pub fn plan(&self, seed: u64) -> Plan {
         generator::plan(&self.faults, seed)
@@ -174,7 +195,9 @@ impl ClusterFile {
             .convert(raw.directory.as_ref(), find)
             .or(base.canonicalize().ok())
             .unwrap_or(base.to_owned());
-        let servers = servers::resolve(&raw.servers, errors);
+        let find_root = |path: &PathBuf| RootSource::resolve(&directory.join(path));
+        let root = errors.convert(raw.root.as_ref(), find_root);
+        let servers = servers::resolve(&raw.servers, &directory, root.as_ref(), errors);
         let faults = resolve_faults(raw, &servers, table.contains_key("schedule"), errors);
         let journal = |name: &String| choose("journal mode", name, [("ordered", false), ("writeback", true)]);
         if let Some(fault) = raw.faults.first().filter(|_| servers.is_empty()) {
@@ -184,18 +207,14 @@ impl ClusterFile {
             );
         }
         let clients = raw.clients.get_ref();
-        let client = match (&clients.python, &clients.run) {
-            (Some(class), None) => errors.convert(Some(class), |class| resolve_class(class, &directory)),
-            (None, Some(command)) => Some(ClientProgram::Shell(command.clone())),
-            _ => {
-                let hint = "hint: for example, `python = \"client.py:Store\"`";
-                errors.add(
-                    raw.clients.span(),
-                    format!("the clients need exactly one of `python` and `run`\n{hint}"),
-                );
-                None
-            }
-        };
+        let client = resolve_client(&raw.clients, &directory, errors);
+        let is_python = clients.python.is_some();
+        // A Python client needs the machine's interpreter and libraries, unless it is given an image of its own.
+        let client_root = errors
+            .convert(clients.root.as_ref(), find_root)
+            .or(root.filter(|root| !is_python || root.is_machine()));
+        let timeouts = [&raw.boot_timeout, &raw.recovery_timeout]
+            .map(|timeout| errors.duration(timeout.as_ref(), VirtualDuration::secs(1)));
         let count = |&count: &u16| {
             (1..=500)
                 .contains(&count)
@@ -207,6 +226,8 @@ impl ClusterFile {
         };
         Self {
             seed: raw.seed,
+            times: Times::new(timeouts, errors.convert(raw.start_date.as_ref(), parse_date), is_python),
+            client_root,
             faults,
             has_writeback_journal: errors.convert(raw.journal.as_ref(), journal).unwrap_or(false),
             variables: raw
@@ -247,6 +268,22 @@ fn resolve_faults(
         schedule: schedule::parse(&raw.schedule, &servers, &defined_actions, duration, errors),
         has_schedule,
         servers,
+    }
+}
+
+fn resolve_client(
+    table: &Spanned<RawClients>,
+    directory: &Path,
+    errors: &mut Diagnostics<'_>,
+) -> Option<ClientProgram> {
+    match (&table.get_ref().python, &table.get_ref().run) {
+        (Some(class), None) => errors.convert(Some(class), |class| resolve_class(class, directory)),
+        (None, Some(command)) => Some(ClientProgram::Shell(command.clone())),
+        _ => {
+            let hint = "hint: for example, `python = \"client.py:Store\"`";
+            errors.add(table.span(), format!("the clients need exactly one of `python` and `run`\n{hint}"));
+            None
+        }
     }
 }
 

@@ -7,8 +7,9 @@ use std::path::{Path, PathBuf};
 use anachron_vocabulary::VirtualDuration;
 
 use super::file::{ClientProgram, ClusterFile};
+use super::root::RootSource;
 use super::servers::CLIENT_HOST;
-use crate::HostSpec;
+use crate::{HostSpec, Root};
 
 /// The environment variables that programs inherit unchanged, because they locate other programs and libraries. Inheriting the
 /// rest of the environment could change a run.
@@ -39,7 +40,42 @@ fn padded(path: impl AsRef<OsStr>) -> OsString {
     padded
 }
 
+fn variable(name: &str, value: &dyn AsRef<OsStr>) -> (OsString, OsString) {
+    (name.into(), value.as_ref().to_owned())
+}
+
 impl ClusterFile {
+    /// Returns the path of the test's directory on a host with this root.
+    fn directory_in(&self, root: Option<&RootSource>) -> PathBuf {
+        root.map_or_else(|| self.directory.clone(), |root| root.test_directory(&self.directory))
+    }
+
+    /// Returns the variables that every host with this root has. Later ones override earlier ones.
+    fn common_environment(&self, root: Option<&RootSource>) -> Vec<(OsString, OsString)> {
+        let defaults = [
+            ("LANG", "C.UTF-8"),
+            ("TZ", "UTC"),
+            ("USER", "anachron"),
+            ("JAVA_TOOL_OPTIONS", ""),
+            ("ERL_AFLAGS", ""),
+        ];
+        let mut common = Vec::from(defaults.map(|(name, value)| variable(name, &value)));
+        if let Some(image) = root.filter(|root| !root.is_machine()) {
+            common.extend(image.variables.iter().map(|(name, value)| variable(name, value)));
+        } else {
+            common.extend(INHERITED.iter().filter_map(|name| Some(variable(name, &env::var_os(name)?))));
+            common.push(variable("PATH", &padded_path()));
+            // `HOME` is the host's disk, so Python would not find the packages that the user has installed.
+            common.push(variable(
+                "PYTHONUSERBASE",
+                &padded(env::home_dir().unwrap_or_default().join(".local")),
+            ));
+        }
+        common.push(variable("CLUSTER_DIR", &padded(self.directory_in(root))));
+        common.extend(self.variables.iter().map(|(name, value)| variable(name, value)));
+        common
+    }
+
     /// Returns the specification of each server's host, followed by that of the client's host. A Python client runs with the
     /// interpreter `python`, on a disk that starts with the files in `package`.
     pub fn hosts(
@@ -49,34 +85,25 @@ impl ClusterFile {
         duration: VirtualDuration,
         seed: u64,
     ) -> Vec<HostSpec> {
-        let variable =
-            |name: &str, value: &dyn AsRef<OsStr>| (OsString::from(name), value.as_ref().to_owned());
-        let mut common: Vec<_> =
-            INHERITED.iter().filter_map(|name| Some(variable(name, &env::var_os(name)?))).collect();
-        common.push(variable("PATH", &padded_path()));
-        // `HOME` is the host's disk, so Python would not find the packages that the user has installed.
-        common.push(variable("PYTHONUSERBASE", &padded(env::home_dir().unwrap_or_default().join(".local"))));
-        common.extend(
-            [
-                ("LANG", "C.UTF-8"),
-                ("TZ", "UTC"),
-                ("USER", "anachron"),
-                ("JAVA_TOOL_OPTIONS", ""),
-                ("ERL_AFLAGS", ""),
-            ]
-            .map(|(name, value)| variable(name, &value)),
-        );
-        common.push(variable("CLUSTER_DIR", &padded(&self.directory)));
-        common.extend(self.variables.iter().map(|(name, value)| variable(name, value)));
-        let host = |name: &str, run: &str, extra: &[(OsString, OsString)]| {
-            let mut spec = HostSpec::default();
-            (spec.name, spec.run, spec.environment) =
-                (name.to_owned(), run.to_owned(), [&common, extra].concat());
-            spec
-        };
+        let host =
+            |name: &str, run: &str, root: Option<&RootSource>, extra: &[(OsString, OsString)]| HostSpec {
+                name: name.to_owned(),
+                run: run.to_owned(),
+                environment: [&self.common_environment(root), extra].concat(),
+                root: root.map(|root| Root {
+                    source: root.directory.clone(),
+                    test_directory: [self.directory.clone(), root.test_directory(&self.directory)],
+                }),
+                ..HostSpec::default()
+            };
         let mut specs = Vec::new();
         for server in &self.servers {
-            let mut spec = host(&server.name, &server.run, &[variable("INDEX", &server.number.to_string())]);
+            let mut spec = host(
+                &server.name,
+                &server.run,
+                server.root.as_ref(),
+                &[variable("INDEX", &server.number.to_string())],
+            );
             (spec.setup, spec.restarts) = (server.setup.clone(), server.restarts);
             spec.setup_cache.clone_from(&server.setup_cache);
             spec.has_writeback_journal = self.has_writeback_journal;
@@ -95,9 +122,21 @@ impl ClusterFile {
             variable("ANACHRON_SERVERS", &names.join(" ")),
         ];
         client_variables.extend(self.workload.variables().map(|(name, value)| variable(name, &value)));
+        for (field, name, timeout) in [
+            ("boot_timeout", "ANACHRON_BOOT_TIMEOUT", self.times.boot_timeout),
+            ("recovery_timeout", "ANACHRON_RECOVERY_TIMEOUT", self.times.recovery_timeout),
+        ] {
+            let seconds = std::time::Duration::from_nanos(timeout.0).as_secs_f64().to_string();
+            client_variables.extend(self.table.contains_key(field).then(|| variable(name, &seconds)));
+        }
+        let root = self.client_root.as_ref();
         specs.push(match &self.client {
-            ClientProgram::Shell(command) => host(CLIENT_HOST, command, &client_variables),
+            ClientProgram::Shell(command) => host(CLIENT_HOST, command, root, &client_variables),
             ClientProgram::Python(class) => {
+                let class = Path::new(class);
+                let class = class
+                    .strip_prefix(&self.directory)
+                    .map_or(class.to_owned(), |rest| self.directory_in(root).join(rest));
                 client_variables.extend([
                     variable("ANACHRON_PYTHON", &python.map_or("python3".into(), padded)),
                     variable("ANACHRON_CLASS", &padded(class)),
@@ -106,6 +145,7 @@ impl ClusterFile {
                 let mut spec = host(
                     CLIENT_HOST,
                     r#"exec "$ANACHRON_PYTHON" -m anachron._lab.simulated "$ANACHRON_CLASS""#,
+                    root,
                     &client_variables,
                 );
                 spec.files = package;

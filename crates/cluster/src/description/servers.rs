@@ -1,11 +1,13 @@
 //! The `[servers]` tables of a cluster file.
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use toml::Spanned;
 
 use super::errors::Diagnostics;
+use super::root::RootSource;
 use crate::SetupCache;
 
 /// The name of the host that runs the client program.
@@ -23,6 +25,7 @@ pub(super) struct RawServer {
     run: String,
     #[serde(default)]
     restart: bool,
+    root: Option<Spanned<PathBuf>>,
 }
 
 /// One server host.
@@ -35,16 +38,21 @@ pub(super) struct Server {
     pub(super) setup_cache: Option<SetupCache>,
     pub(super) run: String,
     pub(super) restarts: bool,
+    pub(super) root: Option<RootSource>,
 }
 
+/// Lists the hosts of all groups. Their roots are relative to `directory`, and default to `default_root`.
 pub(super) fn resolve(
     groups: &BTreeMap<Spanned<String>, RawServer>,
+    directory: &Path,
+    default_root: Option<&RootSource>,
     errors: &mut Diagnostics<'_>,
 ) -> Vec<Server> {
     let mut groups: Vec<_> = groups.iter().collect();
     anachron_sorted::by_key(&mut groups, |(name, _)| name.span().start);
     let mut servers: Vec<Server> = Vec::new();
-    for (group, RawServer { count, setup, cache_setup, run, restart }) in groups {
+    for (group, RawServer { count, setup, cache_setup, run, restart, root }) in groups {
+        let root = errors.convert(root.as_ref(), |path| RootSource::resolve(&directory.join(path)));
         let in_range = |&count: &usize| {
             let fits = count > 0 && count <= MAX_SERVERS.saturating_sub(servers.len());
             fits.then_some(count).ok_or(format!(
@@ -74,6 +82,7 @@ pub(super) fn resolve(
                 setup_cache: cache_setup.then(SetupCache::default),
                 run: run.clone(),
                 restarts: *restart,
+                root: root.as_ref().or(default_root).cloned(),
             });
         }
     }

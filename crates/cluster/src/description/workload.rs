@@ -1,5 +1,7 @@
 //! What the clients do and what they may observe: the model, the number of keys and the expected guarantee.
 
+use std::path::PathBuf;
+
 use anachron_checker::{Guarantee, Model};
 use anachron_vocabulary::Value;
 use serde::Deserialize;
@@ -17,6 +19,7 @@ const PRELOADED_KEYS: u32 = 3;
 pub(super) struct RawClients {
     pub(super) python: Option<Spanned<String>>,
     pub(super) run: Option<String>,
+    pub(super) root: Option<Spanned<PathBuf>>,
     pub(super) count: Option<Spanned<u16>>,
     pub(super) rate: Option<Spanned<f64>>,
     model: Option<Spanned<String>>,

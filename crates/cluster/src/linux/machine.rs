@@ -20,14 +20,15 @@ use std::rc::Rc;
 
 use anachron_cell::diagnostics::strip_colors;
 use anachron_cell::{
-    Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, SDK_OUTPUT, Supervisor,
+    Clocks, DATA_DIRECTORY, Host, KillReason, Packet, PolicyViolation, RunStatus, SDK_OUTPUT, StartError,
+    Supervisor,
 };
 use anachron_node::{Context, Disk, Refusal, Replica, Request, View};
 use anachron_trace::EventKind;
 use anachron_vocabulary::{Key, NodeId, OperatorCommand, Value, VirtualDuration, VirtualTime};
 
 use super::{Cluster, FIRST_ADDRESS, TICK, address};
-use crate::{Command, EPOCH, HostSpec, PacketRecord, Termination, UPTIME};
+use crate::{Command, HostSpec, PacketRecord, Termination, UPTIME};
 
 /// The start of the lines that a program addresses to Anachron, which are never part of the history.
 const REPORT_PREFIX: &str = "anachron: ";
@@ -40,6 +41,7 @@ const LEADER_PREFIX: &str = "anachron: leader ";
 const MAX_START_DELAY: VirtualDuration = VirtualDuration::millis(50);
 
 const SIGTERM: i32 = 15;
+const ENOEXEC: i32 = 8;
 
 /// The delay before a server is restarted after a permitted exit.
 const RESTART_DELAY: VirtualDuration = VirtualDuration::secs(1);
@@ -97,13 +99,6 @@ pub(super) struct Machine {
 
 type Cx<'a, 'b> = &'a mut Context<'b, Machine>;
 
-fn clocks(cx: &Context<'_, Machine>) -> Clocks {
-    Clocks {
-        monotonic: UPTIME.saturating_add(cx.now().0),
-        wall: EPOCH.saturating_add_signed(cx.wall_clock()),
-    }
-}
-
 /// Removes a log line's colours, and the slashes with which the paths in a host's environment are padded to a fixed length.
 pub(super) fn tidy(line: &str) -> String {
     let mut line = strip_colors(line).into_owned();
@@ -126,9 +121,36 @@ pub(super) fn shell_command(spec: &HostSpec, index: usize, script: &str) -> proc
     command
 }
 
+/// Converts the reason that a command of a host has not started.
+pub(super) fn start_error(spec: &HostSpec, error: StartError) -> io::Error {
+    let (StartError::Program(cause), Some(root)) = (&error, &spec.root) else {
+        return io::Error::other(error);
+    };
+    let subject = format!("the root of {}, `{}`", spec.name, root.source.display());
+    match (cause.kind(), cause.raw_os_error()) {
+        (kind @ io::ErrorKind::Unsupported, None) => {
+            io::Error::new(kind, format!("cannot use {subject}: {cause}"))
+        }
+        (io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied, _) | (_, Some(ENOEXEC)) => {
+            io::Error::new(
+                io::ErrorKind::InvalidInput,
+                format!(
+                    "cannot run `/bin/sh` in {subject}: {cause}\n\
+                 hint: a root needs a shell for x86-64; if the image has none, copy a statically linked BusyBox to its `bin/sh`"
+                ),
+            )
+        }
+        _ => io::Error::other(error),
+    }
+}
+
+fn monotonic(cx: &Context<'_, Machine>) -> u64 {
+    UPTIME.saturating_add(cx.now().0)
+}
+
 fn set_deadline(timer: Timer, deadline: Option<u64>, cx: Cx<'_, '_>) {
     match deadline {
-        Some(time) => cx.set_timer(timer, VirtualDuration(time.saturating_sub(clocks(cx).monotonic))),
+        Some(time) => cx.set_timer(timer, VirtualDuration(time.saturating_sub(monotonic(cx)))),
         None => cx.cancel_timer(timer),
     }
 }
@@ -155,6 +177,10 @@ fn describe_exit(status: RunStatus, has_daemonized: bool) -> Option<(Option<i32>
 }
 
 impl Machine {
+    fn clocks(&self, cx: &Context<'_, Self>) -> Clocks {
+        Clocks { monotonic: monotonic(cx), wall: self.cluster.epoch.saturating_add_signed(cx.wall_clock()) }
+    }
+
     fn is_client(cx: &Context<'_, Self>) -> bool {
         cx.me().index() + 1 == cx.nodes()
     }
@@ -189,7 +215,7 @@ impl Machine {
         if std::mem::replace(&mut self.kills, kills) != kills {
             self.end_program(cx);
             self.end_action(cx);
-            self.host.advance(clocks(cx));
+            self.host.advance(self.clocks(cx));
         }
         if self.program.is_none() {
             let delay = cx.random().between(VirtualDuration::ZERO, MAX_START_DELAY);
@@ -214,7 +240,7 @@ impl Machine {
         self.end_action(cx);
         self.has_power = !is_power_loss;
         if self.has_power {
-            self.host.advance(clocks(cx));
+            self.host.advance(self.clocks(cx));
         }
         if let Some(downtime) = downtime {
             cx.set_timer(Timer::Recover(index), downtime);
@@ -258,10 +284,12 @@ impl Machine {
     }
 
     fn spawn(&self, script: &str, cx: Cx<'_, '_>) -> io::Result<Supervisor> {
-        let mut command = shell_command(&self.cluster.specs[self.node.index()], self.node.index(), script);
+        let spec = &self.cluster.specs[self.node.index()];
+        let mut command = shell_command(spec, self.node.index(), script);
         // These override the cluster file, because a failed assertion that went to another file would be missed.
         command.envs([("ANTITHESIS_SDK_LOCAL_OUTPUT", SDK_OUTPUT), ("ANTITHESIS_OUTPUT_DIR", "/dev/shm")]);
-        Supervisor::start_on(&self.host, command, cx.random().bits(), clocks(cx)).map_err(io::Error::other)
+        Supervisor::start_on(&self.host, command, cx.random().bits(), self.clocks(cx))
+            .map_err(|error| start_error(spec, error))
     }
 
     /// Runs the program and the current action until both are idle.
@@ -275,11 +303,14 @@ impl Machine {
             self.run_program(cx);
         }
         self.crash_if_triggered(cx);
+        if self.cluster.inspector.is_some() && self.host.held_process().is_some() {
+            self.cluster.progress.borrow_mut().finish = Some(cx.now());
+        }
     }
 
     /// Runs the program until it is idle or exits, and handles its output and its exit.
     fn run_program(&mut self, cx: Cx<'_, '_>) {
-        let (Some((supervisor, command)), now) = (&mut self.program, clocks(cx)) else { return };
+        let (now, Some((supervisor, command))) = (self.clocks(cx), &mut self.program) else { return };
         let (status, command) = (supervisor.run(now), *command);
         set_deadline(Timer::Program, supervisor.wakes_at(now), cx);
         let mut log = reports::without_banner(supervisor.take_stdout());
@@ -288,7 +319,7 @@ impl Machine {
             for line in log.extract_if(.., |line| !line.starts_with(REPORT_PREFIX)) {
                 progress.start.get_or_insert(cx.now());
                 progress.history.extend([&*line, "\n"]);
-                cx.append(line);
+                cx.append(reports::without_addresses(&line));
             }
         }
         for line in log.into_iter().chain(supervisor.take_stderr()) {
@@ -327,7 +358,7 @@ impl Machine {
         let may_exit = self.cluster.specs[cx.me().index()].restarts && !is_setup;
         let disk_error = self.host.take_disk_error();
         let follows_disk_error =
-            disk_error.is_some_and(|time| clocks(cx).monotonic < time + DISK_ERROR_GRACE.0);
+            disk_error.is_some_and(|time| self.clocks(cx).monotonic < time + DISK_ERROR_GRACE.0);
         if !exit.exceeded_limit && (self.is_stopping || self.cluster.faults.borrow().has_left(self.node)) {
             cx.note(|| format!("[the server {}]", exit.description));
             self.apply_faults(cx);
@@ -391,7 +422,9 @@ impl Drop for Machine {
         if let (Some(inspect), Some((supervisor, _))) = (&self.cluster.inspector, &self.program)
             && !self.cluster.faults.borrow().is_down(self.node)
         {
-            inspect(self.node, &supervisor.main_processes());
+            let held = self.host.held_process();
+            let others = supervisor.main_processes().into_iter().filter(|process| Some(*process) != held);
+            inspect(self.node, &held.into_iter().chain(others).collect::<Vec<_>>());
         }
         let lines = [self.unfinished_action_lines(), self.unfinished_program_lines()].concat();
         let lines = lines.into_iter().map(|text| EventKind::Note { node: self.node, text });
@@ -431,7 +464,7 @@ impl Replica for Machine {
     fn on_message(&mut self, _: NodeId, Message(packet, index): Message, cx: Cx<'_, '_>) {
         if self.has_power {
             self.cluster.progress.borrow_mut().traffic[index].is_delivered = true;
-            self.host.receive(packet, clocks(cx));
+            self.host.receive(packet, self.clocks(cx));
             self.finish_step(cx);
         }
     }
@@ -452,7 +485,7 @@ impl Replica for Machine {
             Timer::ActionRetry => self.operate(cx),
             Timer::Network => {
                 self.network_deadline = None;
-                self.host.advance(clocks(cx));
+                self.host.advance(self.clocks(cx));
             }
         }
         self.finish_step(cx);

@@ -12,9 +12,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anachron_cell::{Clocks, DiskImage, Host, RunStatus, Supervisor};
 
-use super::machine::{shell_command, tidy};
-use super::with_interrupts;
-use crate::{EPOCH, HostSpec, SDK_PREFIX, START_LIMIT, UNFINISHED_SDK_PREFIX, UPTIME};
+use super::machine::{shell_command, start_error, tidy};
+use super::{create_host, with_interrupts};
+use crate::{HostSpec, Root, SDK_PREFIX, START_LIMIT, UNFINISHED_SDK_PREFIX, UPTIME};
 
 /// The contents of a [`SetupCache`](crate::SetupCache).
 pub(crate) type Slot = Mutex<Option<(Inputs, Arc<SetupResult>)>>;
@@ -33,6 +33,8 @@ pub(crate) struct Inputs {
     environment: Vec<(OsString, OsString)>,
     hosts: Vec<(String, Ipv4Addr)>,
     index: usize,
+    epoch: u64,
+    root: Option<Root>,
 }
 
 /// Returns what the setup of the host at `index` leaves, if it is to be cached.
@@ -43,6 +45,7 @@ pub(super) fn cached_disk(
     spec: &HostSpec,
     hosts: &[(String, Ipv4Addr)],
     index: usize,
+    epoch: u64,
     scratch: &Path,
     interrupted: &AtomicBool,
 ) -> io::Result<Option<Arc<SetupResult>>> {
@@ -52,13 +55,15 @@ pub(super) fn cached_disk(
         environment: spec.environment.clone(),
         hosts: hosts.to_vec(),
         index,
+        epoch,
+        root: spec.root.clone(),
     };
     // Concurrent runs wait here for the first one.
     let mut slot = cache.0.lock().unwrap_or_else(PoisonError::into_inner);
     if slot.as_ref().is_none_or(|(cached, _)| *cached != inputs) {
         let [disk, scratch] =
             ["setup", "setup-scratch"].map(|suffix| scratch.join(format!("{}.{suffix}", spec.name)));
-        let host = Host::new(hosts, index, &disk, &scratch)?;
+        let host = create_host(spec, hosts, index, &disk, &scratch)?;
         let mut log = Vec::new();
         let has_succeeded = with_interrupts(std::slice::from_ref(&host), interrupted, || {
             run_alone(&host, spec, &inputs, &mut log, interrupted)
@@ -81,13 +86,14 @@ fn run_alone(
     log: &mut Vec<String>,
     interrupted: &AtomicBool,
 ) -> io::Result<bool> {
-    let clocks = |monotonic: u64| Clocks { monotonic, wall: EPOCH - (UPTIME - monotonic) };
+    let clocks = |monotonic: u64| Clocks { monotonic, wall: inputs.epoch - (UPTIME - monotonic) };
     // Hosts that generate an ID must get different ones.
     let (seed, mut now) = (inputs.index as u64, clocks(UPTIME - START_LIMIT.0));
     host.boot(seed)?;
     host.set_write_through(true);
     let command = shell_command(spec, inputs.index, &inputs.script);
-    let mut supervisor = Supervisor::start_on(host, command, seed, now).map_err(io::Error::other)?;
+    let mut supervisor =
+        Supervisor::start_on(host, command, seed, now).map_err(|error| start_error(spec, error))?;
     while !interrupted.load(Ordering::Relaxed) {
         let status = supervisor.run(now);
         log.extend(supervisor.take_stdout().iter().chain(&supervisor.take_stderr()).map(|line| tidy(line)));

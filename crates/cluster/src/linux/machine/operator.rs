@@ -3,7 +3,7 @@
 use anachron_cell::RunStatus;
 use anachron_vocabulary::VirtualDuration;
 
-use super::{Cx, Machine, Timer, clocks, describe_exit, set_deadline, tidy};
+use super::{Cx, Machine, Timer, describe_exit, set_deadline, tidy};
 use crate::{ACTION_PREFIX, Command, ServerState};
 
 /// The time between `SIGTERM` and `SIGKILL`, as in `docker stop`.
@@ -52,7 +52,7 @@ impl Machine {
 
     /// Runs the action's command until it is idle or exits. Returns whether it has done anything that may wake the server.
     pub(super) fn run_action(&mut self, cx: Cx<'_, '_>) -> bool {
-        let (Some(supervisor), now) = (&mut self.action, clocks(cx)) else { return false };
+        let (now, Some(supervisor)) = (self.clocks(cx), &mut self.action) else { return false };
         let calls = supervisor.syscall_count();
         let status = supervisor.run(now);
         set_deadline(Timer::Action, supervisor.wakes_at(now), cx);
@@ -70,7 +70,7 @@ impl Machine {
 
     fn finish_action(&mut self, has_succeeded: bool, description: &str, cx: Cx<'_, '_>) {
         self.end_action(cx);
-        self.host.advance(clocks(cx));
+        self.host.advance(self.clocks(cx));
         let name = self.cluster.faults.borrow_mut().finish_action(self.node);
         cx.note(|| format!("[the action `{name}` {description}]"));
         self.cluster.progress.borrow_mut().actions.push((name, has_succeeded));
@@ -87,7 +87,7 @@ impl Machine {
         if self.is_stopping && self.program.is_some() {
             self.end_program(cx);
             cx.note(|| format!("[the server was killed {STOP_LIMIT} after SIGTERM]"));
-            self.host.advance(clocks(cx));
+            self.host.advance(self.clocks(cx));
             self.apply_faults(cx);
         }
     }

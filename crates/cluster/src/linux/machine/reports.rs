@@ -4,7 +4,7 @@
 use anachron_cell::Supervisor;
 use anachron_vocabulary::VirtualTime;
 
-use super::{Cx, DISK_ERROR_GRACE, Machine, clocks, tidy};
+use super::{Cx, DISK_ERROR_GRACE, Machine, tidy};
 use crate::{ACTION_PREFIX, Command, SDK_PREFIX, Termination, UNFINISHED_SDK_PREFIX};
 
 /// The start of a message that Antithesis's Python SDK prints to standard output, followed by an empty line.
@@ -18,6 +18,22 @@ pub(super) fn without_banner(mut lines: Vec<String>) -> Vec<String> {
         !(std::mem::replace(&mut follows_banner, is_banner) && line.is_empty() || is_banner)
     });
     lines
+}
+
+/// Returns a line of the history without the digits of memory addresses, as in `<Connection at 0x7f3a5c0>`. Libraries put them in
+/// their exceptions, and they depend on the lengths of paths. A string that consists of such a number is a value, and stays.
+pub(super) fn without_addresses(line: &str) -> String {
+    let mut parts = line.split("0x");
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|c: char| c.is_ascii_hexdigit());
+        let is_value = text.ends_with('"') && rest.starts_with('"');
+        text.extend([
+            "0x",
+            if is_value || !(6..=16).contains(&(part.len() - rest.len())) { part } else { rest },
+        ]);
+    }
+    text
 }
 
 impl Machine {
@@ -65,7 +81,9 @@ impl Machine {
             let description = format!("lost its child process `{}` to {}", crash.name, crash.signal);
             // The same exceptions apply as for the server itself. Other commands have an exit code to speak for them.
             let is_allowed = self.cluster.specs[cx.me().index()].restarts
-                || crash.last_disk_error.is_some_and(|time| clocks(cx).monotonic < time + DISK_ERROR_GRACE.0)
+                || crash
+                    .last_disk_error
+                    .is_some_and(|time| self.clocks(cx).monotonic < time + DISK_ERROR_GRACE.0)
                 || !matches!(command, Command::FirstStart | Command::Restart)
                 || self.cluster.faults.borrow().has_left(self.node)
                 || Self::is_client(cx);
@@ -82,5 +100,16 @@ impl Machine {
                 });
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_addresses;
+
+    #[test]
+    fn only_addresses_are_removed() {
+        let line = r#"{"value":"0xdeadbeef","error":"<A at 0x7f3a5c012345> &{0xc000123456} code 0x1f"}"#;
+        assert_eq!(without_addresses(line), r#"{"value":"0xdeadbeef","error":"<A at 0x> &{0x} code 0x1f"}"#);
     }
 }
