@@ -24,7 +24,7 @@
 //! - Only one thread runs at a time, and the clocks advance only when the caller sets them or the program reads them. The
 //!   same program, seed, input and clock values therefore produce the same output, even on a busy machine.
 //! - The seed determines the order of threads and the points at which they are preempted: system calls, clock reads and, in
-//!   compiled programs and CPython, function calls. Threads on a `Host` are preempted only by injected stalls.
+//!   compiled programs and CPython, function calls. On a `Host`, the caller must enable this.
 //! - No real packet is sent or received. A standalone program can create and bind Internet sockets, but they never reach a
 //!   peer. A program that runs on a `Host` gets a simulated network, and a disk that can lose power.
 //! - [`run`](Supervisor::run) returns in bounded time, and dropping the supervisor kills all of the program's
@@ -50,7 +50,8 @@
 //! | Starting a program | `linux/startup.rs` |
 //! | The main loop and process exit | `linux/supervisor.rs` |
 //! | Networks, disks and process trees for servers | `linux/host.rs` |
-//! | Thread scheduling and preemption | `linux/scheduler.rs`, `linux/call_counter.rs` |
+//! | Thread scheduling and preemption | `linux/scheduler.rs`, `linux/sampler.rs`, `linux/call_counter.rs` |
+//! | Threads that spin without system calls | `linux/spin_loops.rs`, `linux/stack.rs` |
 //! | Virtual clocks | `linux/clock.rs`, `linux/exec.rs` |
 //! | Patches to machine code | `linux/patches.rs`, then `cycles.rs`, `random_device.rs`, `go.rs` and `mutex_loops.rs` |
 //! | Sanitizer reports and stack traces in a log | `diagnostics.rs` |

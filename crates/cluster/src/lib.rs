@@ -72,6 +72,8 @@ pub struct HostSpec {
     pub restarts: bool,
     /// Whether a file's new length can survive a power loss without its data.
     pub has_writeback_journal: bool,
+    /// Whether the seed preempts the threads of the `run` command.
+    pub preempts: bool,
     /// The environment of both commands, to which `HOST`, `IP`, `DATA`, `HOME`, `PWD`, `TMPDIR` and the
     /// variables of the Antithesis SDKs are added.
     pub environment: Vec<(OsString, OsString)>,
@@ -120,6 +122,8 @@ pub struct Termination {
     pub exceeded_limit: bool,
     /// A description of how it ended, such as `exited with code 1`.
     pub description: String,
+    /// A description of the thread and its stack, if the command was killed because it never blocked.
+    pub stack: Option<String>,
 }
 
 /// One of the commands that a host runs.
@@ -192,6 +196,8 @@ pub struct Outcome {
     pub outside_reads: BTreeSet<PathBuf>,
     /// The features of Linux that a program tried to use and that are not simulated.
     pub unsupported: BTreeSet<&'static str>,
+    /// The patches to a program's code that could not be applied, and their consequences.
+    pub failed_patches: BTreeSet<String>,
     /// The files outside the hosts' disks that a program tried to change.
     pub outside_writes: BTreeSet<PathBuf>,
 }

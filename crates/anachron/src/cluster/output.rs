@@ -32,12 +32,13 @@ const MAX_LISTED_FAULTS: usize = 12;
 /// The maximum number of lost changes listed for each power loss in the text output.
 const MAX_LISTED_CHANGES: usize = 3;
 
-/// Returns a note on the features that programs tried to use and that are not simulated, if there are any.
-pub(super) fn unsupported_note(outcome: &Outcome) -> Option<String> {
+/// Returns notes on the features that programs tried to use and that are not simulated, and on the patches that did not apply.
+pub(super) fn unsupported_notes(outcome: &Outcome) -> impl Iterator<Item = String> {
     let features = outcome.unsupported.iter().copied().collect::<Vec<_>>().join(", ");
-    (!features.is_empty()).then(|| {
+    let unsupported = (!features.is_empty()).then(|| {
         format!("note: these features are not simulated, so attempts to use them failed: {features}")
-    })
+    });
+    unsupported.into_iter().chain(outcome.failed_patches.iter().map(|patch| format!("note: {patch}")))
 }
 
 /// Returns a warning about the machine's files that programs have tried to change, if there are any.
@@ -291,7 +292,7 @@ impl ClusterRun {
     pub fn remarks(&self) -> Vec<String> {
         let mut remarks: Vec<String> =
             self.report.notes().iter().map(|note| format!("note: {note}")).collect();
-        remarks.extend(unsupported_note(&self.outcome));
+        remarks.extend(unsupported_notes(&self.outcome));
         remarks.extend(self.assertions.warning(&self.scenario));
         remarks.extend(self.ineffective_faults());
         remarks.extend(shared_files_warning(&self.outcome));
@@ -328,6 +329,7 @@ impl ClusterRun {
             "packets": self.outcome.packets,
             "faults": faults.collect::<Vec<_>>(),
             "unsupported": self.outcome.unsupported,
+            "failed_patches": self.outcome.failed_patches,
             "replay": replay,
             "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
             "evidence": self.report.guarantee_evidence(),

@@ -19,7 +19,7 @@ use anachron_world::Environment;
 use super::assertions::Assertions;
 use super::diagnostics::{SanitizerReport, log_excerpt};
 use super::identity::Repetition;
-use super::output::{merged_log, shared_files_warning, unsupported_note};
+use super::output::{merged_log, shared_files_warning, unsupported_notes};
 use super::{Cluster, Error, RunOptions, history};
 use crate::check::{Report, Verdict};
 use crate::output::display_path;
@@ -436,7 +436,7 @@ fn classify(
             nodes.iter().map(|&node| log_excerpt(outcome, node, &hosts[node.index()])).collect();
         // A run with a history gets these remarks anyway.
         let shared = shared_files_warning(outcome).filter(|_| outcome.history.trim().is_empty());
-        let remarks = unsupported_note(outcome).into_iter().chain(shared);
+        let remarks = unsupported_notes(outcome).chain(shared);
         Err(Breakage { problem, details: remarks.fold(logs, |text, remark| text + &remark + "\n") + hint })
     };
     let boot_hint = |hint: &str| {
@@ -452,7 +452,8 @@ fn classify(
         (_, Some(exit)) if exit.exceeded_limit => error(
             format!("{} {}", hosts[exit.node.index()], exit.description),
             &[exit.node],
-            "hint: this may be a limitation of the simulation, in which computation takes no virtual time, rather than a bug in the program",
+            &(exit.stack.clone().unwrap_or_default()
+                + "hint: this may be a limitation of the simulation, in which computation takes no virtual time, rather than a bug in the program"),
         ),
         (Some(start), Some(exit)) if exit.node == client && exit.code == Some(UNAVAILABLE) => {
             Ok((start, Some(Finding::NoRecovery)))

@@ -6,6 +6,7 @@
 //! | `seccomp` and the listener's `ioctl`s | `nix`, `rustix` and `seccompiler` lack user notification, and `libseccomp` needs a C library |
 //! | [`send_signal`] | `nix` and `rustix` cannot send real-time or timer signals, or signal a single thread |
 //! | [`detach_with_signal`] | `nix` cannot pass a real-time signal or build a `siginfo_t` |
+//! | [`vector_registers`], [`swap_signal_mask`] | `nix` lacks these `ptrace` requests |
 //! | [`reset_inherited_state`], [`set_soft_limit`] | `nix` lacks the capability bounding set and `prlimit` |
 //! | [`socket_option`] | `nix` and `rustix` cannot read an option that is given by its number |
 //! | [`drop_incoming_packets`] | `nix` and `rustix` cannot attach a socket filter |
@@ -30,6 +31,7 @@ use nix::sys::signal::{SigSet, Signal};
 
 use crate::linux::host::{Limits, Step, USER_ID};
 use crate::linux::proc::signal_sets;
+use crate::linux::table::SYS_SPIN;
 
 /// The message that a child sends after installing its filter: its PID, and the listener's file descriptor or
 /// an error.
@@ -346,6 +348,27 @@ pub(crate) fn detach_with_signal(thread: u32, signal: u64, info: Option<SignalIn
     request(17, signal); // PTRACE_DETACH
 }
 
+/// Returns the x87 and SSE registers of a traced thread.
+pub(crate) fn vector_registers(thread: u32) -> Result<[u8; 512], Errno> {
+    let mut bytes = [0; 512];
+    // SAFETY: `PTRACE_GETFPREGS` writes one `user_fpregs_struct` of 512 bytes.
+    let result =
+        unsafe { libc::syscall(libc::SYS_ptrace, 14_u64, u64::from(thread), 0_usize, &raw mut bytes) };
+    Errno::result(result).map(|_| bytes)
+}
+
+/// Applies `change` to the signal mask of a traced thread, and returns the old mask.
+pub(crate) fn swap_signal_mask(thread: u32, change: impl Fn(u64) -> u64) -> Result<u64, Errno> {
+    let request = |request: u64, mut mask: u64| {
+        // SAFETY: the requests below write or read one mask of 8 bytes.
+        let result =
+            unsafe { libc::syscall(libc::SYS_ptrace, request, u64::from(thread), 8_usize, &raw mut mask) };
+        Errno::result(result).map(|_| mask)
+    };
+    let old = request(0x420a, 0)?; // PTRACE_GETSIGMASK
+    request(0x420b, change(old)).map(|_| old) // PTRACE_SETSIGMASK
+}
+
 /// Sends a signal to a process, or to one of its threads. A code that only the kernel may use becomes `SI_QUEUE`.
 pub(crate) fn send_signal(
     process: u32,
@@ -532,6 +555,10 @@ global_asm!(
     "anachron_cell_getrandom:",
     "mov rax, -38",
     "ret",
+    // `SPIN_STUB`
+    "8: mov eax, {spin}",
+    "syscall",
+    "jmp 8b",
     // The entry point of a new program. It maps the clock page, clears the registers as the kernel would, and
     // jumps to the original entry point.
     "anachron_cell_start:",
@@ -563,9 +590,13 @@ global_asm!(
     ".popsection",
     page = const CLOCK_PAGE,
     cpu_clock = const 8 * super::clock::CPU_CLOCK,
+    spin = const SYS_SPIN,
     tick = const CLOCK_TICK_NS,
     wall_clocks = const WALL_CLOCKS,
 );
+
+/// The part of [`vdso_code`] that makes the call [`SYS_SPIN`] in a loop.
+pub(crate) const SPIN_STUB: [u8; 9] = [0xb8, SYS_SPIN as u8, 0, 0, 0, 0x0f, 0x05, 0xeb, 0xf7];
 
 /// The machine code that replaces the vDSO's functions.
 pub(crate) struct VdsoCode {

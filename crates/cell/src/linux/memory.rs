@@ -25,6 +25,19 @@ pub(crate) fn read_into(thread: u32, address: u64, bytes: &mut [u8]) -> Result<(
     if read == length { Ok(()) } else { Err(Errno::EFAULT) }
 }
 
+/// Returns the contents of several ranges, each of which has an address and a length.
+pub(crate) fn read_ranges(thread: u32, ranges: &[(u64, usize)]) -> Result<Vec<u8>, Errno> {
+    let mut all = Vec::new();
+    for ranges in ranges.chunks(libc::UIO_MAXIOV as usize) {
+        let remote: Vec<_> =
+            ranges.iter().flat_map(|&(address, length)| remote_range(address, length)).collect();
+        let mut bytes = vec![0; remote.iter().map(|range| range.len).sum()];
+        let length = process_vm_readv(pid(thread), &mut [IoSliceMut::new(&mut bytes)], &remote)?;
+        all.extend(&bytes[..length]);
+    }
+    Ok(all)
+}
+
 pub(crate) fn read<const N: usize>(thread: u32, address: u64) -> Result<[u8; N], Errno> {
     let mut bytes = [0; N];
     read_into(thread, address, &mut bytes)?;

@@ -31,6 +31,12 @@ pub(crate) struct Policy {
     pub(crate) patches_runtimes: bool,
     /// Whether the seed preempts threads that could continue.
     pub(crate) preempts: bool,
+    /// Whether a [sampler](super::sampler) chooses time slices and stalls. It ignores Go's standard library.
+    pub(crate) samples_calls: bool,
+    /// The virtual time for which a thread may [spin](super::spin_loops) on memory that does not change, in nanoseconds.
+    pub(crate) max_spin_ns: u64,
+    /// Whether to record the [stack](super::stack) of a thread that is killed for never blocking.
+    pub(crate) records_stack: bool,
 }
 
 impl Policy {
@@ -44,6 +50,9 @@ impl Policy {
         delays_busy_threads: false,
         patches_runtimes: false,
         preempts: true,
+        samples_calls: false,
+        max_spin_ns: 1_000_000_000,
+        records_stack: false,
     };
 
     pub(crate) const HOST: Self = Self {
@@ -57,5 +66,9 @@ impl Policy {
         delays_busy_threads: true,
         patches_runtimes: true,
         preempts: false,
+        samples_calls: true,
+        // A server may poll a queue while it is idle. This is less than the time that clients wait for it by default.
+        max_spin_ns: 50_000_000_000,
+        records_stack: true,
     };
 }

@@ -2,6 +2,9 @@
 
 use std::fs::{self, File};
 use std::io;
+use std::time::Duration;
+
+use nix::time::ClockId;
 
 /// The kernel's view of a thread's state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,6 +60,18 @@ pub(crate) fn total_cpu_ticks(process: u32) -> u64 {
     fields.skip(11).take(4).filter_map(|ticks| ticks.parse::<u64>().ok()).sum()
 }
 
+/// Returns the time that a process has spent in user mode, in nanoseconds. Most kernels sample it every few milliseconds.
+pub(crate) fn user_time(process: u32) -> u64 {
+    // The ID of the process's `CPUCLOCK_VIRT`.
+    let clock = ClockId::from_raw(!process.cast_signed() << 3 | 1);
+    clock.now().map_or(0, |time| Duration::from(time).as_nanos() as u64)
+}
+
+/// Returns the name of a thread or process that has not been reaped yet.
+pub(crate) fn name(id: u32) -> String {
+    fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default().trim_end().to_owned()
+}
+
 /// The signal state of a thread. In each set, bit `n - 1` represents signal `n`.
 pub(crate) struct SignalSets {
     /// Pending for the thread or its process.
@@ -86,6 +101,7 @@ pub(crate) struct Mapping {
     pub(crate) start: u64,
     pub(crate) end: u64,
     pub(crate) is_executable: bool,
+    pub(crate) is_writable: bool,
     pub(crate) is_shared: bool,
     /// The offset of `start` in the mapped file.
     pub(crate) offset: u64,
@@ -106,6 +122,7 @@ pub(crate) fn mappings(process: u32) -> Vec<Mapping> {
             start: u64::from_str_radix(start, 16).ok()?,
             end: u64::from_str_radix(end, 16).ok()?,
             is_executable: permissions.contains('x'),
+            is_writable: permissions.contains('w'),
             is_shared: permissions.contains('s'),
             offset: u64::from_str_radix(fields.next()?, 16).ok()?,
             inode: fields.nth(1)?.parse().ok()?,

@@ -8,10 +8,10 @@
 //!   takes the GIL from a thread after 5 ms, and Go preempts a goroutine after 10 ms. Stalls add latency, so
 //!   they are rationed, and happen only while inputs arrive close enough together to race.
 //!
-//! A program on a [host](super::host) is preempted only if it busy-waits, or by injected stalls before I/O calls, because servers
-//! hold spin locks and a cluster makes many more calls. The seed still determines which thread runs when another blocks.
+//! A server makes many more calls than a node program, so on a [host](super::host), a [sampler](super::sampler) chooses the
+//! time slices and stalls. Without preemption, the seed still determines which thread runs when another blocks.
 //!
-//! The threads of a standalone program run in a fixed order until it first writes to standard output. During
+//! The threads of a node program run in a fixed order until it first writes to standard output. During
 //! startup, a runtime reads caches and temporary directories, so its number of system calls differs between runs.
 
 use rand_chacha::ChaCha8Rng;
@@ -21,6 +21,7 @@ use crate::Supervisor;
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::policy::Policy;
 use crate::linux::reads::READ_CALLS;
+use crate::linux::sampler::Sampler;
 use crate::linux::table::SYS_PREEMPT;
 use crate::linux::threads::State;
 use crate::linux::wait::{Condition, Deadline, Wait, any_ready, ready_groups};
@@ -46,7 +47,7 @@ const MIN_STALL_NS: u64 = 5 * MS;
 const MAX_STALL_NS: u64 = 25 * MS;
 /// Long stalls take up at most `1 / STALL_SHARE` of the virtual time, plus `STALL_BURST_NS`.
 const STALL_SHARE: u64 = 20;
-const STALL_BURST_NS: u64 = 200 * MS;
+pub(crate) const STALL_BURST_NS: u64 = 200 * MS;
 /// The length of a short stall, in which Go notices a system call and runs another goroutine.
 const SHORT_STALL_NS: u64 = 300_000;
 
@@ -118,8 +119,9 @@ pub(crate) struct Scheduler {
     has_started: bool,
     /// The length of the current time slice. `None` if a new one must start.
     time_slice: Option<u64>,
-    /// Whether a thread has computed for so long that it may be spinning on a lock. This disables preemption.
-    has_spin_locks: bool,
+    /// The monotonic time before which no thread is preempted, because another would spin on the lock that it holds.
+    pub(crate) no_preemption_until: u64,
+    sampler: Option<Sampler>,
 }
 
 impl Scheduler {
@@ -144,7 +146,8 @@ impl Scheduler {
             last_spin: 0,
             has_started: !policy.has_startup_phase,
             time_slice: None,
-            has_spin_locks: false,
+            no_preemption_until: 0,
+            sampler: policy.samples_calls.then(Sampler::default),
         }
     }
 
@@ -153,12 +156,15 @@ impl Scheduler {
         (self.spin_weight, self.time_slice, self.has_spun_since_input) = (0, None, false);
     }
 
-    pub(crate) fn count_call(&mut self) {
+    pub(crate) fn count_call(&mut self, call: &Syscall) {
         self.calls += 1;
+        self.sampler.iter_mut().for_each(|sampler| sampler.count_call(call));
     }
 
     pub(crate) fn start_instant(&mut self, now: u64) {
-        let earned = now.saturating_sub(self.now) / STALL_SHARE;
+        let elapsed = now.saturating_sub(self.now);
+        self.sampler.iter_mut().for_each(|sampler| sampler.pass_time(elapsed));
+        let earned = elapsed / self.sampler.as_ref().map_or(STALL_SHARE, |_| Sampler::STALL_SHARE);
         self.stall_budget_ns = (self.stall_budget_ns + earned).min(STALL_BURST_NS);
         self.round = if now == self.now { self.round + 1 } else { 0 };
         (self.now, self.calls) = (now, 0);
@@ -191,7 +197,9 @@ impl Scheduler {
             Spin::Attempt | Spin::ReadyPoll => SPIN_LIMIT / 62,
             Spin::IdlePoll => SPIN_LIMIT / 4,
             Spin::TimeSlice => {
-                let is_long = self.spinning_since.is_some_and(|since| self.now > since + LONG_SPIN_NS);
+                // A server's long computation must not take so much virtual time that its peers give up.
+                let is_long = self.sampler.is_none()
+                    && self.spinning_since.is_some_and(|since| self.now > since + LONG_SPIN_NS);
                 self.time_slice.take().unwrap_or(0) / if is_long { 125 } else { 1_000 }
             }
         };
@@ -205,8 +213,12 @@ impl Scheduler {
     /// Chooses the number of function calls in the next time slice. The distribution is roughly
     /// log-uniform, so that both short handlers and long computations are preempted.
     pub(crate) fn next_time_slice(&mut self) -> u64 {
-        let magnitude = 1 << (7 + self.random_below(12));
-        let length = magnitude + self.random_below(magnitude);
+        let length = if let Some(bound) = self.sampler.as_ref().map(Sampler::slice_bound) {
+            self.random_below(bound)
+        } else {
+            let magnitude = 1 << (7 + self.random_below(12));
+            magnitude + self.random_below(magnitude)
+        };
         *self.time_slice.insert(length)
     }
 
@@ -236,7 +248,11 @@ impl Scheduler {
             libc::SYS_write | libc::SYS_writev | libc::SYS_getrandom | libc::SYS_getpid => 64,
             _ => return None,
         };
-        if self.stall_budget_ns < MAX_STALL_NS || !self.is_contended(MAX_STALL_NS) || !self.one_in(odds) {
+        let odds = match &mut self.sampler {
+            Some(sampler) => Some(sampler.stall_odds(call, self.stall_budget_ns)),
+            None => self.is_contended(MAX_STALL_NS).then_some(odds),
+        };
+        if self.stall_budget_ns < MAX_STALL_NS || !self.one_in(odds?) {
             return None;
         }
         let length = MIN_STALL_NS + self.random_below(MAX_STALL_NS - MIN_STALL_NS);
@@ -246,6 +262,12 @@ impl Scheduler {
 }
 
 impl Supervisor {
+    /// Lets the seed preempt the threads of a program on a host, as it always does those of a node program. Call this before
+    /// the program first runs.
+    pub fn enable_preemption(&mut self) {
+        self.policy.preempts = true;
+    }
+
     /// Starts no stall before the monotonic time `until`.
     pub fn suppress_stalls(&mut self, until: u64) {
         self.scheduler.no_stalls_until = until;
@@ -283,7 +305,7 @@ impl Supervisor {
                         self.respond(index, &call, Response::Continue);
                     }
                     Condition::Files(_) | Condition::Input if is_ready => self.handle_syscall(index, call),
-                    Condition::Aio => self.handle_syscall(index, call),
+                    Condition::Aio | Condition::Memory => self.handle_syscall(index, call),
                     Condition::Disk(sync) if let Some(host) = &self.host => {
                         let result = sync.finish(&mut host.lock());
                         self.respond(index, &call, result.map_or_else(Response::Error, Response::Value));
@@ -320,19 +342,17 @@ impl Supervisor {
             self.delay(index, call, length);
             return true;
         }
-        if !self.scheduler.has_started || !self.policy.preempts {
-            return false;
-        }
         // The number of reads from files depends on their contents, which may differ between runs.
-        if self.scheduler.has_spin_locks || READ_CALLS.contains(&call.number) && call.args[0] != 0 {
+        if !self.scheduler.has_started || READ_CALLS.contains(&call.number) && call.args[0] != 0 {
             return false;
         }
-        let process = self.threads.all[index].process;
-        let has_siblings =
-            self.threads.all.iter().any(|other| other.process == process && other.id != call.thread);
-        // `SIGCHLD` could make the call of a stalled thread fail.
-        if has_siblings
-            && !self.threads.has_children(process)
+        if !self.may_preempt(call.thread) || self.scheduler.now < self.scheduler.no_preemption_until {
+            return false;
+        }
+        // The kernel's `SIGCHLD` could make the call of a stalled thread fail.
+        if (self.policy.owns_processes
+            || self.threads.has_siblings(call.thread)
+                && !self.threads.has_children(self.threads.all[index].process))
             && let Some(length) = self.scheduler.choose_stall(&call)
         {
             self.delay(index, call, length);
@@ -343,6 +363,18 @@ impl Supervisor {
             self.scheduler.pass_over(call.thread);
         }
         switches
+    }
+
+    /// Returns whether a thread is subject to preemption. The sampler spends nothing on a process that shares no memory.
+    fn may_preempt(&mut self, thread: u32) -> bool {
+        self.policy.preempts
+            && self.threads.all.len() > 1
+            && (!self.policy.samples_calls
+                || self
+                    .threads
+                    .process_of(thread)
+                    .is_ok_and(|process| process.patches.call_counter.is_installed())
+                || self.threads.has_siblings(thread))
     }
 
     /// Counts a call of a thread on a host. Returns whether the thread must let others run and time pass, because it may be
@@ -372,6 +404,9 @@ impl Supervisor {
                 State::Blocked(Wait { condition: Condition::Input, .. }) if self.stdin.is_readable() => {
                     runnable.push((index, true));
                 }
+                State::Blocked(Wait { condition: Condition::Memory, .. }) if thread.can_stop_spinning() => {
+                    runnable.push((index, false));
+                }
                 State::Blocked(wait) if wait.deadline.has_expired(now) => runnable.push((index, false)),
                 _ => {}
             }
@@ -395,7 +430,7 @@ impl Supervisor {
     /// Sets the points at which a thread that is about to run will next stop.
     pub(crate) fn prepare_to_resume(&mut self, thread: u32) {
         self.scheduler.current = Some(thread);
-        let stops_at_clock = self.threads.all.len() > 1 && self.policy.preempts && self.scheduler.one_in(8);
+        let stops_at_clock = self.may_preempt(thread) && self.scheduler.one_in(8);
         self.clock.allow_reads(if stops_at_clock { self.scheduler.random_below(4) } else { u64::MAX });
         if self.scheduler.time_slice.is_none()
             && let Ok(process) = self.threads.process_of(thread)
@@ -461,8 +496,10 @@ impl Supervisor {
         if let Some(adjusted) = self.adjust_go_wait(index, call, condition, deadline) {
             return adjusted;
         }
-        let is_any_delayed =
-            self.threads.waits().any(|wait| matches!(wait.condition, Condition::Delay | Condition::Disk(_)));
+        let is_any_delayed = self
+            .threads
+            .waits()
+            .any(|wait| matches!(wait.condition, Condition::Delay | Condition::Disk(_) | Condition::Memory));
         let (now, thread) = (self.clock.now(), &mut self.threads.all[index]);
         thread.is_idle_monitor = false;
         let count = &mut thread.short_sleeps;
@@ -483,22 +520,5 @@ impl Supervisor {
             _ => MIN_SPIN_DELAY_NS,
         };
         if length < floor { Deadline::after(now, floor) } else { deadline }
-    }
-
-    /// Resumes one runnable or stalled thread although another is running, and stops preempting threads.
-    ///
-    /// The running thread has computed for so long that it may be spinning on a lock. Running both gives up
-    /// determinism, but the alternative is to kill a correct program.
-    pub(crate) fn release_spin_lock_holder(&mut self) {
-        self.scheduler.has_spin_locks = true;
-        for index in 0..self.threads.all.len() {
-            match self.threads.all[index].state {
-                State::Ready { call, response } => return self.respond(index, &call, response),
-                State::InSyscall(call) | State::Blocked(Wait { call, condition: Condition::Delay, .. }) => {
-                    return self.handle_syscall(index, call);
-                }
-                _ => {}
-            }
-        }
     }
 }

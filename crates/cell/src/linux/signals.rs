@@ -16,6 +16,7 @@ use crate::linux::memory::{self, Resolution};
 use crate::linux::proc::signal_sets;
 use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::{Caller, Decision, fail, succeed};
+use crate::linux::table::{SYS_PREEMPT, SYS_SPIN};
 use crate::linux::threads::State;
 use crate::linux::trace::StoppedThread;
 use crate::linux::wait::{Condition, Wait, any_ready, is_nonblocking};
@@ -100,6 +101,7 @@ impl Supervisor {
         };
         let partial_count = self.threads.all[index].take_partial_count();
         let outcome = match &self.threads.all[index].state {
+            state if state.call().is_some_and(|call| call.number == SYS_SPIN) => None,
             State::InSyscall(call) => Some((*call, Response::Continue)),
             State::Ready { call, response } => Some((*call, *response)),
             State::Blocked(Wait { condition: Condition::Disk(_), .. }) => {
@@ -121,10 +123,12 @@ impl Supervisor {
         };
         self.threads.all[index].state = State::Running;
         self.prepare_to_resume(id);
-        let stopped = outcome.map_or_else(
-            || StoppedThread::interrupt(id),
-            |(call, response)| StoppedThread::new(&call, response),
-        );
+        // A handler must find the thread in the program's own code. Go, for example, preempts a goroutine only there.
+        let stopped = match outcome {
+            Some((call, _)) if call.number == SYS_PREEMPT => self.leave_trampoline(&call),
+            Some((call, response)) => StoppedThread::new(&call, response),
+            None => self.threads.all[index].return_to_spin_loop(),
+        };
         let _ = send_signal(process, Some(id), number, None)
             .and(stopped)
             .and_then(|thread| thread.deliver(number, info));

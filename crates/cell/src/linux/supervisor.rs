@@ -29,8 +29,11 @@ use crate::linux::proc::{Activity, activity, process_and_parent, threads_and_chi
 use crate::linux::scheduler::Scheduler;
 use crate::linux::signals::has_awaited_signal;
 use crate::linux::sockets::Sockets;
+use crate::linux::spin_loops::{Prober, SpinTime};
+use crate::linux::stack;
 use crate::linux::startup::spawn;
 use crate::linux::syscalls::{Decision, fail};
+use crate::linux::table::SYS_SPIN;
 use crate::linux::threads::{Process, State, Thread, Threads};
 use crate::linux::timers::Timers;
 use crate::linux::trace::is_stopped_by_trace;
@@ -80,7 +83,11 @@ pub struct Supervisor {
     syscall_count: u64,
     /// The real time and CPU ticks at the first check since the last intercepted call.
     stall_baseline: Option<(Instant, u64)>,
-    cpu_limit_secs: u64,
+    pub(crate) prober: Prober,
+    pub(crate) cpu_limit_secs: u64,
+    /// The thread that made the last intercepted call.
+    last_caller: u32,
+    stack: Option<String>,
     final_status: Option<RunStatus>,
 }
 
@@ -155,6 +162,9 @@ impl Supervisor {
             failed_patches: Vec::new(),
             syscall_count: 0,
             stall_baseline: None,
+            prober: Prober::default(),
+            last_caller: 0,
+            stack: None,
             cpu_limit_secs: CPU_LIMIT_SECS,
             final_status: None,
             child,
@@ -199,13 +209,14 @@ impl Supervisor {
             } else if self.is_halted() || !self.advance() {
                 break;
             }
-            if self.syscall_count > max_count {
-                self.terminate(KillReason::Calls);
-            } else if self.final_status.is_none()
-                && (self.watchdog.has_expired(&self.threads.processes, now)
-                    || self.host.as_ref().is_some_and(Host::is_interrupted))
-            {
+            if self.final_status.is_some() {
+                break;
+            } else if self.host.as_ref().is_some_and(Host::is_interrupted) {
                 self.terminate(KillReason::Computes);
+            } else if self.syscall_count > max_count {
+                self.terminate_busy(None, KillReason::Calls);
+            } else if self.watchdog.has_expired(&self.threads.processes, now) {
+                self.terminate_busy(None, KillReason::Computes);
             }
         }
         if self.final_status.is_none()
@@ -254,6 +265,11 @@ impl Supervisor {
         self.syscall_count
     }
 
+    /// Describes the thread, and its stack, if a program on a host was killed because it never blocked.
+    pub fn stack(&self) -> Option<&str> {
+        self.stack.as_deref()
+    }
+
     /// Waits briefly for a running thread to stop at a system call.
     fn await_syscall(&mut self) {
         // A thread that has been running for long, or waiting for a core, is checked less often.
@@ -267,11 +283,15 @@ impl Supervisor {
 
     fn on_syscall(&mut self, call: Syscall) {
         self.syscall_count += 1;
-        self.scheduler.count_call();
-        self.stall_baseline = None;
+        self.scheduler.count_call(&call);
+        (self.stall_baseline, self.last_caller) = (None, call.thread);
+        self.prober.reset();
         if let Some(index) = self.threads.position(call.thread) {
             // If the thread was blocked, a signal interrupted its call and this is the restart.
             self.threads.all[index].state = State::InSyscall(call);
+            if call.number != SYS_SPIN {
+                self.threads.all[index].spin_time = SpinTime::default();
+            }
         } else {
             self.threads.unregistered = self.threads.unregistered.saturating_sub(1);
             self.register_thread(call.thread, State::InSyscall(call));
@@ -305,6 +325,8 @@ impl Supervisor {
             transferred: 0,
             deferred_signals: Vec::new(),
             has_exited: false,
+            spin_loop: None,
+            spin_time: SpinTime::default(),
         });
     }
 
@@ -316,6 +338,7 @@ impl Supervisor {
     /// Performs one scheduling step. Returns false if no thread can make progress at the current time.
     fn advance(&mut self) -> bool {
         self.stall_baseline = None;
+        self.prober.reset();
         if std::mem::take(&mut self.signal_sent) {
             self.detect_interrupted_threads();
             if self.threads.any_running() || self.try_receive_syscall() {
@@ -385,6 +408,7 @@ impl Supervisor {
                 self.threads.process(process).into_iter().for_each(Process::wait_for_exit);
                 self.on_process_exit(process);
             }
+            Decision::Kill => self.terminate_busy(Some(index), KillReason::Computes),
             Decision::Exec => self.exec(index, &call),
         }
     }
@@ -529,11 +553,11 @@ impl Supervisor {
         let (since, initial_ticks) = *self.stall_baseline.get_or_insert_with(|| (Instant::now(), cpu_ticks));
         let (used_ticks, limit_ticks) = (cpu_ticks.saturating_sub(initial_ticks), self.cpu_limit_secs * 100);
         if used_ticks > limit_ticks {
-            self.terminate(KillReason::Computes);
-        } else if used_ticks > limit_ticks / 4 {
-            self.release_spin_lock_holder();
+            self.terminate_busy(None, KillReason::Computes);
         } else if since.elapsed() > Duration::from_secs(STALL_LIMIT_SECS) && cpu_ticks == initial_ticks {
             self.terminate(KillReason::Stuck);
+        } else {
+            self.look_for_spin_loop();
         }
     }
 
@@ -612,6 +636,16 @@ impl Supervisor {
         self.stderr.finish();
         let status = self.child.wait().expect("the child has not been reaped");
         self.final_status = Some(RunStatus::Ended(status));
+    }
+
+    /// Like [`terminate`](Self::terminate), but first records the stack of the thread at `index`, or else of the active one.
+    fn terminate_busy(&mut self, index: Option<usize>, reason: KillReason) {
+        let running = || self.threads.all.iter().position(|thread| matches!(thread.state, State::Running));
+        let index = index.or_else(running).or_else(|| self.threads.position(self.last_caller));
+        self.stack = index
+            .filter(|_| self.policy.records_stack)
+            .map(|index| stack::describe(&mut self.threads.all[index]));
+        self.terminate(reason);
     }
 
     /// Kills a program that has exceeded a limit.

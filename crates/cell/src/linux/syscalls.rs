@@ -67,6 +67,8 @@ pub(crate) enum Decision {
     ExitThread,
     /// Exit the calling process.
     ExitProcess,
+    /// Kill the program, because the thread keeps spinning.
+    Kill,
     /// Execute a new program in the calling process.
     Exec,
 }
@@ -149,12 +151,9 @@ impl<H> Context<'_, H> {
         }
         if flags & libc::CLONE_THREAD != 0 {
             program.patch_before_thread(self.call.thread);
-            if program.policy.preempts
-                && let Ok(process) = program.threads.process_of(self.call.thread)
-                && process.patches.call_counter.install(process.id, &self.call)
-            {
-                return Decision::Restarted;
-            }
+        }
+        if !is_vfork && program.install_call_counter(&self.call, flags & libc::CLONE_THREAD != 0) {
+            return Decision::Restarted;
         }
         Spawn { is_vfork }
     }

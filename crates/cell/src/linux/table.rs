@@ -33,6 +33,8 @@ use crate::linux::syscalls::{Caller, Context, Decision, Outcome, succeed};
 pub(crate) const SYS_PREEMPT: i64 = SYS_tuxcall;
 /// Like [`SYS_PREEMPT`], for a thread that keeps [locking mutexes](super::mutex_loops).
 pub(crate) const SYS_MUTEX_LOOP: i64 = SYS_security;
+/// Like [`SYS_PREEMPT`], for a thread that has been taken out of a [spin loop](super::spin_loops).
+pub(crate) const SYS_SPIN: i64 = SYS_afs_syscall;
 
 /// An upper bound on the numbers of the calls that are listed.
 pub(crate) const CALL_LIMIT: i64 = 512;
@@ -204,6 +206,7 @@ calls! { blocking_calls(cx):
     SYS_futex(word, operation, value, timeout, second, extra) all => cx.program.futex(word, operation, value, timeout, second, extra);
     SYS_sched_yield() all => Ok(cx.yield_cpu());
     SYS_PREEMPT() all => Ok(cx.end_time_slice());
+    SYS_SPIN() all => cx.wait_for_memory();
     SYS_MUTEX_LOOP() host => Ok(cx.delay_mutex_loop());
 
     SYS_poll(fds, count, millis) all => cx.poll(poll_fds(fds, count)?, from_millis(millis));
@@ -420,9 +423,6 @@ mod tests {
         let is_unlisted = |number: &i64| matches!(classify(Mode::Host, *number), Class::Unsupported(UNKNOWN));
         let unlisted: Vec<i64> = (0..=libc::SYS_rseq).filter(is_unlisted).collect();
         // `uselib`, `ustat`, `sysfs`, `remap_file_pages`, and the calls that Linux does not implement.
-        assert_eq!(
-            unlisted,
-            [134, 136, 139, 156, 174, 177, 178, 180, 181, 182, 183, 212, 214, 215, 216, 236]
-        );
+        assert_eq!(unlisted, [134, 136, 139, 156, 174, 177, 178, 180, 181, 182, 212, 214, 215, 216, 236]);
     }
 }

@@ -12,6 +12,7 @@ use crate::linux::host::Limits;
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::patches::Patches;
 use crate::linux::signals::Signal;
+use crate::linux::spin_loops::{SpinLoop, SpinTime};
 use crate::linux::wait::{Condition, Wait};
 
 /// A supervised thread.
@@ -36,6 +37,9 @@ pub(crate) struct Thread {
     /// Whether this is a main thread that has called `exit` before the others. It is kept blocked, because the files of a
     /// process are accessible only through its main thread.
     pub(crate) has_exited: bool,
+    /// The spin loop that the thread has been taken out of.
+    pub(crate) spin_loop: Option<Box<SpinLoop>>,
+    pub(crate) spin_time: SpinTime,
 }
 
 impl Thread {
@@ -195,6 +199,12 @@ impl Threads {
             self.process(id).filter(|process| process.is_leak_checker).map_or(id, |process| process.parent)
         };
         first == second || owner(first) == owner(second)
+    }
+
+    /// Returns whether a thread's process has other threads.
+    pub(crate) fn has_siblings(&self, id: u32) -> bool {
+        let process = self.position(id).map(|index| self.all[index].process);
+        self.all.iter().any(|other| Some(other.process) == process && other.id != id)
     }
 
     pub(crate) fn has_children(&self, process: u32) -> bool {

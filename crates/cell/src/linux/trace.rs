@@ -1,13 +1,16 @@
-//! Uses `ptrace` to take control of a thread that is stopped at an intercepted system call.
+//! Uses `ptrace` to take control of a thread.
 
 use libc::user_regs_struct;
 use nix::errno::Errno;
 use nix::poll::PollTimeout;
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::Signal;
+use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
 
-use crate::linux::kernel::{Listener, ListenerEvent, Response, SignalInfo, Syscall, detach_with_signal};
+use crate::linux::kernel::{
+    Listener, ListenerEvent, Response, SignalInfo, Syscall, detach_with_signal, swap_signal_mask,
+};
 use crate::linux::memory;
 use crate::linux::proc::{Activity, activity};
 
@@ -20,7 +23,7 @@ pub(crate) struct StoppedThread {
     /// The signal that the thread was about to receive.
     signal: Option<Signal>,
     /// The registers with which the thread resumes.
-    registers: user_regs_struct,
+    pub(crate) registers: user_regs_struct,
 }
 
 impl StoppedThread {
@@ -48,7 +51,8 @@ impl StoppedThread {
         let clones =
             Options::PTRACE_O_TRACEFORK | Options::PTRACE_O_TRACEVFORK | Options::PTRACE_O_TRACECLONE;
         ptrace::seize(id, Options::PTRACE_O_TRACESYSGOOD | clones)?;
-        Ok(Self { id, signal: interrupt(id)?, registers: ptrace::getregs(id)? })
+        ptrace::interrupt(id)?;
+        Ok(Self { id, signal: wait_for_stop(id)?, registers: ptrace::getregs(id)? })
     }
 
     pub(crate) fn id(&self) -> u32 {
@@ -63,6 +67,21 @@ impl StoppedThread {
             r.r15, r.r14, r.r13, r.r12, r.rbp, r.rbx, r.r11, r.r10, r.r9, r.r8, r.rax, r.rcx, r.rdx, r.rsi, r.rdi, r.orig_rax,
             r.rip, r.cs, r.eflags, r.rsp, r.ss, r.fs_base, r.gs_base, r.ds, r.es, r.fs, r.gs,
         ]
+    }
+
+    /// Executes single instructions for as long as `proceeds` returns true. Fails with `EINTR` if a signal arrives, which the
+    /// thread receives when it resumes. No instruction may make a system call, raise `SIGTRAP` or save the flags.
+    pub(crate) fn step_while(&mut self, mut proceeds: impl FnMut(&Self) -> bool) -> Result<(), Errno> {
+        // If a step finds `SIGTRAP` blocked, the kernel unblocks it and removes its handler.
+        let mask = swap_signal_mask(self.id(), |mask| mask & !(1 << (libc::SIGTRAP - 1)))?;
+        ptrace::setregs(self.id, self.registers)?;
+        while self.signal.is_none() && proceeds(self) {
+            ptrace::step(self.id, None)?;
+            self.signal = wait_for_stop(self.id)?.filter(|signal| *signal != Signal::SIGTRAP);
+            self.registers = ptrace::getregs(self.id)?;
+        }
+        swap_signal_mask(self.id(), |_| mask)?;
+        self.signal.map_or(Ok(()), |_| Err(Errno::EINTR))
     }
 
     /// Resumes a thread for which a signal is pending and unblocked, and gives that signal these details. glibc, for example,
@@ -169,22 +188,25 @@ pub(crate) fn is_stopped_by_trace(thread: u32) -> bool {
 
 /// Detaches from a running thread, which requires stopping it first.
 pub(crate) fn detach(id: Pid) {
-    if let Ok(signal) = interrupt(id) {
+    // Avoid `waitid`: the launcher may be waiting for the thread to exit, and would consume the stop event first.
+    if let Ok(signal) = ptrace::interrupt(id).and_then(|()| poll_for_stop(id)) {
         let _ = ptrace::detach(id, signal);
     }
 }
 
-/// Stops a traced thread. Returns the signal that it was about to receive, if any.
-fn interrupt(id: Pid) -> Result<Option<Signal>, Errno> {
-    ptrace::interrupt(id)?;
-    wait_for_stop(id)
+/// Waits until a traced thread stops. Returns the signal that it was about to receive, if any.
+fn wait_for_stop(id: Pid) -> Result<Option<Signal>, Errno> {
+    // After an error, polling takes over.
+    let _ = waitid(
+        Id::Pid(id),
+        WaitPidFlag::WSTOPPED | WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT | WaitPidFlag::__WALL,
+    );
+    poll_for_stop(id)
 }
 
-fn wait_for_stop(id: Pid) -> Result<Option<Signal>, Errno> {
+fn poll_for_stop(id: Pid) -> Result<Option<Signal>, Errno> {
     let mut micros = 10;
     loop {
-        // Avoid `waitid`: the thread's parent may be waiting for it to exit, and would consume the stop event
-        // first.
         match ptrace::getsiginfo(id) {
             Err(Errno::ESRCH)
                 if micros > 100 && activity(id.as_raw().cast_unsigned()) == Activity::Exited =>

@@ -31,6 +31,8 @@ pub(crate) enum Condition {
     Time,
     /// The end of a stall or of a delay charged for busy-waiting. The call is then handled.
     Delay,
+    /// A change to the memory on which the thread [spins](super::spin_loops).
+    Memory,
     /// The end of a disk sync, which signals do not interrupt.
     Disk(PendingSync),
     /// The completion of asynchronous I/O.

@@ -43,6 +43,7 @@ struct RawFile {
     #[serde(default)]
     actions: BTreeMap<Spanned<String>, RawAction>,
     journal: Option<Spanned<String>>,
+    preempt: Option<Spanned<String>>,
     #[serde(default)]
     env: BTreeMap<Spanned<String>, Spanned<toml::Value>>,
     #[serde(default)]
@@ -70,6 +71,8 @@ pub struct ClusterFile {
     pub times: Times,
     pub(super) faults: FaultSettings,
     pub(super) has_writeback_journal: bool,
+    /// Whether the servers' threads are preempted in even seeds, and in odd ones.
+    pub(super) preempts: [bool; 2],
     pub(super) variables: BTreeMap<String, String>,
     pub(super) servers: Vec<Server>,
     pub(super) client: ClientProgram,
@@ -200,6 +203,8 @@ impl ClusterFile {
         let servers = servers::resolve(&raw.servers, &directory, root.as_ref(), errors);
         let faults = resolve_faults(raw, &servers, table.contains_key("schedule"), errors);
         let journal = |name: &String| choose("journal mode", name, [("ordered", false), ("writeback", true)]);
+        let settings = [("never", [false; 2]), ("odd-seeds", [false, true]), ("always", [true; 2])];
+        let preempt = |name: &String| choose("preemption setting", name, settings);
         if let Some(fault) = raw.faults.first().filter(|_| servers.is_empty()) {
             errors.add(
                 fault.span(),
@@ -230,6 +235,7 @@ impl ClusterFile {
             client_root,
             faults,
             has_writeback_journal: errors.convert(raw.journal.as_ref(), journal).unwrap_or(false),
+            preempts: errors.convert(raw.preempt.as_ref(), preempt).unwrap_or([false, true]),
             variables: raw
                 .env
                 .iter()

@@ -107,6 +107,7 @@ impl ClusterFile {
             (spec.setup, spec.restarts) = (server.setup.clone(), server.restarts);
             spec.setup_cache.clone_from(&server.setup_cache);
             spec.has_writeback_journal = self.has_writeback_journal;
+            spec.preempts = self.preempts[usize::from(seed % 2 == 1)];
             specs.push(spec);
         }
         let names: Vec<&str> = self.servers.iter().map(|server| &*server.name).collect();

@@ -276,7 +276,11 @@ impl Machine {
         };
         self.host.take_disk_error();
         self.host.set_write_through(kind == Command::Setup || Self::is_client(cx));
-        self.program = Some((self.spawn(script, cx)?, kind));
+        let mut supervisor = self.spawn(script, cx)?;
+        if spec.preempts && kind != Command::Setup {
+            supervisor.enable_preemption();
+        }
+        self.program = Some((supervisor, kind));
         self.is_stopping = false;
         self.operate(cx);
         self.run(cx);
@@ -330,6 +334,8 @@ impl Machine {
             }
             cx.note(|| tidy(&line));
         }
+        self.cluster.progress.borrow_mut().failed_patches.extend(supervisor.take_failed_patches());
+        let stack = supervisor.stack().map(str::to_owned);
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);
         self.collect_reports(command, cx);
@@ -347,6 +353,7 @@ impl Machine {
                 time: VirtualTime::ZERO,
                 code,
                 description,
+                stack,
                 exceeded_limit,
             },
             cx,

@@ -9,6 +9,7 @@ use super::{DATA_DIRECTORY, Host, HostState};
 use crate::Supervisor;
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::memory;
+use crate::linux::table::{SYS_MUTEX_LOOP, SYS_PREEMPT};
 
 /// The number of bytes of a buffer that are shown.
 const MAX_SHOWN_BYTES: u64 = 64;
@@ -96,8 +97,8 @@ impl Host {
 impl Supervisor {
     /// Adds the call of the thread at `index` to the host's trace, if it has one.
     pub(crate) fn trace_call(&self, index: usize, call: &Syscall, response: Response) {
-        let Some(mut host) = self.host.as_ref().map(Host::lock).filter(|host| host.traced_calls.is_some())
-        else {
+        let host = self.host.as_ref().filter(|_| ![SYS_PREEMPT, SYS_MUTEX_LOOP].contains(&call.number));
+        let Some(mut host) = host.map(Host::lock).filter(|host| host.traced_calls.is_some()) else {
             return;
         };
         let line = format!("[{}] {}", self.threads.all[index].virtual_id, host.describe_call(call, response));

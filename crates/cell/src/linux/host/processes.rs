@@ -14,7 +14,7 @@ use super::leak_check::HELPER_FLAGS;
 use crate::Supervisor;
 use crate::linux::arguments::Pointer;
 use crate::linux::kernel::{Response, SignalInfo};
-use crate::linux::proc::signal_sets;
+use crate::linux::proc::{self, signal_sets};
 use crate::linux::scheduler::Spin;
 use crate::linux::signals::{LAST_SIGNAL, Signal};
 use crate::linux::syscalls::{Decision, succeed};
@@ -93,7 +93,7 @@ impl Supervisor {
 
     /// Reaps a process of a host that has exited, other than the first, and notifies its relatives.
     pub(crate) fn record_exit(&mut self, process: &Process) {
-        let name = super::reports::process_name(process.id);
+        let name = proc::name(process.id);
         let (guest, status) = (&mut self.guest, process.reap());
         if let Some(host) = &self.host {
             host.lock().record_child_status(name, status);

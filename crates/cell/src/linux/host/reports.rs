@@ -80,11 +80,6 @@ pub(super) fn is_sanitizer_log(process: &Process, path: &Path) -> bool {
     )
 }
 
-/// Returns the name of a process that has not been reaped yet.
-pub(super) fn process_name(id: u32) -> String {
-    fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default().trim_end().to_owned()
-}
-
 impl HostState {
     /// Records the end of a child process, if its wait status is that of a crash.
     pub(super) fn record_child_status(&mut self, name: String, status: i32) {

@@ -168,9 +168,10 @@ impl Context<'_> {
 
     fn process_file(&self, process: &Process, file: &str) -> Option<String> {
         let (threads, Process { id, virtual_pid: pid, group, .. }) = (&self.program.threads, process);
-        let name = fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default();
-        let (name, parent) =
-            (name.trim_end(), threads.process(process.parent).map_or(1, |parent| parent.virtual_pid));
+        let (name, parent) = (
+            crate::linux::proc::name(*id),
+            threads.process(process.parent).map_or(1, |parent| parent.virtual_pid),
+        );
         let own = || threads.all.iter().filter(|thread| thread.process == *id);
         let state = match () {
             () if process.is_stopped => "T (stopped)",

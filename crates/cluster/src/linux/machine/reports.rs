@@ -97,6 +97,7 @@ impl Machine {
                     code: None,
                     exceeded_limit: false,
                     description,
+                    stack: None,
                 });
             }
         }

@@ -1,0 +1,315 @@
+//! Suspends a thread that spins on memory without system calls, as in `while (!ready) {}`.
+//!
+//! A thread that has computed for a few milliseconds is single-stepped. If its registers and the memory that it touches return to
+//! an earlier state, it will loop until another thread changes that memory. It is then stopped at a fixed point of the cycle,
+//! and blocks in [`SYS_SPIN`](super::table::SYS_SPIN) like a thread that waits for a futex. Every iteration is the same, so the
+//! real time at which the loop is found does not affect the run.
+//!
+//! A loop that counts its iterations never repeats a state. After much more CPU time, it is *presumed* to spin, and suspended for a
+//! while. That is not reproducible, but the alternative is to kill a correct program.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use iced_x86::{Decoder, DecoderOptions, FlowControl, InstructionInfoFactory, Mnemonic, OpAccess, Register};
+use libc::user_regs_struct;
+use nix::errno::Errno;
+
+use crate::Supervisor;
+use crate::linux::cycles::find_all;
+use crate::linux::kernel::{SPIN_STUB, vector_registers};
+use crate::linux::memory;
+use crate::linux::proc::{mappings, open_memory, user_time};
+use crate::linux::syscalls::{Caller, Decision, Outcome};
+use crate::linux::threads::{State, Thread};
+use crate::linux::trace::StoppedThread;
+use crate::linux::wait::{Condition, Deadline, Wait};
+
+const MS: u64 = 1_000_000;
+
+/// The CPU time that pays for one step of a probe, and the factor by which the time grows between probes.
+const STEP_COST_NS: u64 = 250_000;
+const PROBE_BACKOFF: u64 = 4;
+const MIN_STEPS: usize = 24;
+
+/// The CPU time after which a tight loop with a `pause` instruction is presumed to spin. Bounded spins end much sooner.
+const PAUSE_LIMIT_NS: u64 = 50 * MS;
+/// The most ranges of memory that a tight loop touches.
+const TIGHT_RANGES: usize = 16;
+
+/// The virtual time between checks of whether a spinning thread has exceeded its limit.
+const CHECK_INTERVAL_NS: u64 = 100 * MS;
+/// The virtual time after a spin in which no thread is preempted, because each spin costs milliseconds of CPU time.
+const RESPITE_NS: u64 = 100 * MS;
+
+/// A loop that a thread has been taken out of.
+pub(crate) struct SpinLoop {
+    registers: user_regs_struct,
+    /// The address and length of each range of memory that the loop touches.
+    ranges: Vec<(u64, usize)>,
+    /// The contents of those ranges.
+    contents: Result<Vec<u8>, Errno>,
+    is_presumed: bool,
+}
+
+/// The time for which a thread has spun since it last made progress.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct SpinTime {
+    virtual_ns: u64,
+    cpu_ns: u64,
+}
+
+/// Decides when to probe the running thread.
+#[derive(Default)]
+pub(crate) struct Prober {
+    /// The thread, and the user time of its process when it was first seen computing.
+    start: Option<(u32, u64)>,
+    /// The user time between then and the last probe.
+    probed_ns: u64,
+    /// Whether the last probe found a tight loop with a `pause` instruction.
+    was_pausing: bool,
+    /// The number of instructions in the longest cycle so far.
+    longest_cycle: usize,
+}
+
+impl Prober {
+    pub(crate) fn reset(&mut self) {
+        (self.start, self.probed_ns, self.was_pausing) = (None, 0, false);
+    }
+}
+
+/// What a thread has done while it was single-stepped.
+#[derive(Default)]
+struct Trace {
+    /// The instruction pointer and the registers before each instruction.
+    states: Vec<(u64, [u64; 27])>,
+    ranges: BTreeSet<(u64, usize)>,
+    has_pause: bool,
+}
+
+fn state(thread: &StoppedThread) -> (u64, [u64; 27]) {
+    const RESUME_FLAG: u64 = 1 << 16;
+    let mut words = thread.register_words();
+    // `orig_rax` and this flag tell how the thread was interrupted.
+    (words[15], words[18]) = (0, words[18] & !RESUME_FLAG);
+    (thread.registers.rip, words)
+}
+
+impl Trace {
+    /// Steps a thread for `limit` instructions or, with `ends_at_cycle`, until it has its initial registers again. Returns `None`
+    /// if it reaches an instruction that no spin loop has.
+    fn record(thread: &mut StoppedThread, limit: usize, ends_at_cycle: bool) -> Option<Self> {
+        let (mut trace, mut factory, mut is_valid) = (Self::default(), InstructionInfoFactory::new(), true);
+        let proceeds = |thread: &StoppedThread| {
+            trace.states.len() < limit && !(ends_at_cycle && trace.states.first() == Some(&state(thread))) && {
+                is_valid = trace.add(thread, &mut factory).is_some();
+                is_valid
+            }
+        };
+        thread.step_while(proceeds).ok()?;
+        is_valid.then_some(trace)
+    }
+
+    /// Records the instruction that a thread is about to execute.
+    fn add(&mut self, thread: &StoppedThread, factory: &mut InstructionInfoFactory) -> Option<()> {
+        use Mnemonic::{Pushf, Pushfq, Rdrand, Rdseed, Rdtsc, Rdtscp, Syscall, Sysenter};
+        let r = &thread.registers;
+        // The next page may be unmapped.
+        let first = (4_096 - r.rip % 4_096).min(15);
+        let bytes = memory::read_ranges(thread.id(), &[(r.rip, first as usize), (r.rip + first, 15)]).ok()?;
+        let instruction = Decoder::with_ip(64, &bytes, r.rip, DecoderOptions::NONE).decode();
+        if matches!(instruction.flow_control(), FlowControl::Interrupt | FlowControl::Exception)
+            || [Syscall, Sysenter, Pushf, Pushfq, Rdtsc, Rdtscp, Rdrand, Rdseed]
+                .contains(&instruction.mnemonic())
+        {
+            return None;
+        }
+        let general = [
+            r.rax, r.rcx, r.rdx, r.rbx, r.rsp, r.rbp, r.rsi, r.rdi, r.r8, r.r9, r.r10, r.r11, r.r12, r.r13,
+            r.r14, r.r15,
+        ];
+        let value = |register: Register, _, _| match register {
+            Register::FS => Some(r.fs_base),
+            Register::GS => Some(r.gs_base),
+            _ if register.is_segment_register() => Some(0),
+            _ => register.is_gpr().then(|| general[register.full_register().number()]),
+        };
+        for access in
+            factory.info(&instruction).used_memory().iter().filter(|it| it.access() != OpAccess::NoMemAccess)
+        {
+            // A repeated string instruction has no size.
+            let size = Some(access.memory_size().size()).filter(|size| *size > 0)?;
+            self.ranges.insert((access.virtual_address(0, value)?, size));
+        }
+        self.has_pause |= instruction.mnemonic() == Mnemonic::Pause;
+        self.states.push(state(thread));
+        Some(())
+    }
+
+    /// Returns whether the thread that has just executed this trace will repeat it for ever. If so, moves it to a point of the
+    /// cycle that does not depend on where the trace started.
+    fn prove_endless(&self, thread: &mut StoppedThread) -> Option<()> {
+        let ranges = &Vec::from_iter(self.ranges.iter().copied());
+        let snapshot = |thread: &StoppedThread| {
+            Some((
+                state(thread),
+                vector_registers(thread.id()).ok()?,
+                memory::read_ranges(thread.id(), ranges).ok()?,
+            ))
+        };
+        let before = snapshot(thread).filter(|(state, ..)| self.states.first() == Some(state))?;
+        let again = Self::record(thread, self.states.len(), false)?;
+        if again.states != self.states || snapshot(thread)? != before {
+            return None;
+        }
+        // Only memory may distinguish two points of the cycle.
+        let mut indexes = BTreeMap::new();
+        for (index, state) in self.states.iter().enumerate() {
+            indexes.entry(state).and_modify(|unique| *unique = None).or_insert(Some(index));
+        }
+        Self::record(thread, indexes.into_values().flatten().next()?, false).map(drop)
+    }
+
+    /// Returns whether the trace has several iterations of a loop that touches a few variables.
+    fn is_tight(&self) -> bool {
+        let instructions: BTreeSet<u64> = self.states.iter().map(|(address, _)| *address).collect();
+        (1..=TIGHT_RANGES).contains(&self.ranges.len()) && 4 * instructions.len() <= self.states.len()
+    }
+}
+
+/// Returns the address of [`SPIN_STUB`] in a process.
+pub(crate) fn find_stub(process: u32) -> Option<u64> {
+    let vdso = mappings(process).into_iter().find(|mapping| mapping.path == "[vdso]")?;
+    find_all(&open_memory(process).ok()?, &vdso, &SPIN_STUB).next()
+}
+
+impl Thread {
+    /// Returns whether the memory on which the thread spins has changed.
+    pub(crate) fn can_stop_spinning(&self) -> bool {
+        self.spin_loop.as_ref().is_none_or(|it| memory::read_ranges(self.id, &it.ranges) != it.contents)
+    }
+
+    /// Stops the thread. If it has been taken out of a spin loop, it will resume there.
+    pub(crate) fn return_to_spin_loop(&mut self) -> Result<StoppedThread, Errno> {
+        let mut thread = StoppedThread::interrupt(self.id)?;
+        if let Some(spin_loop) = self.spin_loop.take() {
+            thread.registers = spin_loop.registers;
+        }
+        Ok(thread)
+    }
+}
+
+impl Supervisor {
+    /// Probes the running thread if that is due, and makes it call `SYS_SPIN` if it spins.
+    pub(crate) fn look_for_spin_loop(&mut self) -> Option<()> {
+        let mut running =
+            self.threads.all.iter().enumerate().filter(|(_, thread)| matches!(thread.state, State::Running));
+        let (Some((index, &Thread { id, process, .. })), None, 0) =
+            (running.next(), running.next(), self.threads.unregistered)
+        else {
+            self.prober.reset();
+            return None;
+        };
+        let (now, limit) = (user_time(process), self.cpu_limit_secs * 250 * MS);
+        if self.prober.start.is_none_or(|(thread, _)| thread != id) {
+            self.prober.reset();
+        }
+        // Time in user mode shows that the thread has left its last call, which an interruption could cut short.
+        let (used, probed) =
+            (now.saturating_sub(self.prober.start.get_or_insert((id, now)).1), self.prober.probed_ns);
+        let is_overdue = used > limit;
+        if used <= probed * PROBE_BACKOFF && (!is_overdue || probed > limit) {
+            return None;
+        }
+        self.prober.probed_ns = used;
+        let mut thread =
+            StoppedThread::interrupt(id).ok().filter(|thread| thread.registers.orig_rax.cast_signed() < 0)?;
+        let steps = ((used / STEP_COST_NS) as usize).max(MIN_STEPS).max(self.prober.longest_cycle);
+        let mut trace = Trace::record(&mut thread, steps, true).unwrap_or_default();
+        let is_presumed = trace.prove_endless(&mut thread).is_none();
+        if is_presumed {
+            // The registers may have recurred while a counter in memory has changed.
+            if (1..steps).contains(&trace.states.len()) {
+                trace = Trace::record(&mut thread, steps, false).unwrap_or_default();
+            }
+            let (is_tight, has_pause) = (trace.is_tight(), trace.has_pause);
+            let was_pausing = std::mem::replace(&mut self.prober.was_pausing, is_tight && has_pause);
+            let is_pausing = was_pausing && is_tight && has_pause && used > PAUSE_LIMIT_NS;
+            if !(is_pausing
+                || is_overdue && (is_tight && self.threads.has_siblings(id) || self.holds_up_others()))
+            {
+                return None;
+            }
+            trace.ranges.retain(|_| is_tight);
+            self.threads.all[index].spin_time.cpu_ns += used;
+        } else {
+            self.prober.longest_cycle = self.prober.longest_cycle.max(trace.states.len());
+        }
+        let ranges = Vec::from_iter(trace.ranges);
+        let (registers, contents) =
+            (user_regs_struct { orig_rax: u64::MAX, ..thread.registers }, memory::read_ranges(id, &ranges));
+        thread.registers.rip = find_stub(process)?;
+        self.threads.all[index].spin_loop =
+            Some(Box::new(SpinLoop { registers, ranges, contents, is_presumed }));
+        self.scheduler.no_preemption_until =
+            if is_presumed { u64::MAX } else { self.clock.now().monotonic + RESPITE_NS };
+        Some(())
+    }
+
+    /// Returns whether a thread could run, or has been preempted.
+    fn holds_up_others(&self) -> bool {
+        self.threads.all.iter().any(|thread| {
+            matches!(
+                thread.state,
+                State::InSyscall(_)
+                    | State::Ready { .. }
+                    | State::Blocked(Wait { condition: Condition::Delay, .. })
+            )
+        })
+    }
+
+    /// Returns whether every thread spins or waits for another, so that neither time nor input can change anything.
+    fn is_deadlocked(&self) -> bool {
+        let is_stuck = |thread: &Thread| match &thread.state {
+            State::Blocked(Wait { condition: Condition::Memory, .. }) => {
+                !thread.can_stop_spinning() && thread.spin_loop.as_ref().is_some_and(|it| !it.is_presumed)
+            }
+            State::Blocked(Wait { condition, deadline: Deadline::Never, .. }) => {
+                matches!(condition, Condition::Time | Condition::Child | Condition::Futex { .. })
+            }
+            _ => false,
+        };
+        self.threads.all.iter().all(is_stuck)
+            && self.timers.deadlines().all(|deadline| matches!(deadline, Deadline::Never))
+    }
+}
+
+impl Caller<'_> {
+    /// Handles `SYS_SPIN`, when it is called, when the memory changes and when the wait times out.
+    pub(crate) fn wait_for_memory(&mut self) -> Outcome {
+        let (max_virtual_ns, max_cpu_ns) =
+            (self.program.policy.max_spin_ns, self.program.cpu_limit_secs * 1_000 * MS);
+        let thread = self.thread();
+        let is_presumed = thread.spin_loop.as_ref().ok_or(Errno::ENOSYS)?.is_presumed;
+        let (has_changed, has_waited) =
+            (thread.can_stop_spinning(), matches!(thread.state, State::Blocked(_)));
+        let SpinTime { virtual_ns, cpu_ns } = thread.spin_time;
+        if has_changed || is_presumed && has_waited {
+            if has_changed {
+                thread.spin_time = SpinTime::default();
+            }
+            // The thread resumes when this is dropped.
+            let _stopped = thread.return_to_spin_loop()?;
+            self.program.prepare_to_resume(self.call.thread);
+            return Ok(Decision::Restarted);
+        }
+        if virtual_ns >= max_virtual_ns || cpu_ns >= max_cpu_ns || self.program.is_deadlocked() {
+            return Ok(Decision::Kill);
+        }
+        // A presumed spin may be a long computation, which must continue.
+        let length =
+            if is_presumed { (9 * virtual_ns).clamp(10 * MS, max_virtual_ns / 5) } else { CHECK_INTERVAL_NS };
+        self.thread().spin_time.virtual_ns += length;
+        self.program.wake_monitors();
+        Ok(Decision::Wait(Condition::Memory, Deadline::after(self.program.clock.now(), length)))
+    }
+}

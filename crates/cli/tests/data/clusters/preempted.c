@@ -1,0 +1,77 @@
+// Threads that race or spin without making system calls. The first argument names a case.
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { THREADS = 3, ROUNDS = 40 };
+
+static const char *name;
+static int counter;
+static atomic_int state;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+static pthread_spinlock_t spin_lock;
+
+static int is(const char *other) { return !strcmp(name, other); }
+
+// This is too short for a jump to replace it.
+__attribute__((noipa)) static int successor(int value) { return value + 1; }
+
+static void *increment(void *unused) {
+    for (int i = 0; i < ROUNDS; i++) {
+        usleep(5000);
+        if (is("mutex")) pthread_mutex_lock(&mutex);
+        if (is("spin-lock")) pthread_spin_lock(&spin_lock);
+        counter = successor(counter);
+        if (is("spin-lock")) pthread_spin_unlock(&spin_lock);
+        if (is("mutex")) pthread_mutex_unlock(&mutex);
+    }
+    return unused;
+}
+
+static void race(void) {
+    pthread_t threads[THREADS];
+    pthread_spin_init(&spin_lock, 0);
+    for (int i = 0; i < THREADS; i++) pthread_create(&threads[i], NULL, increment, NULL);
+    for (int i = 0; i < THREADS; i++) pthread_join(threads[i], NULL);
+    if (counter != THREADS * ROUNDS) fputs("anachron: assertion failed: no update is lost\n", stderr);
+}
+
+__attribute__((noipa)) static void await_state(int wanted) {
+    while (state != wanted) continue;
+}
+
+static void *respond(void *unused) {
+    if (is("handshake")) await_state(1);
+    else usleep(10000);
+    state = is("forever") ? 3 : 2;
+    return unused;
+}
+
+static void spin(void) {
+    for (int i = 0; i < 3; i++) {
+        pthread_t thread;
+        state = 0;
+        pthread_create(&thread, NULL, respond, NULL);
+        state = 1;
+        if (is("counting"))
+            for (volatile long count = 0; state != 2; count++) __builtin_ia32_pause();
+        await_state(2);
+        pthread_join(thread, NULL);
+    }
+}
+
+// Each iteration leaves the same registers, but the loop ends.
+static void count_in_memory(void) {
+    static long left = 100000000;
+    __asm__ volatile("1: decq %0; jnz 1b" : "+m"(left));
+}
+
+int main(int count, char **arguments) {
+    name = arguments[count - 1];
+    if (is("unlocked") || is("mutex") || is("spin-lock")) race();
+    else if (is("finite")) count_in_memory();
+    else spin();
+    fputs("finished\n", stderr);
+}
