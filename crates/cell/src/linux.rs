@@ -7,6 +7,7 @@ mod call_sites;
 mod clock;
 mod cycles;
 mod exec;
+mod file_owners;
 mod filter;
 mod functions;
 mod futex;

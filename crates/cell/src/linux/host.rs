@@ -7,7 +7,7 @@
 //! |---|---|
 //! | The state that handlers share | `dispatch.rs` |
 //! | TCP and UDP | `socket_calls.rs`, `socket_transfers.rs`, `socket_options.rs` and `control_messages.rs`, then `network.rs`, `socket.rs`, `tcp.rs` and `channel.rs` |
-//! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `addresses.rs`, `interfaces.rs` |
+//! | Unix sockets, IPv6 and netlink | `unix_sockets.rs`, `unix_messages.rs`, `addresses.rs`, `interfaces.rs` |
 //! | Files | `file_calls.rs`, `transfer_calls.rs`, `entry_calls.rs`, `aio.rs`, `locks.rs` |
 //! | Durability and power loss | `sync_calls.rs`, then `disk.rs`, `unsynced.rs` and `directory_log.rs` |
 //! | Private roots | `root.rs` |
@@ -56,6 +56,7 @@ mod sync_calls;
 mod system;
 mod tcp;
 mod transfer_calls;
+mod unix_messages;
 mod unix_sockets;
 mod unsynced;
 mod wire;
@@ -76,7 +77,8 @@ use breakpoint::Breakpoint;
 use disk::Disk;
 pub use disk::{DiskFaults, PowerLossMode};
 pub(crate) use dispatch::Guest;
-pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID, describe_capabilities, fill};
+pub(crate) use file_calls::{LOCK_COMMANDS, SIGNAL_COMMANDS};
+pub(crate) use identity::{Limits, MAX_OPEN_FILES, USER_ID, describe_capabilities, fill, hide_user};
 pub use image::DiskImage;
 pub(crate) use metadata_calls::TimeFormat;
 use network::Network;

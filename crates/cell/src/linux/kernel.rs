@@ -321,11 +321,25 @@ pub(crate) struct SignalInfo {
     pub(crate) value: u64,
 }
 
+/// A word of a `siginfo_t` that is unused in a queued signal.
+const ORIGINAL_CODE: usize = 4;
+
 impl SignalInfo {
     pub(crate) const FROM_KERNEL: Self = Self { code: libc::SI_KERNEL, source: 0, detail: 0, value: 0 };
 
     pub(crate) fn sent_by(virtual_pid: u32, code: i32) -> Self {
         Self { code, source: virtual_pid, detail: USER_ID, value: 0 }
+    }
+
+    /// Reads the start of a `siginfo_t`. Returns `None` unless it comes from [`send_signal`].
+    pub(crate) fn decode(words: [u64; ORIGINAL_CODE + 1]) -> Option<Self> {
+        let [_, _, ids, value, code] = words;
+        (code >> 32 == 1).then_some(Self {
+            code: code as i32,
+            source: ids as u32,
+            detail: (ids >> 32) as u32,
+            value,
+        })
     }
 
     /// Returns the `siginfo_t`.
@@ -369,7 +383,8 @@ pub(crate) fn swap_signal_mask(thread: u32, change: impl Fn(u64) -> u64) -> Resu
     request(0x420b, change(old)).map(|_| old) // PTRACE_SETSIGMASK
 }
 
-/// Sends a signal to a process, or to one of its threads. A code that only the kernel may use becomes `SI_QUEUE`.
+/// Sends a signal to a process, or to one of its threads. A code that only the kernel may use becomes `SI_QUEUE`, but
+/// [`SignalInfo::decode`] recovers it.
 pub(crate) fn send_signal(
     process: u32,
     thread: Option<u32>,
@@ -378,7 +393,9 @@ pub(crate) fn send_signal(
 ) -> Result<(), Errno> {
     let info = info.map(|info| {
         let code = if info.code == libc::SI_TIMER { info.code } else { libc::SI_QUEUE };
-        SignalInfo { code, ..info }.encode(signal)
+        let mut words = SignalInfo { code, ..info }.encode(signal);
+        words[ORIGINAL_CODE] = 1 << 32 | u64::from(info.code.cast_unsigned());
+        words
     });
     // SAFETY: the calls take integers, and read one `siginfo_t` of 128 bytes.
     let result = unsafe {

@@ -8,7 +8,7 @@ use std::io;
 use crate::Supervisor;
 use crate::linux::call_counter::CallCounter;
 use crate::linux::random_device::LibraryPatch;
-use crate::linux::{cycles, go, mutex_loops};
+use crate::linux::{cycles, go, host, mutex_loops};
 
 /// The state of the patches in an address space. `fork` copies it, and `exec` resets it.
 #[derive(Clone, Copy, Default)]
@@ -34,6 +34,9 @@ impl Supervisor {
         process.patches.library.retry(id);
         if std::mem::replace(&mut process.patches.has_started, true) {
             return;
+        }
+        if self.policy.hides_user {
+            host::hide_user(id);
         }
         process.patches.is_go = self.policy.patches_runtimes && go::is_go_program(id);
         if process.patches.is_go {

@@ -29,6 +29,8 @@ pub(crate) struct Policy {
     pub(crate) delays_busy_threads: bool,
     /// Whether to apply the patches in `go.rs` and `mutex_loops.rs`.
     pub(crate) patches_runtimes: bool,
+    /// Whether the program sees a host's user instead of the real one.
+    pub(crate) hides_user: bool,
     /// Whether the seed preempts threads that could continue.
     pub(crate) preempts: bool,
     /// Whether a [sampler](super::sampler) chooses time slices and stalls. It ignores Go's standard library.
@@ -49,6 +51,7 @@ impl Policy {
         separates_cpu_time: false,
         delays_busy_threads: false,
         patches_runtimes: false,
+        hides_user: false,
         preempts: true,
         samples_calls: false,
         max_spin_ns: 1_000_000_000,
@@ -65,6 +68,7 @@ impl Policy {
         separates_cpu_time: true,
         delays_busy_threads: true,
         patches_runtimes: true,
+        hides_user: true,
         preempts: false,
         samples_calls: true,
         // A server may poll a queue while it is idle. This is less than the time that clients wait for it by default.

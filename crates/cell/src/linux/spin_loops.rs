@@ -100,10 +100,12 @@ impl Trace {
     fn record(thread: &mut StoppedThread, limit: usize, ends_at_cycle: bool) -> Option<Self> {
         let (mut trace, mut factory, mut is_valid) = (Self::default(), InstructionInfoFactory::new(), true);
         let proceeds = |thread: &StoppedThread| {
-            trace.states.len() < limit && !(ends_at_cycle && trace.states.first() == Some(&state(thread))) && {
-                is_valid = trace.add(thread, &mut factory).is_some();
-                is_valid
-            }
+            trace.states.len() < limit
+                && !(ends_at_cycle && trace.states.first() == Some(&state(thread)))
+                && {
+                    is_valid = trace.add(thread, &mut factory).is_some();
+                    is_valid
+                }
         };
         thread.step_while(proceeds).ok()?;
         is_valid.then_some(trace)

@@ -19,6 +19,7 @@ use rand_core::{Rng as _, SeedableRng as _};
 
 use crate::linux::clock::Clock;
 use crate::linux::exec::{ExecResult, exec};
+use crate::linux::file_owners::FileOwners;
 use crate::linux::host::{Guest, Host, MAX_OPEN_FILES};
 use crate::linux::kernel::{Listener, ListenerEvent, Response, Syscall, reset_inherited_state, send_signal};
 use crate::linux::launcher::Launcher;
@@ -71,6 +72,7 @@ pub struct Supervisor {
     pub(crate) scheduler: Scheduler,
     pub(crate) timers: Timers,
     pub(crate) sockets: Sockets,
+    pub(crate) file_owners: FileOwners,
     watchdog: Watchdog,
     pub(crate) stdin: Input,
     stdout: Output,
@@ -153,6 +155,7 @@ impl Supervisor {
             guest: Guest::default(),
             timers: Timers::default(),
             sockets: Sockets::default(),
+            file_owners: FileOwners::default(),
             watchdog: Watchdog::new(now),
             stdin,
             stdout: Output::new(stdout),
@@ -314,6 +317,7 @@ impl Supervisor {
             self.threads.processes.push(new_process);
             self.threads.awaits_vfork_child = false;
         }
+        self.threads.virtual_ids.insert(id, virtual_id);
         self.threads.all.push(Thread {
             id,
             process,
@@ -351,12 +355,16 @@ impl Supervisor {
             || self.schedule()
             || self.retry_blocked_calls(|condition| matches!(condition, Condition::Lock { .. }))
             || self.detect_woken_threads()
+            || self.signal_file_owners()
             || self.host.as_ref().is_some_and(|host| host.lock().after_run())
     }
 
     /// Handles the system call at which a thread has stopped.
     pub(crate) fn handle_syscall(&mut self, index: usize, call: Syscall) {
-        match self.decide(index, call).unwrap_or_else(fail) {
+        let decision = self.decide(index, call).unwrap_or_else(fail);
+        // The handler may have made the thread repeat the call, under a new ID.
+        let call = self.threads.all[index].state.call().unwrap_or(call);
+        match decision {
             Decision::PassThrough => self.respond(index, &call, Response::Continue),
             Decision::Complete(response) => self.threads.all[index].state = State::Ready { call, response },
             Decision::Respond(response) => self.respond(index, &call, response),

@@ -177,6 +177,12 @@ impl Caller<'_> {
             .map(|_| succeed(seconds.cast_signed()))
     }
 
+    /// Handles `clock_getres`, with which glibc checks that a process exists.
+    pub(crate) fn describe_cpu_clock(&mut self, clock: i32, output: Option<Pointer>) -> Outcome {
+        self.find_process(!(clock >> 3).cast_unsigned()).map_err(|_| Errno::EINVAL)?;
+        output.map(|output| output.write_words(&[0, 1])).transpose().map(|_| succeed(0))
+    }
+
     /// Handles `times`.
     pub(crate) fn read_ticks(&self, output: Option<Pointer>) -> Outcome {
         output.map(|output| output.write(&[0; size_of::<libc::tms>()])).transpose()?;

@@ -20,8 +20,11 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 
 use crate::linux::arguments::{Argument, CWD, Fd, Pointer};
+use crate::linux::file_owners::OWNER_COMMANDS;
 use crate::linux::filter::When::{self, Always, If, Unless};
-use crate::linux::host::{DATA_FD, LIFELINE_FD, TimeFormat, USER_ID, describe_capabilities, fill};
+use crate::linux::host::{
+    DATA_FD, LIFELINE_FD, LOCK_COMMANDS, SIGNAL_COMMANDS, TimeFormat, USER_ID, describe_capabilities, fill,
+};
 use crate::linux::kernel::{DIRECT_CALL_MARK, STARTUP_WRITE_MARK};
 use crate::linux::memory::Resolution::{Microseconds, Nanoseconds};
 use crate::linux::policy::Mode;
@@ -86,10 +89,10 @@ fn unhandled(number: i64) -> Class {
         | SYS_pkey_free | SYS_mseal | SYS_get_mempolicy
         // The state of the calling thread or process.
         | SYS_rt_sigaction | SYS_rt_sigprocmask | SYS_rt_sigreturn | SYS_rt_sigpending | SYS_sigaltstack | SYS_restart_syscall
-        | SYS_arch_prctl | SYS_modify_ldt | SYS_set_thread_area | SYS_get_thread_area | SYS_set_tid_address | SYS_get_robust_list
+        | SYS_arch_prctl | SYS_modify_ldt | SYS_set_thread_area | SYS_get_thread_area | SYS_set_tid_address
         | SYS_personality | SYS_seccomp | SYS_umask | SYS_fchdir
         // Constants.
-        | SYS_clock_getres | SYS_sched_get_priority_max | SYS_sched_get_priority_min
+        | SYS_sched_get_priority_max | SYS_sched_get_priority_min
         // File descriptors.
         | SYS_lseek | SYS_dup | SYS_pipe | SYS_pipe2 | SYS_socketpair | SYS_eventfd | SYS_eventfd2 | SYS_epoll_create
         | SYS_epoll_create1 | SYS_epoll_ctl | SYS_inotify_init | SYS_inotify_init1 | SYS_inotify_rm_watch
@@ -195,6 +198,8 @@ calls! { blocking_calls(cx):
     SYS_clock_gettime(clock, output) all => cx.read_clock(clock, Some(output), Nanoseconds);
     SYS_gettimeofday(output) all => cx.read_clock(CLOCK_REALTIME as u64, output, Microseconds);
     SYS_time(output) all => cx.read_seconds(output);
+    // A negative ID names the CPU-time clock of a process or thread.
+    SYS_clock_getres(clock, output) all [If(&[(0, i32::MIN, &[i32::MIN])])] => cx.describe_cpu_clock(clock, output);
     // Computation takes no virtual time, so these report no usage.
     SYS_getrusage(who: i32, output: Pointer) all => output.write(&[0; size_of::<rusage>()]).map(|()| succeed(0));
     SYS_times(output) all => cx.read_ticks(output);
@@ -235,7 +240,7 @@ calls! { process_calls(cx):
     SYS_clone(flags, stack: u64) node => Ok(cx.spawn(flags)), host => cx.clone_process(flags, stack);
     SYS_fork() node => Ok(cx.spawn(SIGCHLD)), host => cx.clone_process(SIGCHLD, 0);
     SYS_vfork() node => Ok(cx.spawn(CLONE_VFORK)), host => cx.clone_process(CLONE_VM | CLONE_VFORK | SIGCHLD, 0);
-    SYS_execve(path: Pointer) node => Ok(Decision::Exec), host => cx.execute(path);
+    SYS_execve(path: Pointer) node => Ok(Decision::Exec), host => cx.execute_program(path);
     SYS_execveat() all => Ok(Decision::Exec);
     SYS_exit() all => cx.exit_thread();
     SYS_exit_group() all => Ok(Decision::ExitProcess);
@@ -250,6 +255,7 @@ calls! { process_calls(cx):
     SYS_waitid(kind: u32, id: i32, info: Option<Pointer>, options, usage: Option<Pointer>)
         node => cx.wait_for_child(options),
         host => cx.wait_for_info(kind, id, info, options, usage);
+    SYS_get_robust_list(id, head, length) host => cx.find_robust_list(id, head, length);
     SYS_ptrace(request, target, set, data) host => cx.trace_parent(request, target, set, data);
     SYS_prctl(option, argument)
         host [If(&[(0, -1, &[PR_SET_PDEATHSIG, PR_GET_PDEATHSIG, PR_SET_DUMPABLE, PR_SET_CHILD_SUBREAPER])])]
@@ -315,7 +321,9 @@ calls! { file_calls(cx):
         node [If(&[(1, -1, &[0])])] => cx.release_fd(new),
         host [If(&[(1, -1, RESERVED_FDS)])] => cx.replace_fd(new);
     SYS_fcntl(fd, command, argument)
-        host [If(&[(0, -1, RESERVED_FDS), (1, -1, &[F_GETLK, F_SETLKW, F_OFD_SETLKW])])] => cx.control_file(fd, command, argument);
+        node [If(&[(1, -1, OWNER_COMMANDS)])] => cx.control_owner(fd, command, argument),
+        host [If(&[(0, -1, RESERVED_FDS), (1, -1, OWNER_COMMANDS), (1, -1, LOCK_COMMANDS), (1, -1, SIGNAL_COMMANDS)])]
+        => cx.control_file(fd, command, argument);
     SYS_ioctl(fd, request, argument)
         host [Unless(&[(1, -1, &[TCGETS as i32, FIONBIO as i32, FIOCLEX as i32, FIONCLEX as i32])])] => cx.control_device(fd, request, argument);
     SYS_flock(fd, operation) host => cx.lock_file(fd, operation);

@@ -1,7 +1,9 @@
 //! The threads of a program, in order of registration. Unlike the kernel's thread IDs, this order is the same
 //! in every run.
 
+use std::collections::BTreeMap;
 use std::os::fd::{AsFd as _, OwnedFd};
+use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -72,6 +74,13 @@ impl State {
             Self::InSyscall(call) | Self::Blocked(Wait { call, .. }) | Self::Ready { call, .. } => {
                 Some(*call)
             }
+            Self::Running | Self::Sleeping | Self::InVfork => None,
+        }
+    }
+
+    pub(crate) fn call_mut(&mut self) -> Option<&mut Syscall> {
+        match self {
+            Self::InSyscall(call) | Self::Blocked(Wait { call, .. }) | Self::Ready { call, .. } => Some(call),
             Self::Running | Self::Sleeping | Self::InVfork => None,
         }
     }
@@ -160,6 +169,8 @@ pub(crate) struct Threads {
     pub(crate) awaits_vfork_child: bool,
     /// On a host, the process that the last `vfork` has created.
     pub(crate) vfork_child: Option<u32>,
+    /// The virtual ID for each real one, including those of threads that have exited.
+    pub(crate) virtual_ids: BTreeMap<u32, u32>,
     /// A counter that orders blocked threads.
     sequence: u64,
 }
@@ -175,6 +186,30 @@ impl Threads {
 
     pub(crate) fn process(&self, id: u32) -> Option<&Process> {
         self.processes.iter().find(|process| process.id == id)
+    }
+
+    pub(crate) fn virtual_id(&self, real: u32) -> Option<u32> {
+        self.virtual_ids.get(&real).copied()
+    }
+
+    /// Replaces the real IDs in a path in `/proc`.
+    pub(crate) fn hide_ids(&self, path: &Path) -> PathBuf {
+        let mut result = PathBuf::new();
+        for name in path.components() {
+            let is_id =
+                result == Path::new("/proc") || result.starts_with("/proc") && result.ends_with("task");
+            match name
+                .as_os_str()
+                .to_str()
+                .filter(|_| is_id)
+                .and_then(|name| self.virtual_id(name.parse().ok()?))
+            {
+                Some(id) => result.push(id.to_string()),
+                None => result.push(name),
+            }
+        }
+        // Any other path keeps its spelling.
+        if result == path { path.to_owned() } else { result }
     }
 
     /// Returns whether any thread may be running.

@@ -35,6 +35,5 @@ fn finds_race_around_function_call() {
 #[test]
 fn spinning_on_flag_lets_other_thread_run() {
     let Some(mut supervisor) = start(c_program("flag"), 1) else { return };
-    supervisor.set_cpu_limit(1);
     assert_eq!(run_until(&mut supervisor, &[], 1).texts(), ["set 1"]);
 }

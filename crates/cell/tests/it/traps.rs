@@ -78,6 +78,22 @@ fn randomness_addresses_and_pids_are_deterministic() {
 }
 
 #[test]
+fn the_seed_determines_the_random_device_of_cxx() {
+    let source = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("device-{}.cc", std::process::id()));
+    let (text, program) = (
+        "#include <cstdio>\n#include <random>\nint main() { printf(\"%u\", std::random_device()()); }",
+        source.with_extension(""),
+    );
+    fs::write(&source, text).expect("the file can be written");
+    if Command::new("c++").arg(&source).arg("-o").arg(&program).status().is_err() {
+        return test_support::report_skip("c++ not found");
+    }
+    let runs = [1, 1, 2].map(|seed| Some(run_until(&mut start(Command::new(&program), seed)?, &[], 1)));
+    fs::remove_file(source).and(fs::remove_file(program)).expect("the files exist");
+    assert!(runs[0].is_none() || runs[0] == runs[1] && runs[0] != runs[2], "{runs:?}");
+}
+
+#[test]
 fn cycle_frequency_need_not_be_measured() {
     assert_output("frequency", &["known 1"]);
 }

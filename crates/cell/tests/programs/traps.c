@@ -71,7 +71,15 @@ static void compute(void) {
   print_result("elapsed", (now() - begin) / MS);
 }
 
+static void *print_thread_id(void *unused) {
+  print_result("thread", syscall(SYS_gettid));
+  return unused;
+}
+
 static void print_random_sources(void) {
+  pthread_t thread;
+  pthread_create(&thread, NULL, print_thread_id, NULL);
+  pthread_join(thread, NULL);
   unsigned char bytes[8];
   getrandom(bytes, 8, 0);
   print_result("random", *(long long *)bytes);

@@ -11,6 +11,7 @@ mod findings;
 mod isolation;
 mod network;
 mod options;
+mod preemption;
 mod replay;
 mod report;
 mod sanitizers;

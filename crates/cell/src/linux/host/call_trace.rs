@@ -1,8 +1,11 @@
 //! Describes the system calls of a host's programs, in the style of `strace`.
 //!
-//! Describing a call only reads the program's memory and `/proc`, so it does not change the run.
+//! Describing a call only reads the program's memory and `/proc`, so it does not change the run. A description is one line, and
+//! has no real ID or path.
 
+use std::ffi::OsStr;
 use std::fs;
+use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
 use super::{DATA_DIRECTORY, Host, HostState};
@@ -10,6 +13,7 @@ use crate::Supervisor;
 use crate::linux::kernel::{Response, Syscall};
 use crate::linux::memory;
 use crate::linux::table::{SYS_MUTEX_LOOP, SYS_PREEMPT};
+use crate::linux::threads::Threads;
 
 /// The number of bytes of a buffer that are shown.
 const MAX_SHOWN_BYTES: u64 = 64;
@@ -24,6 +28,9 @@ enum Shown {
     /// A buffer whose length is the result.
     Output,
     Int,
+    /// A process or thread. glibc knows its threads by their real IDs.
+    Id,
+    Clock,
     Size,
     Hex,
 }
@@ -32,7 +39,7 @@ macro_rules! signatures {
     ($($($call:ident)|+ => $arguments:tt)+) => {
         /// Returns the name of a call, with the prefix `SYS_`, and how to show its leading arguments.
         fn signature(number: i64) -> Option<(&'static str, &'static [Shown])> {
-            use Shown::{Fd, Hex, Input, Int, Output, Size, Text};
+            use Shown::{Clock, Fd, Hex, Id, Input, Int, Output, Size, Text};
             match number {
                 $($(libc::$call => Some((stringify!($call), &$arguments)),)+)+
                 _ => None,
@@ -68,13 +75,16 @@ signatures! {
     SYS_symlinkat => [Text, Fd, Text]
     SYS_mmap => [Hex, Size, Hex, Hex, Fd, Size]
     SYS_mprotect | SYS_msync => [Hex, Size, Hex]
-    SYS_futex => [Hex, Hex, Int]
+    // The value of a futex may be a real thread ID.
+    SYS_futex => [Hex, Hex]
     SYS_epoll_wait | SYS_epoll_pwait => [Int, Hex, Int, Int]
     SYS_poll => [Hex, Int, Int]
-    SYS_socket | SYS_tgkill => [Int, Int, Int]
-    SYS_kill | SYS_tkill => [Int, Int]
+    SYS_socket => [Int, Int, Int]
+    SYS_tgkill => [Id, Id, Int]
+    SYS_kill | SYS_tkill => [Id, Int]
+    SYS_clock_gettime | SYS_clock_getres | SYS_clock_nanosleep => [Clock]
     SYS_clone => [Hex]
-    SYS_exit | SYS_exit_group | SYS_wait4 | SYS_waitid | SYS_clock_gettime | SYS_clock_nanosleep | SYS_prctl | SYS_prlimit64 => [Int]
+    SYS_exit | SYS_exit_group | SYS_wait4 | SYS_waitid | SYS_prctl | SYS_prlimit64 => [Int]
     SYS_sync | SYS_ppoll | SYS_select | SYS_pselect6 | SYS_epoll_pwait2 | SYS_nanosleep | SYS_pause | SYS_sched_yield | SYS_fork
         | SYS_vfork | SYS_clone3 | SYS_getpid | SYS_getppid | SYS_gettid | SYS_getuid | SYS_geteuid | SYS_getgid | SYS_getegid
         | SYS_getrandom | SYS_getrusage | SYS_getrlimit | SYS_setrlimit | SYS_getcwd | SYS_uname | SYS_sysinfo | SYS_setitimer
@@ -101,13 +111,17 @@ impl Supervisor {
         let Some(mut host) = host.map(Host::lock).filter(|host| host.traced_calls.is_some()) else {
             return;
         };
-        let line = format!("[{}] {}", self.threads.all[index].virtual_id, host.describe_call(call, response));
+        let line = format!(
+            "[{}] {}",
+            self.threads.all[index].virtual_id,
+            host.describe_call(&self.threads, call, response)
+        );
         host.traced_calls.get_or_insert_default().push(line);
     }
 }
 
 impl HostState {
-    fn describe_call(&self, call: &Syscall, response: Response) -> String {
+    fn describe_call(&self, threads: &Threads, call: &Syscall, response: Response) -> String {
         let (result, count) = match response {
             Response::Continue => ("?".to_owned(), None),
             Response::Value(value) => (value.to_string(), u64::try_from(value).ok()),
@@ -119,13 +133,15 @@ impl HostState {
         let show = |(index, shown): (usize, &Shown)| {
             let value = call.args[index];
             let text = match shown {
-                Shown::Fd => Some(self.describe_fd(call.thread, value as i32)),
+                Shown::Fd => Some(self.describe_fd(threads, call.thread, value as i32)),
                 Shown::Text => memory::read_c_string(call.thread, value)
                     .ok()
-                    .map(|text| format!("\"{}\"", text.escape_ascii()).replace(DATA_DIRECTORY, "$DATA")),
+                    .map(|text| format!("\"{}\"", describe_path(threads, OsStr::from_bytes(&text).as_ref()))),
                 Shown::Input => describe_buffer(call.thread, value, call.args[index + 1]),
                 Shown::Output => count.and_then(|count| describe_buffer(call.thread, value, count)),
-                Shown::Int => Some((value as i32).to_string()),
+                Shown::Clock if (value as i32) < 0 => Some("CPU_CLOCK".to_owned()),
+                Shown::Id if let Some(id) = threads.virtual_id(value as u32) => Some(id.to_string()),
+                Shown::Int | Shown::Id | Shown::Clock => Some((value as i32).to_string()),
                 Shown::Size => Some(value.to_string()),
                 Shown::Hex => None,
             };
@@ -136,23 +152,27 @@ impl HostState {
     }
 
     /// Returns a file descriptor with its path or its socket's addresses.
-    fn describe_fd(&self, thread: u32, fd: i32) -> String {
+    fn describe_fd(&self, threads: &Threads, thread: u32, fd: i32) -> String {
         let Ok(path) = fs::read_link(format!("/proc/{thread}/fd/{fd}")) else {
             return if fd == libc::AT_FDCWD { "AT_FDCWD".to_owned() } else { fd.to_string() };
         };
         let text = path.to_string_lossy();
         let inode = text.strip_prefix("socket:[").and_then(|rest| rest.trim_end_matches(']').parse().ok());
         let socket = inode.and_then(|inode| self.network.find(inode)).map(|id| &self.network.sockets[id]);
-        match (socket, path.strip_prefix(self.data_path())) {
-            (Some(socket), _) => match socket.remote {
-                Some(remote) => format!("{fd}<{}->{remote}>", socket.local),
-                None => format!("{fd}<{}>", socket.local),
-            },
-            (None, Ok(relative)) => format!("{fd}<{}>", Path::new("$DATA").join(relative).display()),
+        match socket.map(|socket| (socket.local, socket.remote)) {
+            Some((local, Some(remote))) => format!("{fd}<{local}->{remote}>"),
+            Some((local, None)) => format!("{fd}<{local}>"),
+            None if path.is_absolute() => {
+                format!("{fd}<{}>", describe_path(threads, &self.virtual_path(path)))
+            }
             // The real inode of a pipe or a Unix socket differs between runs.
-            (None, Err(_)) => format!("{fd}<{}>", text.split(":[").next().unwrap_or_default()),
+            None => format!("{fd}<{}>", text.split(":[").next().unwrap_or_default()),
         }
     }
+}
+
+fn describe_path(threads: &Threads, path: &Path) -> String {
+    threads.hide_ids(path).as_os_str().as_bytes().escape_ascii().to_string().replace(DATA_DIRECTORY, "$DATA")
 }
 
 fn describe_buffer(thread: u32, address: u64, length: u64) -> Option<String> {

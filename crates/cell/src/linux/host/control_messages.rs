@@ -1,14 +1,15 @@
-//! The control messages of UDP sockets, which set and report fields of the IP header. See `ip(7)`, `ipv6(7)` and `cmsg(3)`.
+//! The control messages of UDP sockets, which set and report fields of the IP header and the time of arrival. See `ip(7)`, `ipv6(7)` and `cmsg(3)`.
 
 use std::net::SocketAddrV4;
 
-use libc::{IPPROTO_IP, IPPROTO_IPV6};
+use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
 use nix::errno::Errno;
 
 use super::addresses::{Family, IPV6_LOOPBACK};
 use super::dispatch::Context;
 use super::socket::{Datagram, Socket};
 use super::socket_options::OptionKey;
+use crate::Clocks;
 
 /// The size of a `cmsghdr`, which holds a length, a level and a type.
 const HEADER_BYTES: usize = 16;
@@ -17,7 +18,7 @@ const HEADER_BYTES: usize = 16;
 const MAX_CONTROL_BYTES: u64 = 20_480;
 
 /// The offset of `msg_control` in a `msghdr`. It is followed by `msg_controllen` and `msg_flags`.
-const CONTROL_OFFSET: u64 = 32;
+pub(super) const CONTROL_OFFSET: u64 = 32;
 
 /// The fields of an IP header that the sender chooses. Hosts share a link, so no router changes them.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -29,14 +30,51 @@ pub(super) struct IpFields {
 /// The level and type of a control message, and its data.
 pub(super) type ControlMessage = (OptionKey, Vec<u8>);
 
+/// The `SOL_SOCKET` options that ask for timestamps, which are also the types of their messages, and their units in nanoseconds.
+/// The last two have 64-bit times on every architecture.
+const TIMESTAMPS: [(i32, u64); 4] =
+    [(libc::SO_TIMESTAMP, 1_000), (libc::SO_TIMESTAMPNS, 1), (63, 1_000), (64, 1)];
+
+pub(super) fn timestamp_unit(key: OptionKey) -> Option<u64> {
+    TIMESTAMPS.into_iter().find_map(|(option, unit)| (key == (SOL_SOCKET, option)).then_some(unit))
+}
+
+/// Returns a `timeval` or `timespec`.
+pub(super) fn encode_time(nanoseconds: u64, unit: u64) -> Vec<u8> {
+    [nanoseconds / 1_000_000_000, nanoseconds % 1_000_000_000 / unit].map(u64::to_ne_bytes).concat()
+}
+
+/// Returns a `cmsghdr`, its data and its padding.
+pub(super) fn encode_message(((level, kind), data): &ControlMessage) -> Vec<u8> {
+    let length = HEADER_BYTES + data.len();
+    let mut bytes = [&length.to_ne_bytes()[..], &level.to_ne_bytes(), &kind.to_ne_bytes(), data].concat();
+    bytes.resize(length.next_multiple_of(8), 0);
+    bytes
+}
+
+pub(super) fn parse_messages(mut rest: &[u8]) -> Result<Vec<ControlMessage>, Errno> {
+    let mut messages = Vec::new();
+    while let Some(header) = rest.first_chunk::<HEADER_BYTES>() {
+        let header = u128::from_ne_bytes(*header);
+        let (length, key) = (header as usize, ((header >> 64) as i32, (header >> 96) as i32));
+        messages.push((key, rest.get(HEADER_BYTES..length).ok_or(Errno::EINVAL)?.to_vec()));
+        rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
+    }
+    Ok(messages)
+}
+
 impl Socket {
     /// Returns the control messages that the socket's options request for a datagram, in Linux's order.
-    pub(super) fn control_messages(&self, datagram: &Datagram) -> Vec<ControlMessage> {
+    pub(super) fn control_messages(&self, datagram: &Datagram, now: Clocks) -> Vec<ControlMessage> {
         let (destination, IpFields { hop_limit, traffic_class }) = (datagram.destination, datagram.fields);
         let interface = if destination.ip().is_loopback() { 1_u32 } else { 2 }.to_ne_bytes();
         let (address, integer) = (destination.ip().octets(), |value| u32::from(value).to_ne_bytes().to_vec());
         let ipv6_info = [&Family::Ipv6.encode(destination)[8..24], &interface].concat();
-        let mut all = vec![(IPPROTO_IPV6, libc::IPV6_RECVPKTINFO, libc::IPV6_PKTINFO, ipv6_info)];
+        let arrival = now.wall.saturating_sub(now.monotonic.saturating_sub(datagram.arrival));
+        let mut all = Vec::from(
+            TIMESTAMPS.map(|(option, unit)| (SOL_SOCKET, option, option, encode_time(arrival, unit))),
+        );
+        all.push((IPPROTO_IPV6, libc::IPV6_RECVPKTINFO, libc::IPV6_PKTINFO, ipv6_info));
         if *destination.ip() == IPV6_LOOPBACK {
             all.push((IPPROTO_IPV6, libc::IPV6_RECVHOPLIMIT, libc::IPV6_HOPLIMIT, integer(hop_limit)));
             all.push((IPPROTO_IPV6, libc::IPV6_RECVTCLASS, libc::IPV6_TCLASS, integer(traffic_class)));
@@ -98,15 +136,7 @@ impl Context<'_> {
         if length > MAX_CONTROL_BYTES {
             return Err(Errno::ENOBUFS);
         }
-        let bytes = self.pointer(address).read_bytes(length as usize)?;
-        let (mut rest, mut messages) = (&bytes[..], Vec::new());
-        while let Some(header) = rest.first_chunk::<HEADER_BYTES>() {
-            let header = u128::from_ne_bytes(*header);
-            let (length, key) = (header as usize, ((header >> 64) as i32, (header >> 96) as i32));
-            messages.push((key, rest.get(HEADER_BYTES..length).ok_or(Errno::EINVAL)?.to_vec()));
-            rest = rest.get(length.next_multiple_of(8)..).unwrap_or_default();
-        }
-        Ok(messages)
+        parse_messages(&self.pointer(address).read_bytes(length as usize)?)
     }
 
     /// Makes a `recvmsg` report `flags` and as much of `messages` as fits. Does nothing for other calls.
@@ -122,17 +152,14 @@ impl Context<'_> {
         if !messages.is_empty() {
             let [address, capacity] = control.read_words()?;
             let capacity = if address == 0 { 0 } else { capacity as usize };
-            for ((level, kind), data) in messages {
+            for (key, data) in messages {
                 let length = (HEADER_BYTES + data.len()).min(capacity - bytes.len());
                 if length < HEADER_BYTES + data.len() {
                     flags |= libc::MSG_CTRUNC;
                 }
                 if let Some(kept) = length.checked_sub(HEADER_BYTES) {
-                    bytes.extend(
-                        [&length.to_ne_bytes()[..], &level.to_ne_bytes(), &kind.to_ne_bytes(), &data[..kept]]
-                            .concat(),
-                    );
-                    bytes.resize(bytes.len().next_multiple_of(8).min(capacity), 0);
+                    bytes.extend(encode_message(&(*key, data[..kept].to_vec())));
+                    bytes.truncate(capacity);
                 }
             }
             self.pointer(address).write(&bytes)?;

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::{self, PipeWriter};
+use std::ops::Range;
 use std::os::fd::AsFd;
 
 use nix::errno::Errno;
-use nix::poll::PollFlags;
+use nix::poll::{PollFlags, PollTimeout};
 
 use super::aio::Aio;
 use super::listing::Listing;
@@ -14,13 +15,16 @@ use super::processes::{ChildEvent, PendingVfork};
 use super::real_files::to_errno;
 use super::shared_memory::Segment;
 use super::signal_calls::SignalPipe;
+use super::unix_messages::SendTimes;
 use super::{DATA_FD, HostState, LIFELINE_FD};
 use crate::linux::buffers::message_flags;
-use crate::linux::kernel::{FdSlot, Response, Syscall, kill_group_on_hangup};
+use crate::linux::kernel::{CLOCK_PAGE, FdSlot, ListenerEvent, Response, Syscall, kill_group_on_hangup};
+use crate::linux::proc::{Activity, activity};
 use crate::linux::signals::Signal;
 pub(super) use crate::linux::syscalls::{Context, Outcome};
 use crate::linux::syscalls::{Decision, fail};
 use crate::linux::threads::State;
+use crate::linux::trace::StoppedThread;
 use crate::linux::wait::{Condition, Deadline, WatchedFile, is_nonblocking, socket_deadline};
 use crate::{CrashPoint, Supervisor};
 
@@ -46,6 +50,8 @@ pub(crate) struct Guest {
     pub(super) signal_pipes: Vec<SignalPipe>,
     pub(super) segments: Vec<Segment>,
     pub(crate) aio: Aio,
+    /// `None` until a Unix socket is asked for credentials or timestamps.
+    pub(super) unix_send_times: Option<SendTimes>,
 }
 
 impl Supervisor {
@@ -104,7 +110,51 @@ impl Supervisor {
     }
 }
 
+/// The part of the clock page that holds the arguments of a call that the supervisor has [rewritten](Context::execute).
+const SCRATCH: Range<u64> = CLOCK_PAGE + 128..CLOCK_PAGE + 1_024;
+
 impl Context<'_> {
+    /// Copies structures to the caller's memory, and returns their addresses.
+    pub(super) fn store<const N: usize>(&self, structures: [&[u8]; N]) -> Result<[u64; N], Errno> {
+        let mut bytes = Vec::new();
+        let addresses = structures.map(|structure| {
+            let address = SCRATCH.start + bytes.len() as u64;
+            bytes.extend(structure);
+            bytes.resize(bytes.len().next_multiple_of(8), 0);
+            address
+        });
+        if SCRATCH.start + bytes.len() as u64 > SCRATCH.end {
+            return Err(Errno::ENOBUFS);
+        }
+        self.pointer(SCRATCH.start).write(&bytes).map(|()| addresses)
+    }
+
+    /// Makes the caller execute a call in the kernel, and then stop at its own call again. The filter must intercept the
+    /// call, and it must not block.
+    pub(super) fn execute(&mut self, number: i64, args: [u64; 6]) -> Result<i64, Errno> {
+        let thread = StoppedThread::new(&self.call, Response::Continue)?;
+        let result = thread
+            .start_intercepted(&self.program.listener, number, args)
+            .and_then(|()| thread.finish_intercepted());
+        drop(thread);
+        self.call = self.await_repeated_call(self.call.thread)?;
+        result.and_then(|value| if value < 0 { Err(Errno::from_raw(-value as i32)) } else { Ok(value) })
+    }
+
+    /// Waits until a thread whose call has been interrupted repeats it, which gives the call a new ID.
+    pub(super) fn await_repeated_call(&mut self, thread: u32) -> Result<Syscall, Errno> {
+        let index = self.program.threads.position(thread).ok_or(Errno::ESRCH)?;
+        let call = self.program.threads.all[index].state.call_mut().ok_or(Errno::ESRCH)?;
+        loop {
+            match self.program.listener.receive(PollTimeout::from(100_u8)) {
+                ListenerEvent::Syscall(repeated) if repeated.thread == thread => *call = repeated,
+                ListenerEvent::Timeout if activity(thread) != Activity::Exited => continue,
+                _ => return Err(Errno::ESRCH),
+            }
+            return Ok(*call);
+        }
+    }
+
     pub(super) fn may_block(&self, file: &File) -> bool {
         message_flags(&self.call) & libc::MSG_DONTWAIT == 0 && !is_nonblocking(file)
     }

@@ -16,8 +16,15 @@ use super::reports::is_sanitizer_log;
 use super::system::SystemEntry;
 use super::{DATA_FD, LIFELINE_FD};
 use crate::linux::arguments::{CWD, Fd, Pointer};
+use crate::linux::file_owners::OWNER_COMMANDS;
 use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::succeed;
+
+/// The `fcntl` commands that wait for a lock or name its holder.
+pub(crate) const LOCK_COMMANDS: &[i32] =
+    &[libc::F_GETLK, libc::F_OFD_GETLK, libc::F_SETLKW, libc::F_OFD_SETLKW];
+/// The `fcntl` commands that would make the kernel send signals, or choose them. The first is `F_SETSIG`.
+pub(crate) const SIGNAL_COMMANDS: &[i32] = &[10, libc::F_NOTIFY, libc::F_SETLEASE];
 
 pub(super) fn is_reserved(fd: Fd) -> bool {
     matches!(fd.0, DATA_FD | LIFELINE_FD)
@@ -157,7 +164,13 @@ impl Context<'_> {
     pub(crate) fn control_file(&mut self, fd: Fd, command: i32, argument: Pointer) -> Outcome {
         match command {
             _ if is_reserved(fd) => Err(Errno::EBADF),
-            libc::F_GETLK | libc::F_SETLKW | libc::F_OFD_SETLKW => self.lock_range(fd, command, argument),
+            _ if LOCK_COMMANDS.contains(&command) => self.lock_range(fd, command, argument),
+            _ if OWNER_COMMANDS.contains(&command) => self.control_owner(fd, command, argument),
+            _ if SIGNAL_COMMANDS.contains(&command) && argument.address() as i32 != 0
+                || command == libc::F_SETLEASE =>
+            {
+                Err(self.host.unsupported("leases, `F_NOTIFY` and `F_SETSIG`", Errno::EINVAL))
+            }
             _ => Ok(PassThrough),
         }
     }
@@ -166,6 +179,9 @@ impl Context<'_> {
     pub(crate) fn control_device(&mut self, fd: Fd, request: u32, argument: Pointer) -> Outcome {
         let (file, socket) = self.socket(fd)?;
         match (request >> 8 & 0xff, socket) {
+            (0x89, _) if (0x8901..=0x8904).contains(&request) => {
+                self.control_socket_owner(fd, request, argument)
+            }
             (0x89, _) => self.describe_interface(request, argument),
             (0x54, Some(id)) => self.count_queued_bytes(id, &file, request, argument),
             // Terminals, and the generic requests such as `FIONREAD`.
@@ -180,6 +196,7 @@ impl Context<'_> {
         let (size, name) = (u64::try_from(size).map_err(|_| Errno::EINVAL)?, name.read_path()?);
         let Location { path, place, .. } = self.locate_for_change(CWD, &name, LastLink::Follow)?;
         if place == Place::Private {
+            self.check_growth(&lstat(&path)?, size)?;
             return nix::unistd::truncate(&path, size.cast_signed()).map(|()| succeed(0));
         } else if place != Place::Disk && self.host.root.is_some() {
             return Ok(PassThrough);
@@ -193,10 +210,19 @@ impl Context<'_> {
         } else if stat.st_mode & 0o200 == 0 {
             return Err(Errno::EACCES);
         }
+        self.check_growth(&stat, size)?;
         force_open(&path, true)
             .and_then(|file| self.host.disk.resize(&file, &stat, size))
             .map_err(to_errno)?;
         Ok(succeed(0))
+    }
+
+    /// Fails, and raises `SIGXFSZ`, if a file would grow to a size that exceeds the caller's limit.
+    fn check_growth(&mut self, stat: &libc::stat, size: u64) -> Result<(), Errno> {
+        if size <= self.process()?.limits.file_size().max(stat.st_size.cast_unsigned()) {
+            return Ok(());
+        }
+        self.raise(libc::SIGXFSZ).and(Err(Errno::EFBIG))
     }
 
     /// Returns a file and its metadata if it is a regular file on the disk, and open for writing.
@@ -212,6 +238,7 @@ impl Context<'_> {
     pub(crate) fn truncate(&mut self, fd: Fd, size: i64) -> Outcome {
         let size = u64::try_from(size).map_err(|_| Errno::EINVAL)?;
         let Some((file, stat)) = self.writable_disk_file(fd)? else { return Ok(PassThrough) };
+        self.check_growth(&stat, size)?;
         self.host.disk.resize(&file, &stat, size).map_err(to_errno)?;
         Ok(succeed(0))
     }
@@ -226,6 +253,9 @@ impl Context<'_> {
         let (keeps_size, action) = (mode & libc::FALLOC_FL_KEEP_SIZE != 0, mode & !libc::FALLOC_FL_KEEP_SIZE);
         match action {
             0 | libc::FALLOC_FL_ZERO_RANGE => {
+                if !keeps_size {
+                    self.check_growth(&stat, end)?;
+                }
                 self.host.check_space(&stat, end)?;
                 let inode = self.host.disk.inode(stat.st_ino);
                 inode.reserved = inode.reserved.max(end);

@@ -3,11 +3,16 @@
 //! Every host has one CPU, 4 GiB of memory and an unprivileged user. The real values differ between machines, and servers put
 //! them into messages or size their buffers by them.
 
+use std::fs;
+use std::os::unix::fs::FileExt as _;
+
 use nix::errno::Errno;
 
 use super::dispatch::{Context, Outcome};
 use crate::linux::arguments::Pointer;
+use crate::linux::cycles::find_all;
 use crate::linux::kernel::set_soft_limit;
+use crate::linux::proc::{mappings, open_memory};
 use crate::linux::syscalls::succeed;
 
 /// The ID of the user and of their group. Some servers refuse to run as root.
@@ -39,6 +44,18 @@ impl Limits {
     pub(super) fn file_size(&self) -> u64 {
         self.0[libc::RLIMIT_FSIZE as usize][0]
     }
+}
+
+/// Replaces the real user and group in the auxiliary vector of a program that has not started yet. See `getauxval(3)`.
+pub(crate) fn hide_user(process: u32) -> Option<()> {
+    let (vector, memory) = (fs::read(format!("/proc/{process}/auxv")).ok()?, open_memory(process).ok()?);
+    let (entries, _) = vector.as_chunks::<16>();
+    let first = entries.iter().position(|entry| entry[..8] == libc::AT_UID.to_ne_bytes())?;
+    let stack = mappings(process).into_iter().find(|mapping| mapping.path == "[stack]")?;
+    let address = find_all(&memory, &stack, entries.get(first..first + 4)?.as_flattened()).next()?;
+    let replacement = [libc::AT_UID, libc::AT_EUID, libc::AT_GID, libc::AT_EGID]
+        .map(|key| [key, USER_ID.into()].map(u64::to_ne_bytes));
+    memory.write_all_at(replacement.as_flattened().as_flattened(), address).ok()
 }
 
 /// Stores `value` at each pointer that is not null.

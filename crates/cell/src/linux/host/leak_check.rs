@@ -4,17 +4,13 @@
 //! the registers and the heap for pointers, and detaches. If a request fails, the program exits with an error.
 
 use nix::errno::Errno;
-use nix::poll::PollTimeout;
 
 use super::dispatch::{Context, Outcome};
 use super::processes::ChildEvent;
 use crate::linux::arguments::Pointer;
-use crate::linux::kernel::{ListenerEvent, Syscall};
-use crate::linux::proc::{Activity, activity};
 use crate::linux::syscalls::succeed;
-use crate::linux::threads::{Process, State};
+use crate::linux::threads::Process;
 use crate::linux::trace::StoppedThread;
-use crate::linux::wait::Wait;
 
 /// The `clone` flags that identify the helper.
 pub(super) const HELPER_FLAGS: i32 = libc::CLONE_VM | libc::CLONE_UNTRACED;
@@ -57,20 +53,8 @@ impl Context<'_> {
     /// Returns the registers of a thread that is not running, and leaves it in the same state.
     fn read_registers(&mut self, thread: u32) -> Result<[u64; 27], Errno> {
         let index = self.program.threads.position(thread).ok_or(Errno::ESRCH)?;
-        let state = &mut self.program.threads.all[index].state;
-        let call: &mut Syscall = match state {
-            State::InSyscall(call) | State::Ready { call, .. } | State::Blocked(Wait { call, .. }) => call,
-            State::Running | State::Sleeping | State::InVfork => return Err(Errno::EIO),
-        };
+        self.program.threads.all[index].state.call().ok_or(Errno::EIO)?;
         let registers = StoppedThread::interrupt(thread)?.register_words();
-        // The interruption has cancelled the thread's call, which the kernel restarts under a new ID.
-        loop {
-            match self.program.listener.receive(PollTimeout::from(100_u8)) {
-                ListenerEvent::Syscall(restarted) if restarted.thread == thread => *call = restarted,
-                ListenerEvent::Timeout if activity(thread) != Activity::Exited => continue,
-                _ => return Err(Errno::ESRCH),
-            }
-            return Ok(registers);
-        }
+        self.await_repeated_call(thread).map(|_| registers)
     }
 }

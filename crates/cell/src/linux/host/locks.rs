@@ -66,7 +66,7 @@ impl Context<'_> {
         wait_if_held(flock(self.file(fd)?, attempt).map_err(to_nix_errno))
     }
 
-    /// Handles `F_GETLK`, `F_SETLKW` and `F_OFD_SETLKW`.
+    /// Handles `F_GETLK`, `F_OFD_GETLK`, `F_SETLKW` and `F_OFD_SETLKW`.
     pub(super) fn lock_range(&mut self, fd: Fd, command: i32, argument: Pointer) -> Outcome {
         let (file, [kind, start, length, pid]) = (self.file(fd)?, argument.read_words()?);
         let mut lock = libc::flock {
@@ -77,7 +77,20 @@ impl Context<'_> {
             l_pid: pid as i32,
         };
         let wanted = lock;
-        if command != libc::F_GETLK && i32::from(lock.l_type) != libc::F_UNLCK && self.must_queue() {
+        if matches!(command, libc::F_GETLK | libc::F_OFD_GETLK) {
+            // The supervisor sees every lock, including the caller's own.
+            if fcntl(&file, FcntlArg::F_GETLK(&mut lock)).is_err() || i32::from(lock.l_type) == libc::F_UNLCK
+            {
+                return Ok(PassThrough);
+            }
+            self.execute(libc::SYS_fcntl, self.call.args)?;
+            let [kind, _, _, holder] = argument.read_words()?;
+            if i32::from(kind as i16) != libc::F_UNLCK {
+                let holder = self.program.threads.virtual_id(holder as u32).unwrap_or(u32::MAX);
+                argument.offset(24).write(&holder.to_ne_bytes())?;
+            }
+            return Ok(succeed(0));
+        } else if i32::from(lock.l_type) != libc::F_UNLCK && self.must_queue() {
             return wait_if_held(Err(Errno::EAGAIN));
         } else if command == libc::F_OFD_SETLKW {
             return wait_if_held(fcntl(&file, FcntlArg::F_OFD_SETLK(&lock)).map(drop));
@@ -86,7 +99,7 @@ impl Context<'_> {
         let is_free =
             fcntl(&file, FcntlArg::F_GETLK(&mut lock)).is_err() || i32::from(lock.l_type) == libc::F_UNLCK;
         let (caller, mut holder) = (self.thread().process, lock.l_pid.cast_unsigned());
-        if !is_free && holder == caller && command == libc::F_SETLKW && wanted.l_whence == 0 {
+        if !is_free && holder == caller && wanted.l_whence == 0 {
             holder =
                 other_holder(&self.program.threads, caller, nix::sys::stat::fstat(&file)?.st_ino, &wanted)
                     .unwrap_or(caller);
@@ -95,13 +108,6 @@ impl Context<'_> {
             return Ok(PassThrough);
         }
         let threads = &self.program.threads;
-        if command == libc::F_GETLK {
-            let pid = threads.process(holder).map_or(u32::MAX, |process| process.virtual_pid);
-            argument.write_words(
-                &[lock.l_type.into(), lock.l_start, lock.l_len, pid.into()].map(i64::cast_unsigned),
-            )?;
-            return Ok(succeed(0));
-        }
         let awaited_by = |process: &u32| {
             threads.all.iter().filter(|thread| thread.process == *process).find_map(|thread| {
                 match thread.state {

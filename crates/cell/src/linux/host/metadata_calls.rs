@@ -323,7 +323,7 @@ impl Context<'_> {
                 Some((kind @ ("pipe" | "socket"), _)) => {
                     format!("{kind}:[{}]", self.host.anonymous_inode(&stat(&link)?)).into()
                 }
-                _ => self.host.virtual_path(target),
+                _ => self.program.threads.hide_ids(&self.host.virtual_path(target)),
             }
         } else if is_redirected && path.exists() {
             fs::read_link(path).map_err(to_errno)?

@@ -309,8 +309,13 @@ impl Network {
         match body {
             Body::Udp(fields, Bytes(bytes)) => match self.receiver(source, destination, true) {
                 Some(id) => {
-                    self.has_events |=
-                        self.sockets[id].add_datagram(Datagram { source, destination, fields, bytes });
+                    self.has_events |= self.sockets[id].add_datagram(Datagram {
+                        source,
+                        destination,
+                        fields,
+                        bytes,
+                        arrival: self.now,
+                    });
                 }
                 None => self.transmit(Packet {
                     source: destination,

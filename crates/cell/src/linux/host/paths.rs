@@ -115,7 +115,7 @@ impl Context<'_> {
     }
 
     /// Handles `execve`, for which the root must be ready for the program and its interpreter.
-    pub(crate) fn execute(&self, name: Pointer) -> Outcome {
+    pub(crate) fn execute_program(&self, name: Pointer) -> Outcome {
         if self.host.root.is_some()
             && let Location { path, place, .. } = self.locate(CWD, &name.read_path()?, LastLink::Follow)?
             && place != Place::System

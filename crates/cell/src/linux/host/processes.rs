@@ -254,6 +254,13 @@ impl Context<'_> {
         }
     }
 
+    /// Handles `get_robust_list`.
+    pub(crate) fn find_robust_list(&mut self, id: u32, head: u64, length: u64) -> Outcome {
+        self.find_process(id)?;
+        self.execute(libc::SYS_get_robust_list, [self.program.real_id(id).into(), head, length, 0, 0, 0])
+            .map(succeed)
+    }
+
     /// Returns a process's group. Sessions are not distinguished from groups.
     pub(crate) fn group(&mut self, pid: u32) -> Outcome {
         Ok(succeed(self.find_process(pid)?.group.into()))

@@ -11,6 +11,7 @@ use super::processes::{ChildEvent, is_target};
 use crate::Supervisor;
 use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::kernel::SignalInfo;
+use crate::linux::proc::signal_sets;
 use crate::linux::signals::{LAST_SIGNAL, Signal};
 use crate::linux::syscalls::succeed;
 use crate::linux::threads::{Process, State, Thread};
@@ -100,13 +101,28 @@ impl Context<'_> {
                 .rfind(|pipe| pipe.process == process)
                 .ok_or(Errno::EINVAL)?
                 .mask = mask;
-            return Ok(succeed(fd.0.into()));
+            return self.move_pending_signals(mask).map(|()| succeed(fd.0.into()));
         }
         let (reader, pipe) = io::pipe().map_err(|_| Errno::EMFILE)?;
         fcntl(&reader, FcntlArg::F_SETFL(flags & OFlag::O_NONBLOCK))?;
         fcntl(&pipe, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         self.program.guest.signal_pipes.push(SignalPipe { process, mask, pipe });
-        self.return_file(reader, flags.contains(OFlag::O_CLOEXEC))
+        let result = self.return_file(reader, flags.contains(OFlag::O_CLOEXEC))?;
+        self.move_pending_signals(mask).map(|()| result)
+    }
+
+    /// Moves the signals in `mask` that are pending in the kernel to the caller's `signalfd`.
+    fn move_pending_signals(&mut self, mask: u64) -> Result<(), Errno> {
+        let &mut Process { id: process, virtual_pid, .. } = self.process()?;
+        while signal_sets(self.call.thread).pending & mask != 0 {
+            let [set, details, timeout] = self.store([&mask.to_ne_bytes(), &[0; 128], &[0; 16]])?;
+            let number =
+                self.execute(libc::SYS_rt_sigtimedwait, [set, details, timeout, 8, 0, 0])?.cast_unsigned();
+            let info = SignalInfo::decode(self.pointer(details).read_words()?);
+            let info = info.unwrap_or(SignalInfo::sent_by(virtual_pid, libc::SI_USER));
+            self.program.write_signal_pipe(Signal { process, thread: None, number, info });
+        }
+        Ok(())
     }
 }
 

@@ -40,6 +40,8 @@ pub(super) struct Datagram {
     pub(super) destination: SocketAddrV4,
     pub(super) fields: IpFields,
     pub(super) bytes: Arc<[u8]>,
+    /// The monotonic time at which it arrived.
+    pub(super) arrival: u64,
 }
 
 #[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]

@@ -8,8 +8,8 @@ use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 use nix::errno::Errno;
 
 use super::addresses::Family;
+use super::control_messages::timestamp_unit;
 use super::dispatch::{Context, Outcome};
-use super::identity::USER_ID;
 use super::socket::{Socket, SocketState};
 use crate::linux::arguments::{Fd, Pointer};
 use crate::linux::kernel::socket_option;
@@ -21,6 +21,10 @@ pub(super) type OptionKey = (i32, i32);
 
 /// The default of `net.core.rmem_max` and `net.core.wmem_max`.
 const MAX_BUFFER_BYTES: u32 = 212_992;
+
+/// The options that would give a Unix socket's real ID or its peer's: the security labels, `SO_COOKIE`, `SO_NETNS_COOKIE`,
+/// `SO_PASSPIDFD` and `SO_PEERPIDFD`. Not every kernel has them.
+const REVEALING_OPTIONS: [i32; 6] = [libc::SO_PEERSEC, libc::SO_PASSSEC, 57, 71, 76, 77];
 
 impl Socket {
     /// Returns the value of an integer option, if the program has set it.
@@ -85,9 +89,11 @@ impl Context<'_> {
         let (file, id) = self.socket(fd)?;
         let mut value = match (key, id.map(|id| &mut self.host.network.sockets[id])) {
             ((SOL_SOCKET, libc::SO_PEERCRED), None) => {
-                let peer = socket_option(std::os::fd::AsFd::as_fd(&file), libc::SO_PEERCRED)?[0] as u32;
-                let pid = self.program.threads.process(peer).map_or(1, |process| process.virtual_pid);
-                [pid, USER_ID, USER_ID].map(u32::to_ne_bytes).concat()
+                self.credentials(socket_option(std::os::fd::AsFd::as_fd(&file), libc::SO_PEERCRED)?[0] as u32)
+            }
+            ((SOL_SOCKET, libc::SO_PEERGROUPS), None) => Vec::new(),
+            ((SOL_SOCKET, option), None) if REVEALING_OPTIONS.contains(&option) => {
+                return Err(Errno::ENOPROTOOPT);
             }
             (_, None) | ((SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO), _) => return Ok(PassThrough),
             (_, Some(socket)) => match socket.check_option(key).map(|()| key)? {
@@ -113,7 +119,20 @@ impl Context<'_> {
     }
 
     pub(crate) fn set_option(&mut self, fd: Fd, key: OptionKey, input: Pointer, length: u32) -> Outcome {
-        let (_, Some(id)) = self.socket(fd)? else { return Ok(PassThrough) };
+        let (_, id) = self.socket(fd)?;
+        if matches!(key, (SOL_SOCKET, libc::SO_TIMESTAMPING | 65)) {
+            return Err(self.host.unsupported("`SO_TIMESTAMPING`", Errno::ENOPROTOOPT));
+        }
+        let Some(id) = id else {
+            if key == (SOL_SOCKET, libc::SO_PASSCRED) || timestamp_unit(key).is_some() {
+                self.program.guest.unix_send_times.get_or_insert_default();
+            }
+            return if REVEALING_OPTIONS.contains(&key.1) {
+                Err(Errno::ENOPROTOOPT)
+            } else {
+                Ok(PassThrough)
+            };
+        };
         let socket = &mut self.host.network.sockets[id];
         socket.check_option(key)?;
         let bytes = input.read_bytes(length.min(256) as usize)?;

@@ -69,6 +69,7 @@ impl Context<'_> {
                 destination: UNBOUND,
                 fields: IpFields::default(),
                 bytes: reply.into(),
+                arrival: self.program.clock.now().monotonic,
             });
         } else {
             let destination = match buffers::peer_address(&self.call)? {
@@ -171,8 +172,11 @@ impl Context<'_> {
                 take_token(&file);
             }
         }
-        let (sender, messages, bytes) =
-            (socket.family.encode(datagram.source), socket.control_messages(&datagram), &datagram.bytes);
+        let (sender, messages, bytes) = (
+            socket.family.encode(datagram.source),
+            socket.control_messages(&datagram, self.program.clock.now()),
+            &datagram.bytes,
+        );
         let copied = buffers::scatter(self.call.thread, &buffers::locate(&self.call)?, bytes)?;
         self.describe_message(&sender, &messages, if copied < bytes.len() { libc::MSG_TRUNC } else { 0 })?;
         Ok(succeed(if flags & libc::MSG_TRUNC == 0 { copied } else { bytes.len() } as i64))

@@ -7,7 +7,7 @@ use std::os::fd::AsRawFd as _;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::poll::PollFlags;
-use nix::sys::socket::{MsgFlags, SockType, getsockopt, send, sockopt};
+use nix::sys::socket::{MsgFlags, SockType, UnixAddr, getpeername, getsockopt, send, sockopt};
 use nix::sys::stat::{Mode, fstat};
 use nix::unistd::{Whence, lseek};
 
@@ -97,6 +97,11 @@ impl Context<'_> {
                 Ok(PassThrough)
             }
             libc::S_IFSOCK if let Some(id) = self.host.network.find(stat.st_ino) => self.receive(id, file),
+            libc::S_IFSOCK
+                if self.call.number == libc::SYS_recvmsg && self.program.guest.unix_send_times.is_some() =>
+            {
+                self.receive_unix(file)
+            }
             libc::S_IFIFO if status_flags(&file)?.contains(OFlag::O_WRONLY) => Ok(PassThrough),
             _ => self.program.read_file(&self.call, file.into()),
         }
@@ -257,21 +262,25 @@ impl Context<'_> {
     /// Handles a write to a pipe or a Unix socket. The writer must not block in the kernel, because the kernel would wake it
     /// while the reader is still running.
     pub(super) fn write_stream(&mut self, file: File, source: &Source, is_pipe: bool) -> Outcome {
-        if !self.may_block(&file) || source.len() == 0 {
+        let is_stream = || getsockopt(&file, sockopt::SockType) == Ok(SockType::Stream);
+        let is_connected = || getpeername::<UnixAddr>(file.as_raw_fd()).is_ok();
+        if source.len() > 0
+            && is_ready(&file, PollFlags::empty())
+            && (is_pipe || is_stream() && is_connected())
+        {
+            // The kernel's `SIGPIPE` would name the real process.
+            return self.fail_write(Errno::EPIPE);
+        } else if !self.may_block(&file) || source.len() == 0 {
             return Ok(PassThrough);
         }
         // A socket accepts data long after it stops being reported as writable. Only the kernel can send control messages.
-        let is_plain_socket = !is_pipe
-            && !buffers::has_extras(&self.call)?
-            && getsockopt(&file, sockopt::SockType) == Ok(SockType::Stream);
+        let is_plain_socket = !is_pipe && !buffers::has_extras(&self.call)? && is_stream();
         let result = if is_plain_socket {
             send(file.as_raw_fd(), &source.peek(1 << 18)?, MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL)
         } else if !is_ready(&file, PollFlags::POLLOUT) {
             Err(Errno::EAGAIN)
         } else if !is_pipe || self.thread().transferred + source.len() <= PIPE_ATOMIC_BYTES {
             return Ok(PassThrough);
-        } else if is_ready(&file, PollFlags::empty()) {
-            Err(Errno::EPIPE)
         } else {
             let flags = OFlag::O_WRONLY | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
             nix::unistd::write(open(&proc_fd_path(&file), flags, Mode::empty())?, &source.peek(1 << 16)?)

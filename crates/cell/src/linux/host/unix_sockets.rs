@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
-use nix::sys::socket::{MsgFlags, UnixAddr, bind, connect, sendto};
+use nix::sys::socket::{UnixAddr, bind};
 use nix::sys::stat::{Mode, SFlag, lstat, mknod};
 
 use super::dispatch::{Context, Outcome};
@@ -127,22 +127,21 @@ impl Context<'_> {
         // The supervisor must not block if the backlog is full.
         let flags = status_flags(file)?;
         fcntl(file, FcntlArg::F_SETFL(flags | OFlag::O_NONBLOCK))?;
-        let result = connect(file.as_raw_fd(), &destination);
+        let result = self.connect_as_caller(&destination);
         fcntl(file, FcntlArg::F_SETFL(flags))?;
-        self.retry_if_full(file, result.map(|()| 0))
+        self.retry_if_full(file, result)
     }
 
     pub(super) fn send_unix(&mut self, file: File, source: &Source) -> Outcome {
-        if let (address @ 1.., length @ 1..) = buffers::peer_address(&self.call)?
-            && let Some(destination) = self.unix_destination(self.pointer(address), length as u32)?
-        {
-            let flags = MsgFlags::MSG_DONTWAIT | MsgFlags::MSG_NOSIGNAL;
-            return self.retry_if_full(
-                &file,
-                sendto(file.as_raw_fd(), &source.peek(u64::MAX)?, &destination, flags),
-            );
+        let destination = match buffers::peer_address(&self.call)? {
+            (0, _) | (_, 0) => None,
+            (address, length) => self.unix_destination(self.pointer(address), length as u32)?,
+        };
+        match self.send_as_caller(destination).transpose() {
+            None => self.write_stream(file, source, false),
+            Some(Err(Errno::EPIPE)) => self.fail_write(Errno::EPIPE),
+            Some(result) => self.retry_if_full(&file, result),
         }
-        self.write_stream(file, source, false)
     }
 
     fn retry_if_full(&self, file: &File, result: Result<usize, Errno>) -> Outcome {

@@ -122,3 +122,32 @@ cases! { "sequences.py":
     random_file_calls: files;
     random_socket_calls: sockets;
 }
+
+cases! { "identities.py":
+    file_owners: file_owners an_owner_gets_sigio;
+    unix_credentials: message_credentials credentials_of_named_sockets;
+    message_timestamps: timestamps;
+    real_ids_stay_hidden: lock_holders calls_accept_process_ids the_auxiliary_vector_names_the_user sigpipe_names_its_process
+        links_name_the_process;
+    signalfd_reports_pending_signals: signalfd_reports_pending_signals;
+    file_size_limit: the_file_size_limit_applies_to_resizing;
+}
+
+#[test]
+fn a_seed_has_one_trace_with_one_line_per_call() {
+    let threads = "import signal, threading, time; signal.signal(10, print); t = threading.Thread(target=time.sleep, args=[0.1]); \
+        t.start(); signal.pthread_kill(t.ident, 10); t.join()";
+    let script = format!(
+        "read line < /proc/self/maps; echo > \"$(printf 'two\\nlines')\"; echo > /dev/shm/a; \"{}\" -SBc '{threads}'; {IDLE}",
+        super::PYTHON.display()
+    );
+    let dir = super::cluster(&["duration = '1s'", &servers("a", "", &script), &client("")]);
+    let Some(_) = super::run(&dir, "--strace first") else { return };
+    super::run(&dir, "--strace second").unwrap().assert_code(0);
+    let trace = dir.read("first");
+    assert!(trace.contains("<$DATA/two\\nlines>") && trace.contains("tgkill("), "{trace}");
+    for (first, second) in trace.lines().zip(dir.read("second").lines()) {
+        assert_eq!(first, second);
+        assert!(first.contains(") = "), "{first}");
+    }
+}
