@@ -92,7 +92,7 @@ use unix_sockets::UnixNames;
 pub use wire::PacketEncoder;
 
 /// The path at which every program sees its host's disk.
-pub const DATA_DIRECTORY: &str = "/proc/self/fd/1000";
+pub const DATA_DIRECTORY: &str = "/dev/fd/1000";
 /// The file descriptor that [`DATA_DIRECTORY`] refers to.
 pub(crate) const DATA_FD: i32 = 1_000;
 /// The file descriptor of the pipe whose closure kills the program.

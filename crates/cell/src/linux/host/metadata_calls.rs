@@ -116,6 +116,9 @@ impl Context<'_> {
                 }
                 Err(error) => return Err(error),
             },
+            Place::System if !follows && self.own_link(&location.path).is_some() => {
+                Subject::System(location.path, libc::S_IFLNK | 0o777)
+            }
             Place::System => match self.system_entry(&location.path).ok_or(Errno::ENOENT)? {
                 SystemEntry::Link(real) if follows => Subject::Anonymous(stat(&real)?),
                 entry => Subject::System(location.path, entry.mode()),
@@ -314,7 +317,9 @@ impl Context<'_> {
             return Ok(PassThrough);
         }
         let Location { path, place, is_redirected } = self.locate(base, &name, LastLink::Keep)?;
-        let target = if place == Place::System {
+        let target = if let Some(target) = self.own_link(&path) {
+            target
+        } else if place == Place::System {
             let SystemEntry::Link(link) = self.system_entry(&path).ok_or(Errno::ENOENT)? else {
                 return Err(Errno::EINVAL);
             };

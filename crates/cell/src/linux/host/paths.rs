@@ -28,6 +28,9 @@ use crate::linux::syscalls::Decision;
 /// The kernel's limit on the symbolic links in one path.
 pub(super) const MAX_LINKS: u32 = 40;
 
+/// The path to which the kernel resolves [`DATA_DIRECTORY`].
+const DATA_LINK: &str = "/proc/self/fd/1000";
+
 /// Whether a call follows a symbolic link in the last component of its path.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum LastLink {
@@ -188,13 +191,14 @@ impl Context<'_> {
             let is_in_proc = at.path.as_os_str().as_bytes().starts_with(b"/proc/");
             let link_in_root =
                 self.host.root.as_ref().filter(|_| !is_in_proc).map(|root| root.visit(&at.path));
-            if at.path.as_os_str() == DATA_DIRECTORY {
+            if at.path.as_os_str() == DATA_LINK {
                 root.clone_into(&mut at.path);
+                at.is_redirected |= is_last;
+            } else if at.path.as_os_str() == "/dev/fd" {
+                at.path = "/proc/self/fd".into();
                 at.is_redirected |= is_last;
             } else if is_last && last == LastLink::Keep {
                 break;
-            } else if at.path.as_os_str() == "/dev/fd" {
-                at.path = "/proc/self/fd".into();
             } else if is_in_proc {
                 at.is_redirected |= !at.path.starts_with("/proc/self");
                 if let Some(SystemEntry::Link(link)) = self.system_entry(&at.path)

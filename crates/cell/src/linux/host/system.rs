@@ -115,6 +115,18 @@ impl Context<'_> {
         })
     }
 
+    /// Returns the target of `/proc/self` or `/proc/thread-self`, or `None` for any other path.
+    pub(super) fn own_link(&self, path: &Path) -> Option<PathBuf> {
+        let threads = &self.program.threads;
+        let thread = || Some(&threads.all[threads.position(self.call.thread)?]);
+        let process = || threads.virtual_id(thread()?.process);
+        Some(PathBuf::from(match path.to_str()? {
+            "/proc/self" => process()?.to_string(),
+            "/proc/thread-self" => format!("{}/task/{}", process()?, thread()?.virtual_id),
+            _ => return None,
+        }))
+    }
+
     /// Returns the entry at an absolute path in `/proc` or `/sys`, or `None` if it does not exist.
     pub(super) fn system_entry(&self, path: &Path) -> Option<SystemEntry> {
         let Some((process, thread, names)) = self.split_process_path(path) else {

@@ -147,7 +147,14 @@ def sigpipe_names_its_process() -> None:
 
 @case
 def links_name_the_process() -> None:
-    equal(os.readlink(f"/proc/self/fd/{os.open('/proc/self/maps', os.O_RDONLY)}").split("/")[2], str(os.getpid()))
+    pid, fd = os.getpid(), os.open("/proc/self/maps", os.O_RDONLY)
+    equal((os.readlink("/proc/self"), os.readlink("/proc/thread-self")), (str(pid), f"{pid}/task/{pid}"))
+    equal(os.path.realpath("/proc/self/exe"), os.readlink("/proc/self/exe"))
+    equal(os.readlink(f"/proc/self/fd/{fd}").split("/")[2], str(pid))
+    assert os.path.islink("/proc/self") and os.path.isdir("/proc/self")
+    resolved = ctypes.create_string_buffer(4_096)
+    assert LIBC.realpath(os.getcwdb(), resolved)
+    equal(resolved.value, os.getcwdb())
 
 
 @case

@@ -125,7 +125,7 @@ fn a_patch_that_does_not_apply_is_reported() {
     bytes[8..16].copy_from_slice(b"\x04\0\0\0Go\0\0");
     std::fs::write(dir.path().join("program"), bytes).unwrap();
     let warning = "cannot patch Go's system calls in `program`";
-    run(&dir, "").unwrap().assert_code(0).assert_stdout_has(warning);
+    run(&dir, "").unwrap().assert_code(0).assert_stderr_has(warning);
     let node = dir.anachron("test --width 500 --no-store -w echo --nodes 1 --bin ./program").run();
     node.assert_stdout_has("cannot patch the use of the cycle counter in `program`");
 }
