@@ -35,7 +35,7 @@ jobs:
       - name: Install the tools and servers that tests use
         run: |
           sudo apt-get update
-          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y etcd-server gdb librsvg2-bin nftables postgresql redis-sentinel redis-server strace tshark
+          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y busybox-static etcd-server gdb librsvg2-bin nftables postgresql redis-sentinel redis-server strace tshark umoci
       - run: .ci/run
 
   platforms:

@@ -51,7 +51,7 @@ jobs:
       - name: Install the tools that tests use
         run: |
           sudo apt-get update
-          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y gdb librsvg2-bin strace tshark \
+          sudo DEBIAN_FRONTEND=noninteractive apt-get install -y busybox-static gdb librsvg2-bin strace tshark umoci \
             gcc-aarch64-linux-gnu gcc-mingw-w64-x86-64-win32 libc6-dev-arm64-cross qemu-user wine wine64
       - run: cargo xtask test --release
 

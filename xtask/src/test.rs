@@ -230,8 +230,10 @@ pub(crate) fn run(root: &Path, arguments: &[&str]) -> ExitCode {
 const REQUIRED_TOOLS: [Tool; 1] = [(&["python3"], "python3")];
 
 /// Tools that only some tests use: to run Go and JavaScript node programs, convert plots to PDF, trace
-/// disk writes, and inspect a cluster's processes and packets.
-const OPTIONAL_TOOLS: [Tool; 6] = [
+/// disk writes, build container images, and inspect a cluster's processes and packets.
+const OPTIONAL_TOOLS: [Tool; 8] = [
+    (&["busybox"], "busybox-static"),
+    (&["umoci"], "umoci"),
     (&["gdb"], "gdb"),
     (&["tshark"], "tshark"),
     (&["go"], "golang-go"),

@@ -4,6 +4,7 @@
 //! simulated host. The tests here supply the hosts and the faults.
 
 mod assertions;
+mod boot;
 mod debugging;
 mod disk;
 mod faults;
@@ -14,6 +15,7 @@ mod options;
 mod preemption;
 mod replay;
 mod report;
+mod roots;
 mod sanitizers;
 mod saved;
 mod system_calls;
