@@ -13,8 +13,10 @@ use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use nix::sys::stat::{Mode, SFlag, mknod};
+
 use super::disk::Timestamp;
-use super::real_files::entry_metadata;
+use super::real_files::{entry_metadata, is_whiteout};
 use crate::LostChange;
 
 /// A change to a directory entry. The paths are real, not virtual.
@@ -50,6 +52,8 @@ enum Displaced {
     /// The path of a file's backup, and its real inode.
     File(PathBuf, u64),
     EmptyDirectory(fs::Permissions),
+    /// The mark that hides a name of the root's source.
+    Whiteout,
 }
 
 impl Displaced {
@@ -58,6 +62,7 @@ impl Displaced {
             Self::Nothing => Ok(()),
             Self::File(backup, _) => fs::rename(backup, path),
             Self::EmptyDirectory(_) => super::create_private_directory(path),
+            Self::Whiteout => Ok(mknod(path, SFlag::S_IFCHR, Mode::empty(), 0)?),
         }
     }
 }
@@ -96,19 +101,17 @@ impl DirectoryLog {
     /// creation of an existing entry, and the removal or renaming of a missing one.
     pub(super) fn expect(&mut self, change: EntryChange, timestamp: Timestamp) {
         let (subject, target) = match &change {
-            EntryChange::Create(path) => (path, None),
-            EntryChange::Remove(path) => (path, Some(path)),
-            EntryChange::Rename { from, to } => (from, Some(to)),
+            EntryChange::Create(path) | EntryChange::Remove(path) => (path, path),
+            EntryChange::Rename { from, to } => (from, to),
         };
         if entry_metadata(subject).is_some() == matches!(change, EntryChange::Create(_)) {
             return;
         }
         let backup = self.backups.join(timestamp.sequence.to_string());
-        let displaced = match target.and_then(|path| Some((path, entry_metadata(path)?))) {
-            Some((_, metadata)) if metadata.is_dir() => Displaced::EmptyDirectory(metadata.permissions()),
-            Some((path, metadata)) if fs::hard_link(path, &backup).is_ok() => {
-                Displaced::File(backup, metadata.ino())
-            }
+        let displaced = match fs::symlink_metadata(target) {
+            Ok(metadata) if is_whiteout(&metadata) => Displaced::Whiteout,
+            Ok(metadata) if metadata.is_dir() => Displaced::EmptyDirectory(metadata.permissions()),
+            Ok(metadata) if fs::hard_link(target, &backup).is_ok() => Displaced::File(backup, metadata.ino()),
             _ => Displaced::Nothing,
         };
         self.expected = Some(Record { change, inodes: Vec::new(), timestamp, displaced });
@@ -171,9 +174,9 @@ impl DirectoryLog {
                 EntryChange::Create(path)
                     if entry_metadata(path).is_some_and(|metadata| metadata.is_dir()) =>
                 {
-                    fs::remove_dir_all(path)
+                    fs::remove_dir_all(path).and_then(|()| displaced.restore(path))
                 }
-                EntryChange::Create(path) => fs::remove_file(path),
+                EntryChange::Create(path) => fs::remove_file(path).and_then(|()| displaced.restore(path)),
                 EntryChange::Remove(path) => displaced.restore(path),
                 EntryChange::Rename { from, to } => fs::rename(to, from).and_then(|()| displaced.restore(to)),
             };

@@ -294,13 +294,6 @@ impl Disk {
             self.inode(inode).reserved = 0;
             self.record(inode, Some(change));
         }
-        self.confirm_entry();
-        if std::mem::take(&mut self.expects_commit) {
-            self.log.commit(|_| true);
-        }
-    }
-
-    fn confirm_entry(&mut self) {
         let Some(record) = self.log.confirm() else { return };
         let (inodes, directories) = (record.inodes.clone(), record.change.paths().count());
         let is_new =
@@ -317,7 +310,7 @@ impl Disk {
                 self.mark_modified(inode);
             }
         }
-        if self.is_write_through {
+        if self.is_write_through || self.expects_commit {
             self.log.commit(|_| true);
         }
     }

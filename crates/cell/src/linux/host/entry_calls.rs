@@ -40,7 +40,12 @@ impl Context<'_> {
     }
 
     pub(crate) fn remove_entry(&mut self, base: Fd, name: Pointer) -> Outcome {
-        let Location { path, place, .. } = self.locate_entry(base, name)?;
+        // A power loss can restore only a file that has been on the disk.
+        let Location { path, place, .. } = if self.host.disk.is_write_through {
+            self.locate_entry(base, name)?
+        } else {
+            self.locate_for_change(base, &name.read_path()?, LastLink::Keep)?
+        };
         match place {
             Place::Disk => self.host.expect(EntryChange::Remove(path)),
             Place::Private

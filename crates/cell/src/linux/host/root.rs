@@ -398,21 +398,16 @@ impl Root {
         }
     }
 
-    /// Returns whether a real path among the changes has a name that the source also has.
-    fn has_original(&self, real: &Path) -> bool {
-        self.path_of(real).is_some_and(|path| fs::symlink_metadata(self.source_of(&path)).is_ok())
-    }
-
-    /// Returns whether a change makes overlayfs hide a name of the source, or reuse a hidden one. It cannot be undone.
+    /// Returns whether a change removes or replaces a directory that the source also has. Overlayfs then forgets which of its
+    /// entries were removed, so the change cannot be undone.
     pub(super) fn is_irreversible(&self, change: &EntryChange) -> bool {
-        match change {
-            EntryChange::Create(path) | EntryChange::Remove(path) => self.has_original(path),
-            EntryChange::Rename { from, to } => {
-                let target = self.path_of(to).and_then(|path| entry_metadata(&self.view(&path)));
-                self.has_original(from)
-                    || self.has_original(to) && target.is_none_or(|target| target.is_dir())
-            }
-        }
+        let has_original = |real: &Path| {
+            let Some(path) = self.path_of(real) else { return false };
+            entry_metadata(&self.view(&path)).is_some_and(|entry| entry.is_dir())
+                && fs::symlink_metadata(self.source_of(&path)).is_ok()
+                && !path.ancestors().skip(1).any(|parent| is_opaque(&under(&self.changes, parent)))
+        };
+        !matches!(change, EntryChange::Create(_)) && change.paths().any(has_original)
     }
 
     /// Returns whether the entry at a real path is a directory that leads to a mount. The next mount needs it.

@@ -9,15 +9,16 @@ from collections.abc import Callable
 from pathlib import Path
 from random import Random
 
-from cases import case, equal, main, now
+from cases import case, equal, main
 
 NAMES = ["a", "b", "d", "d/a", "d/b", "d/e", "d/e/a", "link", "link/a", "new", "new/a"]
 
 
-def describe_tree() -> list[tuple[str, str, object]]:
+def describe_tree(tree: Path) -> list[tuple[str, str, object]]:
     def contents(path: Path) -> object:
         return os.readlink(path) if path.is_symlink() else path.is_dir() or path.read_bytes()
 
+    os.chdir(tree)
     names = (os.path.join(top, name) for top, below, files in os.walk(".") for name in below + files)
     return [(name, stat.filemode(os.lstat(name).st_mode), contents(Path(name))) for name in sorted(names)]
 
@@ -34,21 +35,26 @@ def change_open_file(name: str) -> None:
     os.close(fd)
 
 
-def change_randomly(random: Random) -> None:
+def set_time(name: str) -> float:
+    os.utime(name, (5, 5))
+    return os.stat(name).st_mtime
+
+
+def change_randomly(random: Random, keeps_directories: bool = False) -> None:
     name, other = random.choices(NAMES, k=2)
     changes: list[Callable[[], object]] = [
         lambda: write(name, random.choice([0, os.O_APPEND, os.O_TRUNC, os.O_CREAT, os.O_CREAT | os.O_EXCL])),
         lambda: os.truncate(name, 2),
         lambda: os.unlink(name),
-        lambda: os.rmdir(name),
+        lambda: None if keeps_directories else os.rmdir(name),
         lambda: os.mkdir(name),
         lambda: os.symlink("d", name),
         lambda: os.link(name, other, follow_symlinks=False),
         # As in a container, a directory of the source cannot be renamed.
-        lambda: os.path.isdir(name) or os.rename(name, other),
+        lambda: None if os.path.isdir(name) else os.rename(name, other),
         lambda: os.chmod(name, 0o700),
         lambda: change_open_file(name),
-        lambda: os.utime(name, (5, 5)) or os.stat(name).st_mtime,
+        lambda: set_time(name),
     ]
     index = random.randrange(len(changes))
     try:
@@ -74,21 +80,35 @@ def random_changes() -> None:
             os.sync()
             time.sleep(30)
     for tree in filter(Path.is_dir, trees):
-        os.chdir(tree)
-        print("result:", describe_tree(), file=sys.stderr)
+        print("result:", describe_tree(tree), file=sys.stderr)
 
 
 @case
 def unsynced_changes_to_the_source_are_lost() -> None:
-    if now() < 1:
-        write("a", os.O_APPEND)
-        write("d/a", os.O_TRUNC)
-        write("new", os.O_CREAT)
-        os.rename("new", "b")
-        os.mkdir("d/e/directory")
+    """Sync some random changes to each tree, and lose others."""
+    trees = sorted(filter(Path.is_dir, Path().resolve().iterdir()))
+    record = Path(os.environ["DATA"], "synced")
+
+    def change_all(salt: str) -> None:
+        for tree in trees:
+            os.chdir(tree)
+            random = Random(tree.name + salt)
+            for _ in range(20):
+                change_randomly(random, keeps_directories=salt == "lost")
+
+    def describe_all() -> list[str]:
+        # A power loss does not revert permissions.
+        return [str([(name, data) for name, _, data in describe_tree(tree)]) for tree in trees]
+
+    if not record.exists():
+        change_all("synced")
+        record.write_text("\n".join(describe_all()))
+        os.sync()
+        change_all("lost")
+        assert describe_all() != record.read_text().splitlines()
         time.sleep(30)
-    equal([Path(name).read_text() for name in ("a", "b", "d/a")], ["original"] * 3)
-    equal((os.path.exists("new"), os.listdir("d/e")), (False, ["a"]))
+    for actual, expected in zip(describe_all(), record.read_text().splitlines(), strict=True):
+        equal(actual, expected)
 
 
 if __name__ == "__main__":

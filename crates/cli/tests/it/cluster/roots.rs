@@ -203,7 +203,7 @@ fn changes_to_the_source_have_the_same_results_as_on_linux() {
 fn a_power_loss_undoes_unsynced_changes_to_a_root() {
     let dir = TestDir::new();
     shell(&dir, TREES);
-    run_cases(&dir, "", "$CLUSTER_DIR/trees/1", "roots.py unsynced_changes_to_the_source_are_lost");
+    run_cases(&dir, "", "$CLUSTER_DIR/trees", "roots.py unsynced_changes_to_the_source_are_lost");
     let setup = "mkdir /var/lib/case; head -c 16384 /dev/zero > /var/lib/case/old";
     for case in ["unsynced_changes_are_lost", "synced_changes_survive", "msync_keeps_mapped_writes"] {
         run_cases(&dir, setup, "/var/lib/case", &format!("disk.py {case}"));

@@ -25,7 +25,7 @@ use crate::linux::launcher::with_only_file;
 /// The factor by which a child multiplies the index of a step that has failed, before it adds the error number.
 const STEP_FACTOR: i32 = 4_096;
 
-const FORBIDDEN: &str = "hint: in Docker, start the container with `--cap-add SYS_ADMIN --security-opt apparmor=unconfined`\n\
+const FORBIDDEN: &str = "hint: in Docker, start the container with `--privileged --tmpfs /tmp:exec`\n\
     hint: elsewhere, run as root or allow user namespaces: on Ubuntu with `sysctl kernel.apparmor_restrict_unprivileged_userns=0`, \
     and on other systems with `sysctl user.max_user_namespaces=10000` or `sysctl kernel.unprivileged_userns_clone=1`";
 
