@@ -73,7 +73,7 @@ pub(crate) struct ClusterArgs {
     /// The debugger sees a separate replay that ends at that time, so it cannot change the run that is reported.
     #[arg(long, value_name = "HOST@TIME", value_parser = parse_attachment, conflicts_with_all = SEARCH_IDS, help_heading = "Inspect a run")]
     pub attach: Option<(String, Duration)>,
-    /// Shell command for --attach, with the process ID in $PID [default: gdb -p $PID]
+    /// Shell command for --attach, with the process ID in $PID [default: gdb]
     #[arg(long, value_name = "COMMAND", requires = "attach", help_heading = "Inspect a run")]
     pub debugger: Option<String>,
     /// Minimize the faults of a failing run, and write a cluster file that replays it

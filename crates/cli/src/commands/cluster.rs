@@ -27,7 +27,8 @@ use crate::source;
 /// The directory for the hosts' disks, if `--until` is given without `--data`.
 const DEFAULT_DATA: &str = "cluster-data";
 
-const DEFAULT_DEBUGGER: &str = "gdb -p $PID";
+/// Unless it is privileged, gdb cannot find the files in a host's root by itself.
+const DEFAULT_DEBUGGER: &str = "gdb -iex \"set sysroot /proc/$PID/root\" /proc/$PID/exe -p $PID";
 
 /// The files that describe one run. They are opened first, so that a wrong path does not waste the run.
 struct Files {

@@ -143,6 +143,7 @@ fn scenario_commands_point_to_cluster() {
 fn every_cluster_file_in_the_docs_parses() {
     let (root, dir) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."), TestDir::new());
     dir.write("client.py", "");
+    std::fs::create_dir(dir.path().join("redis-image")).unwrap();
     let (mut pending, mut count) =
         (vec![root.join("README.md"), root.join("docs"), root.join("examples/clusters")], 0);
     while let Some(path) = pending.pop() {

@@ -10,7 +10,7 @@ use crate::{ACTION_PREFIX, Command, ServerState};
 const STOP_LIMIT: VirtualDuration = VirtualDuration::secs(10);
 
 /// The time after which the command of an action is killed. With [`STOP_LIMIT`], it leaves a server time to start within the minute
-/// that a client allows for recovery.
+/// that a client allows for recovery by default.
 const ACTION_LIMIT: VirtualDuration = VirtualDuration::secs(30);
 
 /// The interval at which an action checks whether another host's has finished.
