@@ -51,7 +51,7 @@
 //! | The main loop and process exit | `linux/supervisor.rs` |
 //! | Networks, disks and process trees for servers | `linux/host.rs` |
 //! | Thread scheduling and preemption | `linux/scheduler.rs`, `linux/sampler.rs`, `linux/call_counter.rs` |
-//! | Threads that spin without system calls | `linux/spin_loops.rs`, `linux/stack.rs` |
+//! | Threads that spin without system calls | `linux/spin_loops.rs`, `linux/loop_trace.rs`, `linux/stack.rs` |
 //! | Virtual clocks | `linux/clock.rs`, `linux/exec.rs` |
 //! | Patches to machine code | `linux/patches.rs`, then `cycles.rs`, `random_device.rs`, `go.rs` and `mutex_loops.rs` |
 //! | Sanitizer reports and stack traces in a log | `diagnostics.rs` |

@@ -15,6 +15,7 @@ mod go;
 mod host;
 mod kernel;
 mod launcher;
+mod loop_trace;
 mod memory;
 mod mutex_loops;
 mod patches;

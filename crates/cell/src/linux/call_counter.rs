@@ -92,7 +92,7 @@ impl Supervisor {
             return false;
         }
         let Some(image) = Image::find(id, &mappings) else { return false };
-        let patch = image.plan(&mappings, !self.policy.samples_calls);
+        let patch = image.plan(id, &mappings, !self.policy.samples_calls);
         let thread = patch.as_ref().and_then(|_| StoppedThread::new(call, Response::Continue).ok());
         counter.area = patch.zip(thread.as_ref()).and_then(|(patch, thread)| patch.apply(thread));
         let result = Ok(counter.is_installed());
@@ -132,7 +132,7 @@ impl<'a> Image<'a> {
     }
 
     /// Returns `None` if the code is not recognized.
-    fn plan(self, mappings: &[Mapping], counts_go_library: bool) -> Option<Patch> {
+    fn plan(self, process: u32, mappings: &[Mapping], counts_go_library: bool) -> Option<Patch> {
         let Self { memory, first, headers, text } = self;
         let (code, address) = (read(&memory, text.start, text.end - text.start)?, text.start);
         let start = |prologue: &Prologue| address + prologue.offset as u64;
@@ -151,7 +151,12 @@ impl<'a> Image<'a> {
             (prologues, text.find_sites().1)
         } else {
             let read = |address, length| read(&memory, address, length);
-            let functions = functions::from_unwind_index(&headers, mappings[first].start, read)?;
+            let functions =
+                functions::from_unwind_index(&headers, mappings[first].start, read).or_else(|| {
+                    functions::from_unwind_tables(
+                        &fs::read(format!("/proc/{process}/root{}", text.path)).ok()?,
+                    )
+                })?;
             Text { code: &code, address, functions: &functions }.find_sites()
         };
         calls.retain(|call| prologues.binary_search_by_key(&call.target, start).is_err());

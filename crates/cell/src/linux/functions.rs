@@ -51,6 +51,29 @@ pub(crate) fn from_unwind_index(
     Some(pairs.iter().map(to_function).collect())
 }
 
+/// Reads the unwind tables of an ELF file that is not position-independent. GCC gives a static one no index.
+pub(crate) fn from_unwind_tables(file: &[u8]) -> Option<Vec<Function>> {
+    let (table, counts) = (u64_at(file, 40)? as usize, u32_at(file, 60)? as usize);
+    let names = file.get(u64_at(file, table + 64 * (counts >> 16) + 24)? as usize..)?;
+    let is_wanted =
+        |header: &usize| Some(names.get(u32_at(file, *header)? as usize..)?.starts_with(b".eh_frame\0"));
+    let header = (0..counts & 0xffff)
+        .map(|index| table + 64 * index)
+        .find(|header| is_wanted(header) == Some(true))?;
+    let [address, start, size] = [16, 24, 32].map(|field| u64_at(file, header + field));
+    let (entries, mut offset, mut addresses) =
+        (file.get(start? as usize..)?.get(..size? as usize)?, 0, BTreeSet::new());
+    // An entry has its length, a field that is zero unless it describes a function, and the distance to that function.
+    while let Some(length @ 1..) = u32_at(entries, offset) {
+        if u32_at(entries, offset + 4)? != 0 {
+            let distance = u32_at(entries, offset + 8)?.cast_signed();
+            addresses.insert((address? + offset as u64 + 8).wrapping_add_signed(distance.into()));
+        }
+        offset += 4 + length as usize;
+    }
+    Some(addresses.into_iter().map(|address| Function { address, is_library: false }).collect())
+}
+
 /// Searches a segment for the function table of Go 1.18 or later (`pcHeader` in `runtime/symtab.go`).
 ///
 /// The table's addresses are relative to a base that not every version records. It is derived from `known`, the addresses of
@@ -73,7 +96,9 @@ pub(crate) fn from_go_table(segment: &[u8], known: &[u64]) -> Option<Vec<Functio
         let fits = |base: &u64| known.iter().take(64).all(|address| has(address.wrapping_sub(*base)));
         let base =
             functions.iter().filter_map(|first| known.first()?.checked_sub(first.address)).find(fits)?;
-        functions.iter_mut().for_each(|function| function.address += base);
+        for function in &mut functions {
+            function.address += base;
+        }
         Some(functions)
     };
     // The header starts with the version's magic number, two zeros, and the sizes of an instruction and a pointer.

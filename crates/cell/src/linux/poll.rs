@@ -59,7 +59,7 @@ pub(crate) fn poll_fds(list: Pointer, count: u32) -> Result<Interests, Errno> {
     // A `pollfd` consists of `fd`, `events` and `revents`. A negative `fd` is ignored.
     let parse = |pollfd: &[u8; 8]| {
         let pollfd = u64::from_ne_bytes(*pollfd);
-        (pollfd as i32 >= 0)
+        ((pollfd as u32).cast_signed() >= 0)
             .then_some((Fd(pollfd as i32), PollFlags::from_bits_retain((pollfd >> 32) as i16)))
     };
     Ok(bytes.as_chunks().0.iter().filter_map(parse).collect())

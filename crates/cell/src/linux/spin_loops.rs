@@ -1,22 +1,19 @@
 //! Suspends a thread that spins on memory without system calls, as in `while (!ready) {}`.
 //!
-//! A thread that has computed for a few milliseconds is single-stepped. If its registers and the memory that it touches return to
-//! an earlier state, it will loop until another thread changes that memory. It is then stopped at a fixed point of the cycle,
-//! and blocks in [`SYS_SPIN`](super::table::SYS_SPIN) like a thread that waits for a futex. Every iteration is the same, so the
-//! real time at which the loop is found does not affect the run.
+//! A thread that has computed for a few milliseconds is [single-stepped](super::loop_trace). If it will loop until another thread
+//! changes its memory, it blocks in [`SYS_SPIN`](super::table::SYS_SPIN), like a thread that waits for a futex. Every iteration is
+//! the same, so the real time at which the loop is found does not affect the run, unless the program uses a count of them.
 //!
-//! A loop that counts its iterations never repeats a state. After much more CPU time, it is *presumed* to spin, and suspended for a
-//! while. That is not reproducible, but the alternative is to kill a correct program.
+//! Other loops, such as those that back off, cannot be told from a computation. After much more CPU time, they are *presumed* to
+//! spin, and suspended for a while. That is not reproducible, but the alternative is to kill a correct program.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use iced_x86::{Decoder, DecoderOptions, FlowControl, InstructionInfoFactory, Mnemonic, OpAccess, Register};
 use libc::user_regs_struct;
 use nix::errno::Errno;
 
 use crate::Supervisor;
 use crate::linux::cycles::find_all;
-use crate::linux::kernel::{SPIN_STUB, vector_registers};
+use crate::linux::kernel::SPIN_STUB;
+use crate::linux::loop_trace::Trace;
 use crate::linux::memory;
 use crate::linux::proc::{mappings, open_memory, user_time};
 use crate::linux::syscalls::{Caller, Decision, Outcome};
@@ -33,8 +30,6 @@ const MIN_STEPS: usize = 24;
 
 /// The CPU time after which a tight loop with a `pause` instruction is presumed to spin. Bounded spins end much sooner.
 const PAUSE_LIMIT_NS: u64 = 50 * MS;
-/// The most ranges of memory that a tight loop touches.
-const TIGHT_RANGES: usize = 16;
 
 /// The virtual time between checks of whether a spinning thread has exceeded its limit.
 const CHECK_INTERVAL_NS: u64 = 100 * MS;
@@ -74,107 +69,6 @@ pub(crate) struct Prober {
 impl Prober {
     pub(crate) fn reset(&mut self) {
         (self.start, self.probed_ns, self.was_pausing) = (None, 0, false);
-    }
-}
-
-/// What a thread has done while it was single-stepped.
-#[derive(Default)]
-struct Trace {
-    /// The instruction pointer and the registers before each instruction.
-    states: Vec<(u64, [u64; 27])>,
-    ranges: BTreeSet<(u64, usize)>,
-    has_pause: bool,
-}
-
-fn state(thread: &StoppedThread) -> (u64, [u64; 27]) {
-    const RESUME_FLAG: u64 = 1 << 16;
-    let mut words = thread.register_words();
-    // `orig_rax` and this flag tell how the thread was interrupted.
-    (words[15], words[18]) = (0, words[18] & !RESUME_FLAG);
-    (thread.registers.rip, words)
-}
-
-impl Trace {
-    /// Steps a thread for `limit` instructions or, with `ends_at_cycle`, until it has its initial registers again. Returns `None`
-    /// if it reaches an instruction that no spin loop has.
-    fn record(thread: &mut StoppedThread, limit: usize, ends_at_cycle: bool) -> Option<Self> {
-        let (mut trace, mut factory, mut is_valid) = (Self::default(), InstructionInfoFactory::new(), true);
-        let proceeds = |thread: &StoppedThread| {
-            trace.states.len() < limit
-                && !(ends_at_cycle && trace.states.first() == Some(&state(thread)))
-                && {
-                    is_valid = trace.add(thread, &mut factory).is_some();
-                    is_valid
-                }
-        };
-        thread.step_while(proceeds).ok()?;
-        is_valid.then_some(trace)
-    }
-
-    /// Records the instruction that a thread is about to execute.
-    fn add(&mut self, thread: &StoppedThread, factory: &mut InstructionInfoFactory) -> Option<()> {
-        use Mnemonic::{Pushf, Pushfq, Rdrand, Rdseed, Rdtsc, Rdtscp, Syscall, Sysenter};
-        let r = &thread.registers;
-        // The next page may be unmapped.
-        let first = (4_096 - r.rip % 4_096).min(15);
-        let bytes = memory::read_ranges(thread.id(), &[(r.rip, first as usize), (r.rip + first, 15)]).ok()?;
-        let instruction = Decoder::with_ip(64, &bytes, r.rip, DecoderOptions::NONE).decode();
-        if matches!(instruction.flow_control(), FlowControl::Interrupt | FlowControl::Exception)
-            || [Syscall, Sysenter, Pushf, Pushfq, Rdtsc, Rdtscp, Rdrand, Rdseed]
-                .contains(&instruction.mnemonic())
-        {
-            return None;
-        }
-        let general = [
-            r.rax, r.rcx, r.rdx, r.rbx, r.rsp, r.rbp, r.rsi, r.rdi, r.r8, r.r9, r.r10, r.r11, r.r12, r.r13,
-            r.r14, r.r15,
-        ];
-        let value = |register: Register, _, _| match register {
-            Register::FS => Some(r.fs_base),
-            Register::GS => Some(r.gs_base),
-            _ if register.is_segment_register() => Some(0),
-            _ => register.is_gpr().then(|| general[register.full_register().number()]),
-        };
-        for access in
-            factory.info(&instruction).used_memory().iter().filter(|it| it.access() != OpAccess::NoMemAccess)
-        {
-            // A repeated string instruction has no size.
-            let size = Some(access.memory_size().size()).filter(|size| *size > 0)?;
-            self.ranges.insert((access.virtual_address(0, value)?, size));
-        }
-        self.has_pause |= instruction.mnemonic() == Mnemonic::Pause;
-        self.states.push(state(thread));
-        Some(())
-    }
-
-    /// Returns whether the thread that has just executed this trace will repeat it for ever. If so, moves it to a point of the
-    /// cycle that does not depend on where the trace started.
-    fn prove_endless(&self, thread: &mut StoppedThread) -> Option<()> {
-        let ranges = &Vec::from_iter(self.ranges.iter().copied());
-        let snapshot = |thread: &StoppedThread| {
-            Some((
-                state(thread),
-                vector_registers(thread.id()).ok()?,
-                memory::read_ranges(thread.id(), ranges).ok()?,
-            ))
-        };
-        let before = snapshot(thread).filter(|(state, ..)| self.states.first() == Some(state))?;
-        let again = Self::record(thread, self.states.len(), false)?;
-        if again.states != self.states || snapshot(thread)? != before {
-            return None;
-        }
-        // Only memory may distinguish two points of the cycle.
-        let mut indexes = BTreeMap::new();
-        for (index, state) in self.states.iter().enumerate() {
-            indexes.entry(state).and_modify(|unique| *unique = None).or_insert(Some(index));
-        }
-        Self::record(thread, indexes.into_values().flatten().next()?, false).map(drop)
-    }
-
-    /// Returns whether the trace has several iterations of a loop that touches a few variables.
-    fn is_tight(&self) -> bool {
-        let instructions: BTreeSet<u64> = self.states.iter().map(|(address, _)| *address).collect();
-        (1..=TIGHT_RANGES).contains(&self.ranges.len()) && 4 * instructions.len() <= self.states.len()
     }
 }
 
@@ -227,12 +121,17 @@ impl Supervisor {
             StoppedThread::interrupt(id).ok().filter(|thread| thread.registers.orig_rax.cast_signed() < 0)?;
         let steps = ((used / STEP_COST_NS) as usize).max(MIN_STEPS).max(self.prober.longest_cycle);
         let mut trace = Trace::record(&mut thread, steps, true).unwrap_or_default();
-        let is_presumed = trace.prove_endless(&mut thread).is_none();
-        if is_presumed {
-            // The registers may have recurred while a counter in memory has changed.
-            if (1..steps).contains(&trace.states.len()) {
-                trace = Trace::record(&mut thread, steps, false).unwrap_or_default();
-            }
+        let is_cycle = trace.settle_in_cycle(&mut thread).is_some();
+        if is_cycle {
+            self.prober.longest_cycle = self.prober.longest_cycle.max(trace.len());
+        } else if (1..steps).contains(&trace.len()) {
+            // The registers have recurred, but a counter in memory has changed.
+            trace = Trace::record(&mut thread, steps, false).unwrap_or_default();
+        }
+        let is_presumed = !is_cycle && !trace.only_counts();
+        if thread.has_signal() {
+            return None;
+        } else if is_presumed {
             let (is_tight, has_pause) = (trace.is_tight(), trace.has_pause);
             let was_pausing = std::mem::replace(&mut self.prober.was_pausing, is_tight && has_pause);
             let is_pausing = was_pausing && is_tight && has_pause && used > PAUSE_LIMIT_NS;
@@ -243,8 +142,6 @@ impl Supervisor {
             }
             trace.ranges.retain(|_| is_tight);
             self.threads.all[index].spin_time.cpu_ns += used;
-        } else {
-            self.prober.longest_cycle = self.prober.longest_cycle.max(trace.states.len());
         }
         let ranges = Vec::from_iter(trace.ranges);
         let (registers, contents) =

@@ -59,6 +59,11 @@ impl StoppedThread {
         self.id.as_raw().cast_unsigned()
     }
 
+    /// Returns whether the thread will receive a signal when it resumes.
+    pub(crate) fn has_signal(&self) -> bool {
+        self.signal.is_some()
+    }
+
     /// Returns the registers in the layout of `user_regs_struct`.
     #[rustfmt::skip]
     pub(crate) fn register_words(&self) -> [u64; 27] {

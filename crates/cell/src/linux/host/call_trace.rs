@@ -139,7 +139,7 @@ impl HostState {
                     .map(|text| format!("\"{}\"", describe_path(threads, OsStr::from_bytes(&text).as_ref()))),
                 Shown::Input => describe_buffer(call.thread, value, call.args[index + 1]),
                 Shown::Output => count.and_then(|count| describe_buffer(call.thread, value, count)),
-                Shown::Clock if (value as i32) < 0 => Some("CPU_CLOCK".to_owned()),
+                Shown::Clock if (value as u32).cast_signed() < 0 => Some("CPU_CLOCK".to_owned()),
                 Shown::Id if let Some(id) = threads.virtual_id(value as u32) => Some(id.to_string()),
                 Shown::Int | Shown::Id | Shown::Clock => Some((value as i32).to_string()),
                 Shown::Size => Some(value.to_string()),

@@ -1,5 +1,7 @@
 //! The faults that act between two system calls: aimed crashes, stalled threads and short sends.
 
+use std::fs::File;
+
 use rand_core::Rng as _;
 
 use super::dispatch::Context;
@@ -116,9 +118,12 @@ impl HostState {
 }
 
 impl Context<'_> {
-    /// Returns how many of `length` bytes a non-blocking send may accept.
-    pub(super) fn send_limit(&mut self, length: u64) -> u64 {
-        if !self.host.process_faults.has_short_sends || length <= MIN_SHORT_SEND_BYTES {
+    /// Returns how many of `length` bytes a send may accept.
+    pub(super) fn send_limit(&mut self, socket: &File, length: u64) -> u64 {
+        if !self.host.process_faults.has_short_sends
+            || length <= MIN_SHORT_SEND_BYTES
+            || self.may_block(socket)
+        {
             return u64::MAX;
         }
         // Half of the results are at least `length`.

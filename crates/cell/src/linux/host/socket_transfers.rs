@@ -33,7 +33,7 @@ impl Context<'_> {
             return Err(self.host.unsupported("urgent data", Errno::EOPNOTSUPP));
         }
         self.host.count_send(id);
-        let limit = if self.may_block(&file) { u64::MAX } else { self.send_limit(source.len()) };
+        let limit = self.send_limit(&file, source.len());
         let socket = &mut self.host.network.sockets[id];
         if socket.is_udp() {
             return self.send_datagram(id, &file, source);

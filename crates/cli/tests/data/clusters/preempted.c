@@ -56,16 +56,20 @@ static void spin(void) {
         pthread_create(&thread, NULL, respond, NULL);
         state = 1;
         if (is("counting"))
-            for (volatile long count = 0; state != 2; count++) __builtin_ia32_pause();
+            for (volatile long count = 0; state != 2; count++) continue;
+        if (is("backoff"))
+            for (volatile long count = 0; state != 2 && count >= 0; count++) __builtin_ia32_pause();
         await_state(2);
         pthread_join(thread, NULL);
     }
 }
 
-// Each iteration leaves the same registers, but the loop ends.
+// Loops that end, although the registers or the branches of most iterations are the same.
 static void count_in_memory(void) {
-    static long left = 100000000;
+    static long left = 50000000;
     __asm__ volatile("1: decq %0; jnz 1b" : "+m"(left));
+    for (int outer = 0; outer < 2000000; outer++)
+        for (volatile int inner = 0; inner < 9; inner++) continue;
 }
 
 int main(int count, char **arguments) {

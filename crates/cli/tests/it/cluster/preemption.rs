@@ -56,6 +56,11 @@ fn a_race_around_a_call_is_found_in_c() {
 }
 
 #[test]
+fn a_race_is_found_in_a_static_executable() {
+    assert_finds_race(&["cc", "-O2", "-pthread", "-static", "preempted.c"], &["mutex"]);
+}
+
+#[test]
 fn a_race_around_a_call_is_found_in_go() {
     assert_finds_race(&GO, &["mutex"]);
 }
@@ -91,8 +96,8 @@ fn a_spinning_thread_lets_others_run_and_time_pass() {
     let Some(dir) = build(&C) else { return };
     // A long loop that ends takes no virtual time, like the handshakes.
     assert_eq!(assert_finishes(&dir, "finite"), assert_finishes(&dir, "handshake"));
-    assert_finishes(&dir, "sleeper");
-    assert_finishes(&dir, "counting");
+    assert_eq!(assert_finishes(&dir, "sleeper"), assert_finishes(&dir, "counting"));
+    assert_finishes(&dir, "backoff");
 }
 
 #[test]
