@@ -40,25 +40,27 @@ impl Cluster {
                     result.set(Some(inspect(processes)));
                 }
             }));
-            let run =
-                ClusterRun::with_extras(self, self.file.plan(seed), seed, &options, extras, interrupted);
-            run.map(|run| run.outcome)
+            ClusterRun::with_extras(self, self.file.plan(seed), seed, &options, extras, interrupted)
         };
-        let mut outcome = run(u64::MAX);
+        let first = run(u64::MAX);
         if let Some(result) = result.take() {
             return Ok(result);
-        } else if let Ok(Outcome { termination: Some(exit), last_call: Some(call), .. }) = &outcome
+        }
+        let first = first?;
+        if let Outcome { termination: Some(exit), last_call: Some(call), .. } = &first.outcome
             && exit.node == target
         {
-            outcome = run(*call);
+            let second = run(*call);
+            if let Some(result) = result.take() {
+                return Ok(result);
+            }
+            second?;
         }
-        result.take().ok_or_else(|| {
-            outcome.err().unwrap_or_else(|| {
-                Error::Invalid(format!(
-                    "nothing is running on `{host}` at that time\nhint: choose a time before its crash or exit"
-                ))
-            })
-        })
+        Err(first.boot_error().unwrap_or_else(|| {
+            Error::Invalid(format!(
+                "nothing is running on `{host}` at that time\nhint: choose a time before its crash or exit"
+            ))
+        }))
     }
 }
 

@@ -228,7 +228,15 @@ fn attach(
         let first = ids.first().cloned().unwrap_or_default();
         Command::new("/bin/sh").args(["-c", &script]).env("PID", first).env("PIDS", ids.join(" ")).status()
     };
-    match cluster.inspect(seed, host, time, &INTERRUPTED, run_debugger)? {
+    let result = cluster.inspect(seed, host, time, &INTERRUPTED, run_debugger);
+    // The run that is reported next explains the failure.
+    if let Err(Error::BrokenTest { .. }) = result {
+        note(&format!(
+            "warning: nothing was running on `{host}` when the cluster failed, so there is no debugger"
+        ));
+        return Ok(());
+    }
+    match result? {
         Ok(status) if status.success() => Ok(()),
         Ok(status) => Err(CliError::usage(format!("the debugger failed ({status})"))
             .with_hint("install gdb, or choose another command with `--debugger`")),

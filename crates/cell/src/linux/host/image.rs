@@ -56,7 +56,8 @@ impl Host {
     pub fn save_disk(&self) -> io::Result<DiskImage> {
         let host = &mut *self.lock();
         host.disk.confirm();
-        let entries = save(&host.disk.root().to_owned(), &mut host.disk)?;
+        let data = host.disk.root().to_owned();
+        let entries = save(&data, &mut host.disk)?;
         let changes = host.root.as_ref().map(|root| save(&root.changes, &mut host.disk)).transpose()?;
         let mut usage = host.usage.clone();
         usage.binaries.retain(|path| !path.starts_with(host.disk.root()));
@@ -71,7 +72,8 @@ impl Host {
         let host = &mut *self.lock();
         host.erase()?;
         host.has_symlinks |= entries.iter().any(|entry| matches!(entry.contents, Contents::Symlink(_)));
-        restore(&host.disk.root().to_owned(), entries, |entry, real| {
+        let data = host.disk.root().to_owned();
+        restore(&data, entries, |entry, real| {
             let inode = host.disk.inode(real);
             *inode = Inode { number: inode.number, ..entry.inode };
         })?;

@@ -15,11 +15,12 @@ use super::identity::USER_ID;
 use super::listing::hash_name;
 use super::paths::{LastLink, Location, Place, names_directory};
 use super::real_files::{PAGE, to_errno};
-use super::root::source_inode;
+use super::root::{source_inode, under};
 use super::system::SystemEntry;
 use crate::linux::arguments::{CWD, Fd, Pointer};
 use crate::linux::syscalls::Decision::PassThrough;
 use crate::linux::syscalls::succeed;
+use crate::linux::threads::Process;
 
 /// The structure in which a call passes the access and modification times.
 #[derive(Clone, Copy)]
@@ -47,6 +48,12 @@ impl HostState {
         match (&self.root, location.place) {
             (_, Place::Source) => return Subject::Source(location, stat),
             (Some(root), Place::Memory) => stat.st_ino = root.memory_inode(stat.st_ino, stat.st_rdev != 0),
+            (Some(root), _) => {
+                let original = root.original_of(&location.path, stat.st_mode);
+                if let Some(Ok(original)) = original.map(|path| lstat(&path)) {
+                    (stat.st_mode, stat.st_size) = (original.st_mode, original.st_size);
+                }
+            }
             _ => {}
         }
         Subject::Simulated(location, stat)
@@ -70,6 +77,9 @@ impl Context<'_> {
                 }
                 _ => Err(Errno::EPERM),
             },
+            Subject::Simulated(location, stat) => {
+                self.host.fill(&location).map(|()| Subject::Simulated(location, stat))
+            }
             subject => Ok(subject),
         }
     }
@@ -103,7 +113,8 @@ impl Context<'_> {
             });
         };
         let follows = flags & libc::AT_SYMLINK_NOFOLLOW == 0 || names_directory(&name);
-        let location = self.locate(base, &name, if follows { LastLink::Follow } else { LastLink::Keep })?;
+        let location =
+            self.locate_metadata(base, &name, if follows { LastLink::Follow } else { LastLink::Keep })?;
         Ok(match location.place {
             Place::Disk | Place::Private | Place::Source | Place::Memory => match lstat(&location.path) {
                 Ok(stat) if names_directory(&name) && file_type(&stat) != libc::S_IFDIR => {
@@ -302,6 +313,11 @@ impl Context<'_> {
         if place == Place::Outside || path.as_os_str().as_bytes().ends_with(b" (deleted)") && !path.exists() {
             return Ok(PassThrough);
         }
+        let in_process = |process: &Process| {
+            let rest = path.strip_prefix(format!("/proc/{}", process.id)).ok()?;
+            Some(under(format!("/proc/{}", process.virtual_pid).as_ref(), rest))
+        };
+        let path = self.program.threads.processes.iter().find_map(in_process).unwrap_or(path);
         let bytes = [self.host.virtual_path(path).as_os_str().as_bytes(), &[0]].concat();
         if bytes.len() as u64 > capacity {
             return Err(Errno::ERANGE);
@@ -316,7 +332,7 @@ impl Context<'_> {
         if name.as_os_str().is_empty() || capacity <= 0 {
             return Ok(PassThrough);
         }
-        let Location { path, place, is_redirected } = self.locate(base, &name, LastLink::Keep)?;
+        let Location { path, place, is_redirected } = self.locate_metadata(base, &name, LastLink::Keep)?;
         let target = if let Some(target) = self.own_link(&path) {
             target
         } else if place == Place::System {

@@ -79,6 +79,12 @@ pub(super) fn names_directory(path: &Path) -> bool {
 impl Context<'_> {
     /// Resolves a path argument. A relative path starts at the file descriptor `base`.
     pub(super) fn locate(&self, base: Fd, path: &Path, last: LastLink) -> Result<Location, Errno> {
+        let location = self.locate_metadata(base, path, last)?;
+        self.host.fill(&location).map(|()| location)
+    }
+
+    /// Like [`locate`](Self::locate), but the file may be an empty placeholder for one of the root.
+    pub(super) fn locate_metadata(&self, base: Fd, path: &Path, last: LastLink) -> Result<Location, Errno> {
         self.locate_with(base, path, last, Links { left: MAX_LINKS, follows_outside: false })
     }
 
@@ -239,6 +245,12 @@ impl HostState {
             (Place::Outside, false)
         };
         Location { path, place, is_redirected }
+    }
+
+    /// Makes sure that a file is not just a placeholder.
+    pub(super) fn fill(&self, location: &Location) -> Result<(), Errno> {
+        let root = self.root.as_ref().filter(|_| location.place == Place::Disk);
+        root.map_or(Ok(()), |root| root.fill(&location.path).map_err(to_errno))
     }
 
     /// Classifies a path that has no symbolic links, as the kernel would show it to a program.

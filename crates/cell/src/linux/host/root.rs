@@ -45,7 +45,7 @@ pub(super) const DATA_MOUNT: &str = "/anachron/data";
 /// The time of every file that the host has not changed: 1 January 2000.
 const SOURCE_TIME: [u64; 2] = [946_684_800, 0];
 
-/// The mode of an empty file that stands for one of the source, until a program names it.
+/// The mode of an empty file that stands for one of the source, until a program uses it.
 const PLACEHOLDER: u32 = libc::S_IFREG | libc::S_ISVTX;
 
 /// The attribute of a directory that hides those of the lower layers.
@@ -115,7 +115,8 @@ struct Mount {
     /// them, which would lead to the machine's files.
     view: PathBuf,
     shadows: PathBuf,
-    visited: RefCell<BTreeSet<PathBuf>>,
+    /// The directories that have a shadow.
+    directories: RefCell<BTreeSet<PathBuf>>,
 }
 
 impl Host {
@@ -219,7 +220,7 @@ impl Root {
         fs::create_dir(&self.scratch)?;
         let namespace = Namespace::create(self.layout.steps(&self.changes, data, &self.scratch)?)?;
         let (view, shadows) = (proc_fd_path(&namespace.root), proc_fd_path(&namespace.directory));
-        self.mount = Some(Mount { namespace, view, shadows, visited: RefCell::default() });
+        self.mount = Some(Mount { namespace, view, shadows, directories: RefCell::default() });
         self.generation += 1;
         for path in ["/dev", "/run"] {
             fs::set_permissions(self.view(path.as_ref()), Permissions::from_mode(0o755))?;
@@ -228,7 +229,7 @@ impl Root {
         DEVICE_LINKS.into_iter().try_for_each(|(path, target)| symlink(target, self.view(path.as_ref())))?;
         self.copy_directories("/run".as_ref(), 2)?;
         for path in IMPLICIT_FILES.into_iter().chain(["/bin/sh"]) {
-            self.follow(path.as_ref());
+            self.fill(&under(&self.changes, &self.follow(path.as_ref())))?;
         }
         Ok(())
     }
@@ -296,23 +297,32 @@ impl Root {
     /// Prepares for the kernel to look a path up, after its parent. Returns the target if it is a symbolic link.
     pub(super) fn visit(&self, path: &Path) -> Option<PathBuf> {
         let mount = self.mount.as_ref()?;
-        if !mount.visited.borrow().contains(path)
+        if !mount.directories.borrow().contains(path)
             && let source = self.source_of(path)
-            && let Ok(original) = fs::symlink_metadata(&source)
+            && let Some(original) = entry_metadata(&source).filter(fs::Metadata::is_dir)
         {
-            mount.visited.borrow_mut().insert(path.to_owned());
-            let (shadow, changed) = (under(&mount.shadows, path), under(&self.changes, path));
-            // After a failure, the program gets an error when it uses the file.
-            if original.is_dir() {
-                if create_directory(&shadow, directory_mode(&original)).is_ok() && !is_searchable(&source) {
-                    let _ = make_opaque(&shadow);
-                }
-            } else if entry_metadata(&changed).is_some_and(|file| file.mode() == PLACEHOLDER) {
-                let _ = fs::set_permissions(&changed, Permissions::from_mode(0o600))
-                    .and_then(|()| copy_file(&source, &changed));
+            mount.directories.borrow_mut().insert(path.to_owned());
+            let shadow = under(&mount.shadows, path);
+            // After a failure, the program gets an error if it changes the directory.
+            if create_directory(&shadow, directory_mode(&original)).is_ok() && !is_searchable(&source) {
+                let _ = make_opaque(&shadow);
             }
         }
         fs::read_link(self.view(path)).ok()
+    }
+
+    /// Returns the real path of the file that a placeholder stands for, given the real path and mode of any file.
+    pub(super) fn original_of(&self, real: &Path, mode: u32) -> Option<PathBuf> {
+        (mode == PLACEHOLDER).then(|| self.path_of(real)).flatten().map(|path| self.source_of(&path))
+    }
+
+    /// Gives the file at a real path its contents, if it is a placeholder.
+    pub(super) fn fill(&self, real: &Path) -> io::Result<()> {
+        let original = entry_metadata(real).and_then(|file| self.original_of(real, file.mode()));
+        original.map_or(Ok(()), |original| {
+            fs::set_permissions(real, Permissions::from_mode(0o600))?;
+            copy_file(&original, real)
+        })
     }
 
     /// Visits every component of an absolute path that may have symbolic links, and returns the path without them.
@@ -379,10 +389,10 @@ impl Root {
     pub(super) fn listed_inode(&self, directory: &Path, name: &OsStr, disk: &mut Disk) -> Option<u64> {
         let is_dots = name == "." || name == "..";
         let path = if is_dots { directory.to_owned() } else { directory.join(name) };
+        let is_hidden = !is_dots && self.layout.hides_entries(directory);
         match self.locate(&path) {
-            (_, Place::Source) => {
-                (is_dots || !self.layout.hides_entries(directory)).then(|| source_inode(&path).number)
-            }
+            (_, Place::Source) => (!is_hidden).then(|| source_inode(&path).number),
+            _ if is_hidden && self.layout.entries.iter().any(|(other, _)| *other == path) => None,
             (real, place) => {
                 let file = fs::symlink_metadata(real).ok()?;
                 let is_memory = place == Place::Memory;

@@ -211,6 +211,25 @@ fn a_power_loss_undoes_unsynced_changes_to_a_root() {
 }
 
 #[test]
+fn a_directory_with_mounts_below_it_is_private_too() {
+    let dir = TestDir::new();
+    shell(&dir, "mkdir mounted; echo original | tee read written > moved; cp /bin/true program");
+    let script = "set -e; echo; cd $CLUSTER_DIR; test $(stat -c %s read) = 9; ./program; echo new >> written; mv moved renamed
+        echo new >> mounted/file; cat read written renamed mounted/file";
+    dir.write("test.toml", format!("root = '/'\n[clients]\nhistory = false\nrun = '''{script}'''"));
+    if run(&dir, "").is_none()
+        || Command::new("unshare").args(["-Urm", "true"]).status().map_or(true, |status| !status.success())
+    {
+        return report_skip("namespaces require root");
+    }
+    let inside = "mount -t tmpfs none mounted; echo below > mounted/file
+        $0 cluster test.toml --history history; cat mounted/file written moved >&2";
+    let stderr = shell(&dir, &format!("unshare -Urm sh -ec '{inside}' '{}'", env!("CARGO_BIN_EXE_anachron")));
+    assert!(stderr.ends_with("below\noriginal\noriginal\n"), "{stderr}");
+    assert_eq!(dir.read("history"), "original\noriginal\nnew\noriginal\nbelow\nnew\n");
+}
+
+#[test]
 fn unusable_roots_get_a_remedy() {
     let dir = TestDir::new();
     shell(&dir, "mkdir empty layout; touch layout/oci-layout");

@@ -28,7 +28,7 @@ pub(super) enum Kind {
         is_optional: bool,
     },
     Symlink(PathBuf),
-    /// A regular file, which is copied when a program first names it.
+    /// A regular file, which is copied when a program first uses it.
     File,
 }
 
