@@ -90,8 +90,10 @@ pub struct HostSpec {
 pub struct Root {
     /// The canonical path of the directory that becomes `/`.
     pub source: PathBuf,
-    /// The canonical path of the test's directory, and its path on the host.
-    pub test_directory: [PathBuf; 2],
+    /// The canonical path of the test's directory.
+    pub test_directory: PathBuf,
+    /// The path at which the host sees that directory.
+    pub test_mount: PathBuf,
 }
 
 /// The disk that one host's setup command has left. Clones share it.

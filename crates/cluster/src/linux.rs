@@ -213,8 +213,8 @@ fn create_host(
     scratch: &Path,
 ) -> io::Result<Host> {
     let host = Host::new(addresses, index, disk, scratch)?;
-    if let Some(Root { source, test_directory: [real, inside] }) = &spec.root {
-        host.set_root(source, [real, inside], &disk.with_added_extension("root"))?;
+    if let Some(Root { source, test_directory, test_mount }) = &spec.root {
+        host.set_root(source, [test_directory, test_mount], &disk.with_added_extension("root"))?;
     }
     Ok(host)
 }

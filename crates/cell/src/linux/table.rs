@@ -384,6 +384,8 @@ calls! { file_calls(cx):
     SYS_access(path, mode) host => cx.access(CWD, path, mode, 0);
     SYS_faccessat(base, path, mode) host => cx.access(base, path, mode, 0);
     SYS_faccessat2(base, path, mode, flags) host => cx.access(base, path, mode, flags);
+    SYS_setxattr | SYS_removexattr(path) host => cx.change_attribute(path, true);
+    SYS_lsetxattr | SYS_lremovexattr(path) host => cx.change_attribute(path, false);
     SYS_chdir(path) host => cx.pass_path(path);
     SYS_inotify_add_watch(fd: i32, path) host => cx.pass_path(path);
     SYS_chmod(path, mode) host => cx.change_mode(CWD, Some(path), mode);

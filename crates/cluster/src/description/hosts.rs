@@ -92,7 +92,8 @@ impl ClusterFile {
                 environment: [&self.common_environment(root), extra].concat(),
                 root: root.map(|root| Root {
                     source: root.directory.clone(),
-                    test_directory: [self.directory.clone(), root.test_directory(&self.directory)],
+                    test_directory: self.directory.clone(),
+                    test_mount: root.test_directory(&self.directory),
                 }),
                 ..HostSpec::default()
             };

@@ -49,7 +49,7 @@ impl HostState {
             (_, Place::Source) => return Subject::Source(location, stat),
             (Some(root), Place::Memory) => stat.st_ino = root.memory_inode(stat.st_ino, stat.st_rdev != 0),
             (Some(root), _) => {
-                let original = root.original_of(&location.path, stat.st_mode);
+                let original = root.original_of(&location.path, stat.st_mode, stat.st_size.cast_unsigned());
                 if let Some(Ok(original)) = original.map(|path| lstat(&path)) {
                     (stat.st_mode, stat.st_size) = (original.st_mode, original.st_size);
                 }

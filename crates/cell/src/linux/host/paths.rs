@@ -123,6 +123,17 @@ impl Context<'_> {
         Ok(Decision::PassThrough)
     }
 
+    /// Handles a call that changes an extended attribute. Overlayfs must not copy the file up by itself.
+    pub(crate) fn change_attribute(&mut self, name: Pointer, follows: bool) -> Outcome {
+        if self.host.root.is_some() {
+            let last = if follows { LastLink::Follow } else { LastLink::Keep };
+            if self.locate_for_change(CWD, &name.read_path()?, last)?.place == Place::System {
+                return Err(Errno::EOPNOTSUPP);
+            }
+        }
+        Ok(Decision::PassThrough)
+    }
+
     /// Handles `execve`, for which the root must be ready for the program and its interpreter.
     pub(crate) fn execute_program(&self, name: Pointer) -> Outcome {
         if self.host.root.is_some()

@@ -311,14 +311,18 @@ impl Root {
         fs::read_link(self.view(path)).ok()
     }
 
-    /// Returns the real path of the file that a placeholder stands for, given the real path and mode of any file.
-    pub(super) fn original_of(&self, real: &Path, mode: u32) -> Option<PathBuf> {
-        (mode == PLACEHOLDER).then(|| self.path_of(real)).flatten().map(|path| self.source_of(&path))
+    /// Returns the real path of the file that a placeholder stands for, given the real path, mode and length of any file.
+    pub(super) fn original_of(&self, real: &Path, mode: u32, length: u64) -> Option<PathBuf> {
+        let path = (mode == PLACEHOLDER && length == 0).then(|| self.path_of(real)).flatten()?;
+        let mut entries = self.layout.entries.iter();
+        entries
+            .any(|(other, kind)| *other == path && matches!(kind, Kind::File))
+            .then(|| self.source_of(&path))
     }
 
     /// Gives the file at a real path its contents, if it is a placeholder.
     pub(super) fn fill(&self, real: &Path) -> io::Result<()> {
-        let original = entry_metadata(real).and_then(|file| self.original_of(real, file.mode()));
+        let original = entry_metadata(real).and_then(|file| self.original_of(real, file.mode(), file.len()));
         original.map_or(Ok(()), |original| {
             fs::set_permissions(real, Permissions::from_mode(0o600))?;
             copy_file(&original, real)
@@ -328,7 +332,8 @@ impl Root {
     /// Visits every component of an absolute path that may have symbolic links, and returns the path without them.
     fn follow(&self, path: &Path) -> PathBuf {
         let (mut done, mut rest, mut links) = (PathBuf::new(), path.to_owned(), 0);
-        while let (mut parts, true) = (rest.components(), links <= MAX_LINKS)
+        while links <= MAX_LINKS
+            && let mut parts = rest.components()
             && let Some(part) = parts.next()
         {
             let next = if part == Component::ParentDir {
@@ -391,7 +396,12 @@ impl Root {
         let path = if is_dots { directory.to_owned() } else { directory.join(name) };
         let is_hidden = !is_dots && self.layout.hides_entries(directory);
         match self.locate(&path) {
-            (_, Place::Source) => (!is_hidden).then(|| source_inode(&path).number),
+            (_, Place::Source) => {
+                // The source may contain the real directories of this run and of others, whose names are random.
+                let is_run = name.as_bytes().starts_with(b"anachron-cluster-")
+                    || !is_dots && self.changes.parent() == Some(&self.source_of(&path));
+                (!is_hidden && !is_run).then(|| source_inode(&path).number)
+            }
             _ if is_hidden && self.layout.entries.iter().any(|(other, _)| *other == path) => None,
             (real, place) => {
                 let file = fs::symlink_metadata(real).ok()?;
@@ -433,11 +443,14 @@ impl Drop for Root {
         // What remains is removed with the run's directory, or is kept for the user.
         let _ = self.unmount();
         let _ = unlock_directories(&self.changes);
-        for (path, _) in self.layout.entries.iter().rev() {
+        for (path, kind) in self.layout.entries.iter().rev() {
             let real = under(&self.changes, path);
             if real.parent().is_some_and(|parent| parent.canonicalize().is_ok_and(|plain| plain == parent)) {
-                let is_unused =
-                    entry_metadata(&real).is_some_and(|file| file.mode() == PLACEHOLDER || file.is_symlink());
+                let is_unused = match kind {
+                    Kind::Symlink(target) => fs::read_link(&real).is_ok_and(|current| current == *target),
+                    _ => entry_metadata(&real)
+                        .is_some_and(|file| file.mode() == PLACEHOLDER && file.len() == 0),
+                };
                 let _ = if is_unused { fs::remove_file(real) } else { fs::remove_dir(real) };
             }
         }

@@ -214,7 +214,7 @@ fn a_power_loss_undoes_unsynced_changes_to_a_root() {
 fn a_directory_with_mounts_below_it_is_private_too() {
     let dir = TestDir::new();
     shell(&dir, "mkdir mounted; echo original | tee read written > moved; cp /bin/true program");
-    let script = "set -e; echo; cd $CLUSTER_DIR; test $(stat -c %s read) = 9; ./program; echo new >> written; mv moved renamed
+    let script = "set -e; echo; cd $CLUSTER_DIR; test $(stat -c %s read) = 9; ./program; echo new >> written; chmod 1000 written; chmod 644 written; mv moved renamed
         echo new >> mounted/file; cat read written renamed mounted/file";
     dir.write("test.toml", format!("root = '/'\n[clients]\nhistory = false\nrun = '''{script}'''"));
     if run(&dir, "").is_none()
