@@ -4,7 +4,7 @@
 
 The cluster examples run without faults. Natively, each host gets its own loopback address, and its data is in memory. Both
 runs use one core, and each time is the median of three alternating runs. Other load inflates both times. PostgreSQL does not
-start as root. This script needs Python 3.11.
+start as root. This script needs Python 3.11. With `SEED=1` in the environment, the servers' threads are preempted.
 """
 
 import json
@@ -26,6 +26,7 @@ import tomllib
 
 ROOT = Path(__file__).resolve().parents[2]
 SECONDS, RATE, ROUNDS = 15, 50, 3
+SEED = os.environ.get("SEED", "0")
 NODE = [sys.executable, str(ROOT / "examples/nodes/raft.py")]
 
 
@@ -39,9 +40,10 @@ def cpu_seconds(run: Callable[[Path], object]) -> float:
 
 def simulate_cluster(program: str, example: Path, directory: Path) -> None:
     """Runs an example in the simulator."""
-    text = re.sub(r"(?m)^faults = .*", f"directory = '{example}'", (example / "cluster.toml").read_text())
+    settings = f"directory = '{example}'\nschedule = []"
+    text = re.sub(r"(?m)^faults = .*", settings, (example / "cluster.toml").read_text())
     (directory / "cluster.toml").write_text(text)
-    command = [program, "cluster", "cluster.toml", "--data", "data"]
+    command = [program, "cluster", "cluster.toml", "--data", "data", "--seed", SEED]
     subprocess.run(command, cwd=directory, check=True, capture_output=True)
 
 
@@ -80,7 +82,7 @@ def run_cluster(example: Path, directory: Path) -> None:
             f"socket.getaddrinfo = lambda host, *rest: resolve({addresses}[host], *rest); main(sys.argv[1:])"
         )
         settings = {
-            "SEED": 0,
+            "SEED": SEED,
             "DURATION": file["duration"].rstrip("s"),
             "CLIENTS": file["clients"]["count"],
             "RATE": file["clients"]["rate"],
