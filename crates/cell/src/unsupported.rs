@@ -65,7 +65,7 @@ impl Supervisor {
         std::iter::empty()
     }
 
-    pub fn take_failed_patches(&mut self) -> Vec<String> {
+    pub fn take_limitations(&mut self) -> Vec<String> {
         match self.0 {}
     }
 

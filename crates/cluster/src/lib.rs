@@ -198,8 +198,8 @@ pub struct Outcome {
     pub outside_reads: BTreeSet<PathBuf>,
     /// The features of Linux that a program tried to use and that are not simulated.
     pub unsupported: BTreeSet<&'static str>,
-    /// The patches to a program's code that could not be applied, and their consequences.
-    pub failed_patches: BTreeSet<String>,
+    /// Notes on the patches to a program's code that could not be applied, and on threads that spin.
+    pub limitations: BTreeSet<String>,
     /// The files outside the hosts' disks that a program tried to change.
     pub outside_writes: BTreeSet<PathBuf>,
 }

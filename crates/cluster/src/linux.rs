@@ -71,7 +71,7 @@ struct Progress {
     termination: Option<Termination>,
     error: Option<io::Error>,
     actions: Vec<(String, bool)>,
-    failed_patches: BTreeSet<String>,
+    limitations: BTreeSet<String>,
     traffic: Vec<PacketRecord>,
     /// The packets that have been sent since the last [`TICK`]. They are the last entries of `traffic`.
     new_packets: Vec<Packet>,
@@ -150,7 +150,7 @@ pub(crate) fn simulate(
         host.close_root();
     }
     fs::remove_dir_all(directory.join(SCRATCH))?;
-    let Progress { history, start, finish, termination, error, actions, failed_patches, traffic, .. } =
+    let Progress { history, start, finish, termination, error, actions, limitations, traffic, .. } =
         cluster.progress.take();
     if let Some(error) = error {
         return Err(error);
@@ -174,7 +174,7 @@ pub(crate) fn simulate(
         binaries: BTreeSet::new(),
         outside_reads: BTreeSet::new(),
         unsupported: BTreeSet::new(),
-        failed_patches,
+        limitations,
         outside_writes: BTreeSet::new(),
     };
     for usage in cluster.hosts.iter().map(Host::usage) {

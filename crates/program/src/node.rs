@@ -211,7 +211,7 @@ impl Program {
         let (is_stalled, input_depth) = (process.is_stalled(), self.depth.min(MAX_BATCHED_DEPTH));
         let breach = process.take_breach();
         self.steps += 1;
-        for warning in process.take_failed_patches() {
+        for warning in process.take_limitations() {
             let warnings = &mut self.shared.lock().warnings;
             if !warnings.contains(&warning) {
                 warnings.push(warning);

@@ -100,9 +100,9 @@ impl Process {
         matches!(self, Self::Supervised(supervisor) if supervisor.is_stalled())
     }
 
-    /// Returns the patches that the supervisor has failed to apply since the last call.
-    pub(crate) fn take_failed_patches(&mut self) -> Vec<String> {
-        if let Self::Supervised(supervisor) = self { supervisor.take_failed_patches() } else { Vec::new() }
+    /// Returns the limitations that the supervisor has noted since the last call.
+    pub(crate) fn take_limitations(&mut self) -> Vec<String> {
+        if let Self::Supervised(supervisor) = self { supervisor.take_limitations() } else { Vec::new() }
     }
 
     /// Returns the policy violations that the supervisor has recorded.

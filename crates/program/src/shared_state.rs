@@ -199,7 +199,7 @@ impl SharedState {
     }
 
     /// Returns descriptions of likely bugs that do not affect the verdict, because Maelstrom tolerates them, and of
-    /// the supervisor's patches that did not apply.
+    /// the supervisor's limitations in this run.
     pub fn warnings(&self) -> Vec<String> {
         self.lock().warnings.clone()
     }

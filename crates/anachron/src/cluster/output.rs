@@ -32,13 +32,13 @@ const MAX_LISTED_FAULTS: usize = 12;
 /// The maximum number of lost changes listed for each power loss in the text output.
 const MAX_LISTED_CHANGES: usize = 3;
 
-/// Returns notes on the features that programs tried to use and that are not simulated, and on the patches that did not apply.
+/// Returns notes on the features that programs tried to use and that are not simulated, and on the supervisor's limitations.
 pub(super) fn unsupported_notes(outcome: &Outcome) -> impl Iterator<Item = String> {
     let features = outcome.unsupported.iter().copied().collect::<Vec<_>>().join(", ");
     let unsupported = (!features.is_empty()).then(|| {
         format!("note: these features are not simulated, so attempts to use them failed: {features}")
     });
-    unsupported.into_iter().chain(outcome.failed_patches.iter().map(|patch| format!("note: {patch}")))
+    unsupported.into_iter().chain(outcome.limitations.iter().map(|text| format!("note: {text}")))
 }
 
 /// Returns a warning about the machine's files that programs have tried to change, if there are any.
@@ -329,7 +329,7 @@ impl ClusterRun {
             "packets": self.outcome.packets,
             "faults": faults.collect::<Vec<_>>(),
             "unsupported": self.outcome.unsupported,
-            "failed_patches": self.outcome.failed_patches,
+            "limitations": self.outcome.limitations,
             "replay": replay,
             "expect": self.cluster.file.workload.expectation.as_ref().map(|expectation| &expectation.name),
             "evidence": self.report.guarantee_evidence(),

@@ -87,11 +87,23 @@ impl Supervisor {
         let is_shared =
             |mapping: &Mapping| mapping.is_shared && mapping.is_writable && mapping.start != CLOCK_PAGE;
         counter.was_attempted = is_thread || mappings.iter().any(is_shared);
-        // With random addresses, the number of calls in an allocator or a hash table differs between runs.
-        if !counter.was_attempted || !has_fixed_addresses(id) {
+        if !counter.was_attempted {
             return false;
         }
-        let Some(image) = Image::find(id, &mappings) else { return false };
+        // With random addresses, the number of calls in an allocator or a hash table differs between runs.
+        let is_fixed = has_fixed_addresses(id);
+        let Some(image) = Image::find(id, &mappings).filter(|_| is_fixed) else {
+            // A node program would get this note for every run under Node.js or in Docker.
+            if self.policy.samples_calls {
+                let consequence = if is_fixed {
+                    "its threads are not preempted at them (it is too large, or is Erlang's runtime)"
+                } else {
+                    "its threads are not preempted at them (address randomization cannot be disabled)"
+                };
+                self.check_patch(id, Ok(false), "the function calls", consequence);
+            }
+            return false;
+        };
         let patch = image.plan(id, &mappings, !self.policy.samples_calls);
         let thread = patch.as_ref().and_then(|_| StoppedThread::new(call, Response::Continue).ok());
         counter.area = patch.zip(thread.as_ref()).and_then(|(patch, thread)| patch.apply(thread));

@@ -158,25 +158,25 @@ impl Trace {
         Self::record(thread, indexes.into_values().flatten().next()?, false).map(drop)
     }
 
-    /// Returns whether the trace repeats one path, whose branches and addresses do not depend on earlier iterations.
-    pub(crate) fn only_counts(&self) -> bool {
+    /// Returns the length of the path that the trace repeats, if its branches and addresses do not depend on earlier iterations.
+    pub(crate) fn counting_period(&self) -> Option<usize> {
         let path: Vec<(u64, u64)> =
             self.states.iter().map(|(address, words)| (*address, words[STACK_POINTER])).collect();
-        let Some(period) = (1..=path.len() / 3).find(|period| path[*period..] == path[..path.len() - period])
-        else {
-            return false;
-        };
+        let period = (1..=path.len() / 3).find(|period| path[*period..] == path[..path.len() - period])?;
         // A location varies if it may depend on an earlier iteration. The first pass finds those that are overwritten.
         let iteration = &self.effects[..period];
         let mut varying: BTreeSet<Location> =
             iteration.iter().flat_map(|effects| &effects.writes).copied().collect();
-        iteration.iter().chain(iteration).enumerate().all(|(index, Effects { reads, writes, controls })| {
-            let [input_varies, control_varies] =
-                [reads, controls].map(|inputs| inputs.iter().any(|it| varying.contains(it)));
-            varying.retain(|location| !writes.contains(location));
-            varying.extend(writes.iter().filter(|_| input_varies));
-            index < period || !control_varies
-        })
+        let is_endless = iteration.iter().chain(iteration).enumerate().all(
+            |(index, Effects { reads, writes, controls })| {
+                let [input_varies, control_varies] =
+                    [reads, controls].map(|inputs| inputs.iter().any(|it| varying.contains(it)));
+                varying.retain(|location| !writes.contains(location));
+                varying.extend(writes.iter().filter(|_| input_varies));
+                index < period || !control_varies
+            },
+        );
+        is_endless.then_some(period)
     }
 
     /// Returns the number of instructions.

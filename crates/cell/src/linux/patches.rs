@@ -22,9 +22,10 @@ pub(crate) struct Patches {
 }
 
 impl Supervisor {
-    /// Returns a description of each patch that was needed but could not be applied since the last call, with its consequence.
-    pub fn take_failed_patches(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.failed_patches)
+    /// Returns what the user should know about the supervision since the last call: the patches that could not be applied, and
+    /// the threads that have spun for long or in a way that may not replay.
+    pub fn take_limitations(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.limitations)
     }
 
     /// Applies the patches that are due before a call of `thread` is handled.
@@ -68,7 +69,7 @@ impl Supervisor {
             && let Ok(program) = fs::read_link(format!("/proc/{process}/exe"))
         {
             let name = program.file_name().unwrap_or_default().display();
-            self.failed_patches.push(format!("cannot patch {target} in `{name}`, so {consequence}"));
+            self.limitations.push(format!("cannot patch {target} in `{name}`, so {consequence}"));
         }
     }
 }

@@ -71,8 +71,8 @@ impl Policy {
         hides_user: true,
         preempts: false,
         samples_calls: true,
-        // A server may poll a queue while it is idle. This is less than the time that clients wait for it by default.
-        max_spin_ns: 50_000_000_000,
+        // A correct server may poll a queue for as long as it is idle.
+        max_spin_ns: u64::MAX,
         records_stack: true,
     };
 }

@@ -15,7 +15,8 @@ use crate::linux::cycles::find_all;
 use crate::linux::kernel::SPIN_STUB;
 use crate::linux::loop_trace::Trace;
 use crate::linux::memory;
-use crate::linux::proc::{mappings, open_memory, user_time};
+use crate::linux::proc::{self, mappings, open_memory, signal_sets, user_time};
+use crate::linux::stack::locate;
 use crate::linux::syscalls::{Caller, Decision, Outcome};
 use crate::linux::threads::{State, Thread};
 use crate::linux::trace::StoppedThread;
@@ -35,6 +36,12 @@ const PAUSE_LIMIT_NS: u64 = 50 * MS;
 const CHECK_INTERVAL_NS: u64 = 100 * MS;
 /// The virtual time after a spin in which no thread is preempted, because each spin costs milliseconds of CPU time.
 const RESPITE_NS: u64 = 100 * MS;
+/// The same for a presumed spin, which may cost seconds.
+const PRESUMED_RESPITE_NS: u64 = 5_000 * MS;
+/// The virtual time between two iterations of a counting loop, whose count another thread may watch.
+const COUNT_INTERVAL_NS: u64 = 10 * MS;
+/// The longest suspension of a presumed spin, and the length of any other at which the user is told.
+const LONG_SPIN_NS: u64 = 1_000 * MS;
 
 /// A loop that a thread has been taken out of.
 pub(crate) struct SpinLoop {
@@ -44,6 +51,8 @@ pub(crate) struct SpinLoop {
     /// The contents of those ranges.
     contents: Result<Vec<u8>, Errno>,
     is_presumed: bool,
+    /// The number of instructions in an iteration, if the loop counts.
+    counting_period: Option<usize>,
 }
 
 /// The time for which a thread has spun since it last made progress.
@@ -82,6 +91,23 @@ impl Thread {
     /// Returns whether the memory on which the thread spins has changed.
     pub(crate) fn can_stop_spinning(&self) -> bool {
         self.spin_loop.as_ref().is_none_or(|it| memory::read_ranges(self.id, &it.ranges) != it.contents)
+    }
+
+    /// Executes `period` instructions of the thread's loop, after which it repeats its call.
+    fn iterate_once(&mut self, period: usize) -> Result<(), Errno> {
+        let (mut thread, stub) =
+            (StoppedThread::interrupt(self.id)?, find_stub(self.process).ok_or(Errno::ENOSYS)?);
+        let (spin_loop, mut steps) = (self.spin_loop.as_mut().ok_or(Errno::ENOSYS)?, 0..period);
+        thread.registers = spin_loop.registers;
+        // After a signal, the thread continues in its own code.
+        if thread.step_while(|_| steps.next().is_some()).is_ok() {
+            spin_loop.registers = user_regs_struct { orig_rax: u64::MAX, ..thread.registers };
+            spin_loop.contents = memory::read_ranges(self.id, &spin_loop.ranges);
+            thread.registers = user_regs_struct { rip: stub, ..spin_loop.registers };
+        } else {
+            self.spin_loop = None;
+        }
+        Ok(())
     }
 
     /// Stops the thread. If it has been taken out of a spin loop, it will resume there.
@@ -128,7 +154,8 @@ impl Supervisor {
             // The registers have recurred, but a counter in memory has changed.
             trace = Trace::record(&mut thread, steps, false).unwrap_or_default();
         }
-        let is_presumed = !is_cycle && !trace.only_counts();
+        let counting_period = if is_cycle { None } else { trace.counting_period() };
+        let is_presumed = !is_cycle && counting_period.is_none();
         if thread.has_signal() {
             return None;
         } else if is_presumed {
@@ -148,9 +175,15 @@ impl Supervisor {
             (user_regs_struct { orig_rax: u64::MAX, ..thread.registers }, memory::read_ranges(id, &ranges));
         thread.registers.rip = find_stub(process)?;
         self.threads.all[index].spin_loop =
-            Some(Box::new(SpinLoop { registers, ranges, contents, is_presumed }));
-        self.scheduler.no_preemption_until =
-            if is_presumed { u64::MAX } else { self.clock.now().monotonic + RESPITE_NS };
+            Some(Box::new(SpinLoop { registers, ranges, contents, is_presumed, counting_period }));
+        let end = self.clock.now().monotonic + if is_presumed { PRESUMED_RESPITE_NS } else { RESPITE_NS };
+        self.scheduler.no_preemption_until = self.scheduler.no_preemption_until.max(end);
+        if !is_cycle {
+            self.limitations.push(format!(
+                "a busy loop in `{}` was suspended after a number of iterations that depends on real time, so the run may not replay",
+                proc::name(process)
+            ));
+        }
         Some(())
     }
 
@@ -177,7 +210,11 @@ impl Supervisor {
             }
             _ => false,
         };
-        self.threads.all.iter().all(is_stuck)
+        // A server may be asked to stop.
+        self.threads
+            .all
+            .iter()
+            .all(|thread| is_stuck(thread) && signal_sets(thread.id).caught >> (libc::SIGTERM - 1) & 1 == 0)
             && self.timers.deadlines().all(|deadline| matches!(deadline, Deadline::Never))
     }
 }
@@ -188,7 +225,8 @@ impl Caller<'_> {
         let (max_virtual_ns, max_cpu_ns) =
             (self.program.policy.max_spin_ns, self.program.cpu_limit_secs * 1_000 * MS);
         let thread = self.thread();
-        let is_presumed = thread.spin_loop.as_ref().ok_or(Errno::ENOSYS)?.is_presumed;
+        let &SpinLoop { is_presumed, counting_period, registers, .. } =
+            thread.spin_loop.as_deref().ok_or(Errno::ENOSYS)?;
         let (has_changed, has_waited) =
             (thread.can_stop_spinning(), matches!(thread.state, State::Blocked(_)));
         let SpinTime { virtual_ns, cpu_ns } = thread.spin_time;
@@ -204,9 +242,23 @@ impl Caller<'_> {
         if virtual_ns >= max_virtual_ns || cpu_ns >= max_cpu_ns || self.program.is_deadlocked() {
             return Ok(Decision::Kill);
         }
-        // A presumed spin may be a long computation, which must continue.
-        let length =
-            if is_presumed { (9 * virtual_ns).clamp(10 * MS, max_virtual_ns / 5) } else { CHECK_INTERVAL_NS };
+        let length = match counting_period {
+            Some(period) if has_waited => {
+                return self.thread().iterate_once(period).map(|()| Decision::Restarted);
+            }
+            Some(_) => COUNT_INTERVAL_NS,
+            // A presumed spin may be a long computation, which must continue.
+            None if is_presumed => (9 * virtual_ns).clamp(10 * MS, LONG_SPIN_NS.min(max_virtual_ns / 5)),
+            None => CHECK_INTERVAL_NS,
+        };
+        if virtual_ns == LONG_SPIN_NS
+            && let Some(place) = locate(self.call.thread, registers.rip)
+        {
+            let name = proc::name(self.call.thread);
+            self.program
+                .limitations
+                .push(format!("the thread `{name}` has spun for over a second at {place}"));
+        }
         self.thread().spin_time.virtual_ns += length;
         self.program.wake_monitors();
         Ok(Decision::Wait(Condition::Memory, Deadline::after(self.program.clock.now(), length)))

@@ -22,14 +22,17 @@ const MAX_FRAMES: usize = 20;
 pub(crate) fn describe(thread: &mut Thread) -> String {
     let (id, address) = (thread.id, prepare(thread));
     let frames = backtrace(id).unwrap_or_else(|| {
-        let mappings = mappings(id);
-        let place = address.and_then(|address| {
-            let code = mappings.iter().find(|mapping| (mapping.start..mapping.end).contains(&address))?;
-            Some(format!("  offset {:#x} of {}\n", address - code.start + code.offset, code.path))
-        });
+        let place = address.and_then(|address| locate(id, address)).map(|place| format!("  {place}\n"));
         place.unwrap_or_default() + "note: the rest of the stack needs `gdb` in `PATH`\n"
     });
     format!("Thread {} (`{}`) was at:\n{frames}", thread.virtual_id, proc::name(id))
+}
+
+/// Returns the file and the offset of an address in a thread's code.
+pub(crate) fn locate(thread: u32, address: u64) -> Option<String> {
+    let code =
+        mappings(thread).into_iter().find(|mapping| (mapping.start..mapping.end).contains(&address))?;
+    Some(format!("offset {:#x} of `{}`", address - code.start + code.offset, code.path.rsplit('/').next()?))
 }
 
 /// Puts a thread back into its own code, and lets this process's children trace it under Yama. Returns its instruction pointer.

@@ -80,7 +80,7 @@ pub struct Supervisor {
     /// Whether a signal may have interrupted blocked threads.
     pub(crate) signal_sent: bool,
     pub(crate) violations: BTreeSet<PolicyViolation>,
-    pub(crate) failed_patches: Vec<String>,
+    pub(crate) limitations: Vec<String>,
     /// The number of system calls intercepted so far.
     syscall_count: u64,
     /// The real time and CPU ticks at the first check since the last intercepted call.
@@ -162,7 +162,7 @@ impl Supervisor {
             stderr: Output::new(stderr),
             signal_sent: false,
             violations: BTreeSet::new(),
-            failed_patches: Vec::new(),
+            limitations: Vec::new(),
             syscall_count: 0,
             stall_baseline: None,
             prober: Prober::default(),

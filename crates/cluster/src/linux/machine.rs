@@ -334,7 +334,7 @@ impl Machine {
             }
             cx.note(|| tidy(&line));
         }
-        self.cluster.progress.borrow_mut().failed_patches.extend(supervisor.take_failed_patches());
+        self.cluster.progress.borrow_mut().limitations.extend(supervisor.take_limitations());
         let stack = supervisor.stack().map(str::to_owned);
         let has_daemonized =
             supervisor.violations().any(|violation| violation == PolicyViolation::LeftBehind);

@@ -179,7 +179,11 @@ def the_file_size_limit_applies_to_resizing() -> None:
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGXFSZ])
     resource.setrlimit(resource.RLIMIT_FSIZE, (1_000, 1_000))
     os.ftruncate(fd, 2_000)
-    for resize in partial(os.ftruncate, fd), partial(os.truncate, "limited"), partial(os.posix_fallocate, fd, 0):
+    for resize in (
+        partial(os.ftruncate, fd),
+        partial(os.truncate, "limited"),
+        partial(os.posix_fallocate, fd, 0),
+    ):
         with fails(errno.EFBIG):
             resize(2_001)
         assert signal.sigtimedwait([signal.SIGXFSZ], 0)

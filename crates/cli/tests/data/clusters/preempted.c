@@ -1,5 +1,6 @@
 // Threads that race or spin without making system calls. The first argument names a case.
 #include <pthread.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,10 +73,33 @@ static void count_in_memory(void) {
         for (volatile int inner = 0; inner < 9; inner++) continue;
 }
 
+static volatile long heartbeats;
+
+static void *beat(void *unused) {
+    while (state == 0) heartbeats++;
+    return unused;
+}
+
+static void watch_heartbeats(void) {
+    pthread_t thread;
+    pthread_create(&thread, NULL, beat, NULL);
+    for (int i = 0; i < 4; i++) {
+        long before = heartbeats;
+        usleep(50000);
+        if (heartbeats == before) fputs("anachron: assertion failed: the worker is alive\n", stderr);
+    }
+    state = 1;
+    pthread_join(thread, NULL);
+}
+
+static void stop(int signal) { state = signal; }
+
 int main(int count, char **arguments) {
     name = arguments[count - 1];
     if (is("unlocked") || is("mutex") || is("spin-lock")) race();
     else if (is("finite")) count_in_memory();
+    else if (is("heartbeats")) watch_heartbeats();
+    else if (is("stoppable")) signal(SIGTERM, stop), await_state(SIGTERM);
     else spin();
     fputs("finished\n", stderr);
 }

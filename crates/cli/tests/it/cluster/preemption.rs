@@ -101,6 +101,15 @@ fn a_spinning_thread_lets_others_run_and_time_pass() {
 }
 
 #[test]
+fn a_correct_busy_loop_is_noted_but_passes() {
+    let Some(dir) = build(&C) else { return };
+    let Some(output) = run(&dir, "--env CASE=heartbeats") else { return };
+    output.assert_code(0).assert_stderr_has("so the run may not replay");
+    dir.write("test.toml", dir.read("test.toml").replace("'1s'", "'90s'"));
+    run(&dir, "--env CASE=stoppable").unwrap().assert_code(0).assert_stderr_has("has spun for over a second");
+}
+
+#[test]
 fn go_preempts_a_spinning_goroutine() {
     build(&GO).and_then(|dir| assert_finishes(&dir, "sleeper"));
 }
@@ -124,7 +133,7 @@ fn a_patch_that_does_not_apply_is_reported() {
     std::fs::copy("/bin/true", dir.path().join("program")).unwrap();
     write_server(&dir, "");
     let Some(output) = run(&dir, "--output jsonl") else { return };
-    assert_eq!(summary(&output)["failed_patches"], serde_json::json!([]));
+    assert_eq!(summary(&output)["limitations"], serde_json::json!([]));
     // Go's note, in the padding of the ELF header, makes this look like the work of an unknown version of Go.
     let mut bytes = std::fs::read("/bin/true").unwrap();
     bytes[8..16].copy_from_slice(b"\x04\0\0\0Go\0\0");
