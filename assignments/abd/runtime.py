@@ -4,8 +4,12 @@ Subclass `Node` and define a method `on_TYPE(message)` for each type of message.
 one at a time, so they need no locks, but they must not block, sleep or start threads.
 """
 
+# Importing pathlib would slow down each of the many starts of a node.
+# ruff: noqa: PTH
+
 from __future__ import annotations
 
+import _thread
 import heapq
 import itertools
 import json
@@ -14,7 +18,6 @@ import select
 import sys
 import time
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 Body = dict[str, Any]
@@ -89,7 +92,7 @@ class Node:
         self._timers: list[tuple[float, int, Timer]] = []
         self._timer_ids = itertools.count()
         self.__last_report = "{}"
-        self.__outbox: list[str] | None = None
+        self.__outbox: list[tuple[str, str]] | None = None
 
     def start(self) -> None:
         """Runs once the node knows its name, before any handler. It also runs after each restart."""
@@ -127,20 +130,24 @@ class Node:
 
     def save(self, state: Body) -> None:
         """Replaces the node's persistent state. Nothing else survives a crash."""
-        file = self._state_file()
+        file, data = self._state_file(), json.dumps(state).encode()
         if isinstance(_input, _Lockstep):
             # A node is killed only between steps. On Windows, a virus scanner can make the renaming below fail.
-            file.write_text(json.dumps(state))
+            with open(os.open(file, os.O_WRONLY | os.O_CREAT), "wb") as stream:
+                stream.write(data)
+                stream.truncate()
             return
         # Renaming is atomic, so a kill in the middle of the write (possible with `--live`) keeps the old state.
-        temporary = file.with_suffix(".tmp")
-        temporary.write_text(json.dumps(state))
-        temporary.replace(file)
+        with open(file + ".tmp", "wb") as stream:
+            stream.write(data)
+        os.replace(file + ".tmp", file)
 
     def load(self) -> Body:
         """Returns the state that was last saved, or an empty dictionary."""
-        file = self._state_file()
-        state: Body = json.loads(file.read_text()) if file.exists() else {}
+        if not os.path.exists(self._state_file()):
+            return {}
+        with open(self._state_file(), "rb") as stream:
+            state: Body = json.load(stream)
         return state
 
     def show(self, **state: object) -> None:
@@ -160,9 +167,9 @@ class Node:
             try:
                 self.__step(lines)
             finally:
-                sys.stdout.write("".join(self.__outbox))
-                self.__outbox = None
-            sys.stdout.flush()
+                # Sorting keeps a run from depending on the order of a set of nodes, which varies between machines.
+                outbox, self.__outbox = sorted(self.__outbox, key=lambda item: str(item[0])), None
+                sys.stdout.write("".join([line for _, line in outbox]))
 
     def __step(self, lines: list[bytes]) -> None:
         for line in lines:
@@ -176,7 +183,7 @@ class Node:
 
     def __report(self) -> None:
         state = self.reported_state() if hasattr(self, "majority") else {}
-        report = json.dumps(state, default=lambda value: {"python": repr(value)})
+        report = _encode_report(state)
         if report != self.__last_report:
             self.__last_report = report
             log("@state", report)
@@ -196,17 +203,19 @@ class Node:
         if self.__outbox is None:
             sys.stdout.write(line)
         else:
-            self.__outbox.append(line)
+            self.__outbox.append((dest, line))
 
-    def _state_file(self) -> Path:
-        return Path(os.environ["ANACHRON_DISK"]) / "state.json"
+    def _state_file(self) -> str:
+        return os.path.join(os.environ["ANACHRON_DISK"], "state.json")
 
 
 # The rest of this file connects a node to Anachron. You do not need to read it.
 
+_encode_report = json.JSONEncoder(default=lambda value: {"python": repr(value)}).encode
+
 
 class _Pipe:
-    """Standard input, for a node that uses the operating system's clocks. Anachron's supervisor simulates those."""
+    """Standard input, for a node that uses the operating system's clocks, as with `--live`."""
 
     def __init__(self) -> None:
         self.partial_line = b""
@@ -214,6 +223,7 @@ class _Pipe:
 
     def receive(self, timeout: float | None) -> list[bytes] | None:
         """Waits for at most `timeout` seconds. Returns the lines that have arrived, or `None` at the end of the input."""
+        sys.stdout.flush()
         chunk = self.read(timeout)
         if chunk == b"":
             return None
@@ -244,16 +254,18 @@ class _Pipe:
 
 
 class _Lockstep:
-    """Standard input, clocks and randomness, for a node that runs in virtual time without the supervisor.
+    """Standard input, clocks and randomness, for a node that takes its virtual time from Anachron.
 
     See "Lockstep" in Anachron's docs/reference/node-runtime.md. Times are in nanoseconds.
     """
 
     MONOTONIC, WALL = 0, 1
+    SYSTEM_CLOCKS = (time.monotonic_ns, time.time_ns)
     # Each reading advances a clock, so that no two are equal. A node that gets too far ahead waits for virtual time.
     TICK, MAX_LEAD = 1_001, 1_000_000
 
-    def __init__(self, setting: str) -> None:
+    def __init__(self, setting: str, is_supervised: bool) -> None:
+        self.is_supervised, self.thread = is_supervised, _thread.get_ident()
         seed, *self.now = map(int, setting.split())
         self.readings = list(self.now)
         self.inbox: list[bytes] = []
@@ -275,10 +287,11 @@ class _Lockstep:
     def wait(self, deadline: int | None) -> None:
         """Ends the step, and waits for the next."""
         threading = sys.modules.get("threading")
-        if threading and threading.active_count() > 1:
+        if not self.is_supervised and threading and threading.active_count() > 1:
             raise RuntimeError("threads cannot run in lockstep; use `self.after` and `self.every` instead")
         sys.stderr.flush()
-        print("@idle" if deadline is None else f"@idle {deadline}", flush=True)
+        sys.stdout.write("@idle\n" if deadline is None else f"@idle {deadline}\n")
+        sys.stdout.flush()
         self.start_step()
 
     def start_step(self) -> None:
@@ -295,8 +308,14 @@ class _Lockstep:
                 self.inbox.append(line)
         sys.exit()
 
+    def is_other_thread(self) -> bool:
+        """Returns whether the caller is a thread that takes its time from the supervisor."""
+        return self.is_supervised and _thread.get_ident() != self.thread
+
     def read_clock(self, clock: int) -> int:
         """Returns the time on one of the two clocks."""
+        if self.is_other_thread():
+            return self.SYSTEM_CLOCKS[clock]()
         if self.readings[clock] - self.now[clock] > self.MAX_LEAD:
             self.wait(self.now[self.MONOTONIC] + self.MAX_LEAD)
         self.readings[clock] += self.TICK
@@ -304,6 +323,9 @@ class _Lockstep:
 
     def sleep(self, seconds: float) -> None:
         """Lets virtual time pass without handling messages."""
+        if self.is_other_thread():
+            select.select([], [], [], seconds)
+            return
         deadline = self.deadline(seconds)
         while self.now[self.MONOTONIC] < deadline:
             self.wait(deadline)
@@ -374,5 +396,6 @@ class _Lockstep:
         random.seed()
 
 
-_setting = os.environ.pop("ANACHRON_LOCKSTEP", None)
-_input = _Lockstep(_setting) if _setting else _Pipe()
+_offer = os.environ.pop("ANACHRON_LOCKSTEP_OFFER", None)
+_setting = os.environ.pop("ANACHRON_LOCKSTEP", _offer)
+_input = _Lockstep(_setting, is_supervised=_offer is not None) if _setting else _Pipe()

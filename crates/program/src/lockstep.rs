@@ -11,6 +11,11 @@
 //!
 //! Standard error is a separate pipe, so its lines could arrive after `@idle`. To assign them to the right step, this
 //! module then writes a marker to that pipe itself, and reads up to the marker.
+//!
+//! A program may also accept the protocol [under the supervisor](supervised), and then has the same run in both modes.
+
+mod session;
+mod supervised;
 
 use std::io;
 use std::process::Command;
@@ -23,14 +28,13 @@ use std::{env, mem, thread};
 use anachron_cell::{CPU_LIMIT_SECS, Clocks, KillReason, MAX_OUTPUT_BYTES, RunStatus};
 
 use crate::child::{MAX_BUFFERED_LINES, PipedChild, lines, raise_file_limit, spawn_writer};
-use crate::message::{Envelope, truncate};
 use crate::process::RunOutput;
+pub(crate) use session::Breach;
+use session::{GREETING, STEP, Session, Signal, setting};
+pub(crate) use supervised::Supervised;
 
 /// The environment variable that holds the seed and the initial clocks.
 const VARIABLE: &str = "ANACHRON_LOCKSTEP";
-/// The line with which a program accepts the protocol.
-const GREETING: &str = "@lockstep";
-const IDLE: &str = "@idle";
 /// The end of a step's standard error.
 const MARKER: &str = "\0end of step\0";
 
@@ -42,19 +46,6 @@ const START_LIMIT: Duration = Duration::from_secs(20);
 const DRAIN_LIMIT: Duration = Duration::from_secs(2);
 /// The interval at which a silent program is checked for having exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// After [`MAX_SHORT_SLEEPS`] shorter sleeps without input, a sleep lasts at least this long, as under the supervisor.
-/// Otherwise a timer of zero would stop virtual time.
-const MIN_SLEEP_NS: u64 = 1_000_000;
-const MAX_SHORT_SLEEPS: u32 = 5;
-
-/// A departure from the protocol. The process has been killed.
-pub(crate) enum Breach {
-    /// The program does not implement the protocol, as the given observation shows.
-    Unsupported(String),
-    /// The program wrote this malformed `@idle` line.
-    InvalidIdle(String),
-}
 
 enum Event {
     Stdout(String),
@@ -74,18 +65,15 @@ pub(crate) struct Lockstep {
     events: Receiver<Event>,
     /// Writes to the program's standard error.
     marker: Sender<Vec<u8>>,
-    /// The messages of the next step.
-    input: Vec<u8>,
+    session: Session,
     stdout: Vec<String>,
     stderr: Vec<String>,
     /// The start of a line of standard error that an earlier step did not finish.
     partial_line: String,
     /// The memory that the current step's output occupies.
     output_bytes: usize,
-    has_greeted: bool,
     has_been_idle: bool,
     is_stdout_closed: bool,
-    short_sleeps: u32,
     interrupt: Interrupt,
     pub(crate) breach: Option<Breach>,
 }
@@ -136,7 +124,7 @@ impl Lockstep {
         interrupt: Interrupt,
     ) -> io::Result<Self> {
         raise_file_limit();
-        command.env(VARIABLE, format!("{seed} {} {}", now.monotonic, now.wall));
+        command.env(VARIABLE, setting(seed, now));
         // Python decides these before a program's first line runs. The hash seed determines the order of a set.
         command.env("PYTHONDONTWRITEBYTECODE", "1").env("PYTHONIOENCODING", "utf-8");
         if env::var("PYTHONHASHSEED").ok().is_none_or(|seed| seed.parse::<u32>().is_err()) {
@@ -158,22 +146,20 @@ impl Lockstep {
             child,
             events,
             marker,
-            input: Vec::new(),
+            session: Session::default(),
             stdout: Vec::new(),
             stderr: Vec::new(),
             partial_line: String::new(),
             output_bytes: 0,
-            has_greeted: false,
             has_been_idle: false,
             is_stdout_closed: false,
-            short_sleeps: 0,
             interrupt,
             breach: None,
         })
     }
 
     pub(crate) fn write(&mut self, bytes: &[u8]) {
-        self.input.extend(bytes);
+        self.session.input.extend(bytes);
     }
 
     /// Returns the unterminated last line of standard error, if there is one.
@@ -183,16 +169,7 @@ impl Lockstep {
 
     /// Runs one step.
     pub(crate) fn run(&mut self, now: Clocks, is_limit_reduced: bool) -> RunOutput {
-        if !self.input.is_empty() {
-            self.short_sleeps = 0;
-        }
-        let input = mem::take(&mut self.input);
-        // Until the greeting, only `init` is sent. A program that lacks the extension then responds, and does not crash.
-        self.child.send(if self.has_greeted {
-            [format!("@time {} {}\n", now.monotonic, now.wall).as_bytes(), &input, b"@step\n"].concat()
-        } else {
-            input
-        });
+        self.child.send(self.session.start_step(now));
         self.output_bytes = 0;
         let end = self.read_step(match (self.has_been_idle, is_limit_reduced) {
             (false, _) => START_LIMIT,
@@ -209,7 +186,7 @@ impl Lockstep {
             self.stderr.extend(rest);
         }
         let (status, wakes_at) = match end {
-            End::Idle(wake) => (RunStatus::Quiet, wake.map(|wake| self.lengthen_sleep(now.monotonic, wake))),
+            End::Idle(wake) => (RunStatus::Quiet, self.session.wake_time(now, wake)),
             End::Status(status) => (status, None),
             End::Breach(breach) => {
                 self.breach = Some(breach);
@@ -222,12 +199,6 @@ impl Lockstep {
             stderr: mem::take(&mut self.stderr),
             wakes_at,
         }
-    }
-
-    fn lengthen_sleep(&mut self, now: u64, wake: u64) -> u64 {
-        let earliest = now.saturating_add(MIN_SLEEP_NS);
-        self.short_sleeps = if wake < earliest { self.short_sleeps.saturating_add(1) } else { 0 };
-        if self.short_sleeps > MAX_SHORT_SLEEPS { earliest } else { wake }
     }
 
     /// Collects output until the program is idle, exits or exceeds a limit.
@@ -265,7 +236,7 @@ impl Lockstep {
                     return End::Status(RunStatus::Restless(KillReason::Stuck));
                 }
                 _ if !has_expired => {}
-                _ if self.has_greeted => return End::Status(RunStatus::Restless(KillReason::Stuck)),
+                _ if self.session.has_greeted => return End::Status(RunStatus::Restless(KillReason::Stuck)),
                 _ => {
                     let observation = format!(
                         "it did not write and flush the line `{GREETING}` within {} s",
@@ -278,31 +249,18 @@ impl Lockstep {
     }
 
     fn handle_stdout(&mut self, line: String) -> Option<End> {
-        if !self.has_greeted {
-            if let Some(before) = line.strip_suffix(GREETING) {
-                self.push_unterminated(before);
-                self.has_greeted = true;
-                self.child.send(b"@step\n".to_vec());
-                return None;
-            } else if Envelope::parse(&line).is_ok() {
-                let observation = format!("it sent a message without first writing `{GREETING}`");
-                return Some(End::Breach(Breach::Unsupported(observation)));
-            }
-        } else if let Some((before, wake)) = split_idle(&line) {
-            self.push_unterminated(before);
-            self.has_been_idle = true;
-            return Some(End::Idle(wake));
-        } else if line.starts_with(IDLE) {
-            return Some(End::Breach(Breach::InvalidIdle(truncate(&line))));
-        }
         self.output_bytes += size_of::<String>() + line.len();
-        self.stdout.push(line);
-        None
-    }
-
-    /// Keeps the text, if any, that the program printed without a newline before a line of the protocol.
-    fn push_unterminated(&mut self, text: &str) {
-        self.stdout.extend((!text.is_empty()).then(|| text.to_owned()));
+        match self.session.read_line(line, &mut self.stdout)? {
+            Signal::Greeting => {
+                self.child.send(STEP.to_vec());
+                None
+            }
+            Signal::Idle(wake) => {
+                self.has_been_idle = true;
+                Some(End::Idle(wake))
+            }
+            Signal::Breach(breach) => Some(End::Breach(breach)),
+        }
     }
 
     fn push_stderr(&mut self, line: &str) {
@@ -326,11 +284,4 @@ impl Lockstep {
             }
         }
     }
-}
-
-/// If a line ends with `@idle` and an optional time, returns the text before that, and the time.
-fn split_idle(line: &str) -> Option<(&str, Option<u64>)> {
-    let (before, time) = line.rsplit_once(IDLE)?;
-    let time = time.trim();
-    Some((before, if time.is_empty() { None } else { Some(time.parse().ok()?) }))
 }

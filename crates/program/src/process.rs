@@ -2,14 +2,14 @@
 
 use std::process::Command;
 
-use anachron_cell::{Clocks, PolicyViolation, RunStatus, StartError, Supervisor};
+use anachron_cell::{Clocks, PolicyViolation, RunStatus, StartError};
 
 use crate::live::{Live, Recording};
-use crate::lockstep::{Breach, Interrupt, Lockstep};
+use crate::lockstep::{Breach, Interrupt, Lockstep, Supervised};
 
 /// The process of a node program.
 pub(crate) enum Process {
-    Supervised(Box<Supervisor>),
+    Supervised(Box<Supervised>),
     Lockstep(Box<Lockstep>),
     Live(Live),
 }
@@ -41,7 +41,7 @@ impl Process {
                 .map(|lockstep| Self::Lockstep(Box::new(lockstep)))
                 .map_err(StartError::Program),
             (None, None) => {
-                Supervisor::start(command, seed, now).map(|supervisor| Self::Supervised(Box::new(supervisor)))
+                Supervised::start(command, seed, now).map(|process| Self::Supervised(Box::new(process)))
             }
             (Some(recording), _) => {
                 Live::start(command, recording, incarnation).map(Self::Live).map_err(StartError::Program)
@@ -51,7 +51,7 @@ impl Process {
 
     pub(crate) fn write(&mut self, bytes: &[u8]) {
         match self {
-            Self::Supervised(supervisor) => supervisor.write(bytes),
+            Self::Supervised(process) => process.write(bytes),
             Self::Lockstep(lockstep) => lockstep.write(bytes),
             Self::Live(live) => live.write(bytes),
         }
@@ -61,13 +61,11 @@ impl Process {
     /// computation.
     pub(crate) fn run(&mut self, now: Clocks, reduce_cpu_limit: bool) -> RunOutput {
         match self {
-            Self::Supervised(supervisor) => {
+            Self::Supervised(process) => {
                 if reduce_cpu_limit {
-                    supervisor.set_cpu_limit(1);
+                    process.supervisor.set_cpu_limit(1);
                 }
-                let status = supervisor.run(now);
-                let (stdout, stderr) = (supervisor.take_stdout(), supervisor.take_stderr());
-                RunOutput { status, stdout, stderr, wakes_at: supervisor.wakes_at(now) }
+                process.run(now)
             }
             Self::Lockstep(lockstep) => lockstep.run(now, reduce_cpu_limit),
             Self::Live(live) => live.run(now.monotonic),
@@ -77,7 +75,7 @@ impl Process {
     /// Returns the text after the last newline of standard output and of standard error, if there is any.
     pub(crate) fn take_unfinished_lines(&mut self) -> [Option<String>; 2] {
         match self {
-            Self::Supervised(supervisor) => supervisor.take_unfinished_lines(),
+            Self::Supervised(process) => process.supervisor.take_unfinished_lines(),
             Self::Lockstep(lockstep) => [None, lockstep.take_partial_line()],
             Self::Live(_) => [None, None],
         }
@@ -85,25 +83,29 @@ impl Process {
 
     /// Returns the departure from the lockstep protocol that ended the last step, if any.
     pub(crate) fn take_breach(&mut self) -> Option<Breach> {
-        if let Self::Lockstep(lockstep) = self { lockstep.breach.take() } else { None }
+        match self {
+            Self::Supervised(process) => process.breach.take(),
+            Self::Lockstep(lockstep) => lockstep.breach.take(),
+            Self::Live(_) => None,
+        }
     }
 
     /// Keeps the supervisor from suspending a thread before the monotonic time `until`.
     pub(crate) fn suppress_stalls(&mut self, until: u64) {
-        if let Self::Supervised(supervisor) = self {
-            supervisor.suppress_stalls(until);
+        if let Self::Supervised(process) = self {
+            process.supervisor.suppress_stalls(until);
         }
     }
 
     /// Returns whether the supervisor has suspended a thread in the middle of its work.
     pub(crate) fn is_stalled(&self) -> bool {
-        matches!(self, Self::Supervised(supervisor) if supervisor.is_stalled())
+        matches!(self, Self::Supervised(process) if process.supervisor.is_stalled())
     }
 
     /// Returns the policy violations that the supervisor has recorded.
     pub(crate) fn violations(&self) -> Vec<PolicyViolation> {
         match self {
-            Self::Supervised(supervisor) => supervisor.violations().collect(),
+            Self::Supervised(process) => process.supervisor.violations().collect(),
             Self::Lockstep(_) | Self::Live(_) => Vec::new(),
         }
     }
