@@ -1,0 +1,1 @@
+"""Builds the generated scenarios, with a module for each assignment."""

@@ -1,0 +1,150 @@
+"""Scenarios for primary-backup replication, which crash nodes in the middle of a burst of requests until one is left."""
+
+from .schedule import DEADLINE, Schedule
+
+HEARTBEAT_INTERVAL = 100
+# A message takes 0.2 ms, or this much longer. A node may take another 0.25 ms to read it.
+SLOW = 49.3
+FAST_OR_SLOW = {"mixture": [{"weight": 1, "latency": "0ms"}, {"weight": 1, "latency": f"{SLOW}ms"}]}
+# The time after a crash from which requests must succeed.
+RECOVERY = 2001
+
+
+class Crashes(Schedule):
+    """A scenario in which the nodes start at the given times, and crash one after another."""
+
+    def __init__(self, starts: list[float], title: str, setup: str) -> None:
+        super().__init__(len(starts), title, setup, "200us", timeout=3000, starts=starts)
+        self.up = self.all
+        # The first keys of the last burst.
+        self.revealed: list[int] = []
+        # A message must not arrive before its receiver has started.
+        self.now = 0
+        self.links("slow-link", self.all, self.all, max(starts), extra=f"{max(starts) - min(starts)}ms")
+
+    def prepare(self, count: int) -> list[int]:
+        """Returns new keys for a burst, after writing 1 to some of them."""
+        keys = [self.new_key() for _ in range(count)]
+        for key in keys:
+            if key == keys[0] or self.chance(0.6):
+                self.call(self.up[0], 1, key=key, takes=59)
+                self.now += 60
+        return keys
+
+    def burst(self, keys: list[int], duration: float, is_forwarded: bool = False) -> None:
+        """Sends a write for each key, followed by requests that could reveal it. The first may be a forwarded `cas`."""
+        self.revealed = keys[:3]
+        for key in keys:
+            value = self.random.choice([0, 2, 2])
+            # A primary that handles one request at a time gets no further than the first key.
+            followers = [None, [1, 3], [value, value], None if is_forwarded else value]
+            is_first = key == keys[0]
+            requests = [[1, value] if (is_first and is_forwarded) or self.chance(0.4) else value]
+            requests += followers if is_first else [self.random.choice([*followers, 3])]
+            delays = sorted(self.random.uniform(duration / 2, duration) for _ in requests)
+            for position, (request, delay) in enumerate(zip(requests, delays, strict=True)):
+                is_leading = is_first and position == 0
+                is_direct = not is_forwarded if is_leading else self.chance(0.6)
+                self.call(self.up[0] if is_direct else self.random.choice(self.up[1:]), request, delay * (not is_leading), key)
+
+    def crash(self, nodes: str, deaf: str) -> None:
+        """Crashes nodes, and loses the messages that are in flight from them to `deaf`."""
+        self.fault("crash", self.names(nodes), None)
+        self.links("cut", nodes, deaf, 50)
+        self.up = "".join(node for node in self.up if node not in nodes)
+
+    def recover(self, writes: int) -> None:
+        """Waits until the cluster must be available, and then reads every key and writes new ones."""
+        self.now += RECOVERY
+        self.call(self.up[-1], required=True)
+        self.read_keys(self.up[0], self.keys[1:], 20)
+        for number in range(writes):
+            # A backup that has kept an update of the old primary gets another result for a `cas`.
+            key = self.revealed[number] if number < len(self.revealed) else self.new_key()
+            self.call(self.random.choice(self.up), [1, 4] if key in self.revealed else 4, key=key, takes=29)
+            self.now += 30
+        self.now = max(self.now, *(client.free_at for client in self.clients if client.is_required))
+
+
+def aimed(size: int, plan: str, title: str, writes: int = 0) -> Schedule:
+    """Each crash loses all that a node has sent to some others since one of its heartbeats.
+
+    A step of the plan is the number of heartbeats since the last step or `*` for a full recovery, the nodes that crash, and those
+    that miss their last messages. The nodes' timers fire 3 ms apart, so a failure detector with a timeout of 500 ms fires at
+    the fifth heartbeat however often it checks, or at the fourth if it has missed one. The burst and the crash follow that at once.
+    """
+    steps = [step.split() for step in plan.split(", ")]
+    is_early = steps[0][0] == "0"
+    s = Crashes([4] * size if is_early else [1, 4, 7, 10][:size], title, "Each crash comes 49 ms after a burst of requests.")
+    s.now = 0 if is_early else 100
+    bursts = [[s.new_key()] if is_early else s.prepare(4) for _ in steps]
+    beat = 0 if is_early else s.now // HEARTBEAT_INTERVAL + 3
+    for index, (gap, nodes, deaf) in enumerate(steps):
+        if gap == "*":
+            s.recover(writes)
+        beat = s.now // HEARTBEAT_INTERVAL + 2 if gap == "*" else beat + int(gap)
+        s.now = beat * HEARTBEAT_INTERVAL + s.starts[nodes[0]] - 0.1 * (beat > 0)
+        keys = bursts[index] if s.up[0] in nodes else bursts[index][:1]
+        if all(step[0] == "*" for step in steps[index + 1 : index + 2]):
+            # The acknowledgement of an earlier write arrives during the burst. That would spoil the aim of the next crash.
+            s.links("slow-link", s.others(nodes), nodes, 4, -3, extra="10ms")
+            s.call(s.up[0], 1, -2, keys[0]) if beat else None
+        s.links("slow-link", nodes, deaf, 49, extra=f"{SLOW}ms")
+        s.now += 0.4
+        for key in s.revealed:
+            s.call(s.up[0], key=key)
+        s.burst(keys, 2, is_forwarded=s.up[1] not in deaf + nodes)
+        s.call(s.up[0], delay=25, key=keys[0])
+        s.now += 48.6
+        s.crash(nodes, deaf)
+        s.setup += f" At {s.now:.0f} ms, the last messages from {' and '.join(s.names(nodes))} to {' and '.join(s.names(deaf))} are lost."
+    s.recover(0)
+    return s
+
+
+def scattered(starts: list[float], order: str, gap: int, title: str) -> Schedule:
+    """Every message is as fast or as slow as it may be, and a crash loses the slow ones. Without a `gap`, the cluster recovers."""
+    setup = "The nodes start up to 49 ms apart. Messages take either 0.2 ms or 49.5 ms, and a crash loses those in flight. "
+    s = Crashes(starts, title, setup + "Clients send a burst of requests before each crash, and keep writing during the failover.")
+    for node, start in s.starts.items():
+        s.call(node, 1, start + 0.5, s.new_key(), required=True)
+    s.now, calm_from = max(starts) + DEADLINE, max(starts)
+    for node in order:
+        keys = s.prepare(7 if node == s.up[0] else 2)
+        s.burst(keys, 90)
+        s.now += 100
+        s.crash(node, s.others(node))
+        # The writes are densest around the failure timeout that the handout suggests.
+        for delay in [s.random.uniform(0, 400), *range(400, 700, 25)] if len(s.up) > 1 else []:
+            s.call(s.random.choice(s.up), 5, delay, s.new_key())
+        # Fast messages let a slow design catch up before its requests must succeed.
+        start, calm_from = calm_from, s.now + min(gap or 1000, 1000)
+        s.links("slow-link", s.all, s.all, calm_from - start, start - s.now, extra=FAST_OR_SLOW)
+        if gap and len(s.up) > 1:
+            s.now += gap
+        else:
+            s.recover(3 * (len(s.up) > 1))
+            calm_from = s.now
+    return s
+
+
+def scenarios() -> dict[str, Schedule]:
+    """Returns the scenarios by name."""
+    return {
+        "first-write": aimed(3, "0 a b, * b c", "The primary crashes before its first heartbeat"),
+        "three-at-once": aimed(4, "1 abc d", "Only the last of four nodes survives"),
+        "orphans-at-successor": aimed(4, "1 a cd, * b d, * c d", "The next primary has updates that a backup lacks"),
+        "orphans-at-backup": aimed(4, "1 a b, * b c, * c d", "A backup has updates that the next primary lacks", 20),
+        "early-read": aimed(3, "1 a c, 5 b c", "A new primary crashes as it takes over"),
+        "earlier-read": aimed(3, "1 a c, 4 b c", "A new primary with a timeout of 400 ms crashes as it takes over"),
+        "earliest-read": aimed(3, "1 a c, 3 b c", "A new primary with a timeout of 300 ms crashes as it takes over"),
+        "partial-takeover": aimed(4, "1 a cd, 5 b c, * c d", "A state transfer misses the next primary", 4),
+        "skipped-backup": aimed(4, "1 a d, 5 bc d", "A state transfer misses the last backup"),
+        "three-takeovers": aimed(4, "1 a b, 4 b d, 5 c d", "Each primary crashes as it takes over"),
+        "crash-during-takeover": aimed(4, "1 a c, 3 d b, * b c", "A backup crashes before the state transfer"),
+        "second-crash": aimed(4, "1 b c, 4 c a, * a d", "A backup crashes as it detects another's crash"),
+        "late-backups": scattered([1, 50, 25, 50], "abc", 0, "The backups start late"),
+        "late-primary": scattered([50, 1, 30], "ab", 700, "The primary starts late"),
+        "busy-takeovers": scattered([1, 40, 1, 20], "abc", 350, "Primaries crash soon after they take over"),
+        "backups-first": scattered([30, 1, 50, 10], "bac", 150, "A backup crashes just before the primary"),
+    }
