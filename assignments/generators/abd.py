@@ -75,7 +75,9 @@ def partial_writes(size: int) -> Schedule:
     minority = s.all[: size // 2]
     # The holders of a's unfinished write, and a quorum that starts with its coordinator, up to symmetry.
     quorums = ["ab", "ba"] if size == 3 else ["abc", "acd", "bac", "bcd", "cab", "cad", "cbd"]
-    arrangements = [pair for pair in itertools.product(["a", "ab"][: size // 2], quorums) if set(pair[0]) & set(pair[1])]
+    arrangements = [
+        pair for pair in itertools.product(["a", "ab"][: size // 2], quorums) if set(pair[0]) & set(pair[1])
+    ]
     situations = ["old value", "repeated value", "no value", "second write", "second attempt"]
     for index, (holders, quorum) in enumerate(arrangements):
         # Five nodes have many arrangements, so those take turns with the last three situations.
@@ -159,13 +161,17 @@ class Quorums(Schedule):
     def quorum(self, node: str, is_informed: bool) -> str:
         """Adds the nodes with the newest values, or with the oldest, until there is a majority."""
         shuffled = self.group(node, len(self.all))[len(node) :]
-        return (node + "".join(sorted(shuffled, key=self.versions.__getitem__, reverse=is_informed)))[: self.majority]
+        return (node + "".join(sorted(shuffled, key=self.versions.__getitem__, reverse=is_informed)))[
+            : self.majority
+        ]
 
     def request(self, quorum: str, value: object = None, stuck: str = "", duration: float = 9.5) -> None:
         """Sends a request to the first node of `quorum`, and keeps it waiting if it is `stuck` at some point."""
         node, newest = quorum[0], max(self.versions.values())
         holders = {other for other in self.all if self.versions[other] == newest}
-        self.situations.append((value is None, stuck, duration, len(holders), len(holders & set(quorum)), node in holders))
+        self.situations.append(
+            (value is None, stuck, duration, len(holders), len(holders & set(quorum)), node in holders)
+        )
         updated = self.quorum(node, is_informed=True)[:-1] if stuck == "update" else quorum
         # The messages of the query phase are sent in the first 3 ms, and those of the update phase in the next 5.
         if stuck == "answers":
@@ -196,7 +202,9 @@ class Quorums(Schedule):
             self.new_key()
         self.versions, base = dict.fromkeys(self.all, 0), self.random.randrange(100) * 10
         first, choice = self.random.choice(self.all), self.random.choice
-        values = itertools.count() if self.chance(0.7) else itertools.cycle(choice([[0, 1], [0, 1, 1], [1, 1, 0]]))
+        values = (
+            itertools.count() if self.chance(0.7) else itertools.cycle(choice([[0, 1], [0, 1, 1], [1, 1, 0]]))
+        )
 
         def value(odds: float) -> int | None:
             return base + next(values) if self.chance(odds) else None
@@ -222,7 +230,9 @@ class Quorums(Schedule):
             self.call(first, value(0.7), key=0, takes=30)
             self.now += 9.5
         if self.chance(0.6):
-            self.request(self.quorum(first, self.chance(0.3)), value(0.4), choice(["", "", "query", "update"]))
+            self.request(
+                self.quorum(first, self.chance(0.3)), value(0.4), choice(["", "", "query", "update"])
+            )
         # The first request continues, and then every old message arrives and every request finishes.
         for waiting, duration in [(first, 7), (self.all, 120)]:
             self.release(waiting, odds=1)

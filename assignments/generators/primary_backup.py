@@ -45,7 +45,12 @@ class Crashes(Schedule):
             for position, (request, delay) in enumerate(zip(requests, delays, strict=True)):
                 is_leading = is_first and position == 0
                 is_direct = not is_forwarded if is_leading else self.chance(0.6)
-                self.call(self.up[0] if is_direct else self.random.choice(self.up[1:]), request, delay * (not is_leading), key)
+                self.call(
+                    self.up[0] if is_direct else self.random.choice(self.up[1:]),
+                    request,
+                    delay * (not is_leading),
+                    key,
+                )
 
     def crash(self, nodes: str, deaf: str) -> None:
         """Crashes nodes, and loses the messages that are in flight from them to `deaf`."""
@@ -69,13 +74,17 @@ class Crashes(Schedule):
 def aimed(size: int, plan: str, title: str, writes: int = 0) -> Schedule:
     """Each crash loses all that a node has sent to some others since one of its heartbeats.
 
-    A step of the plan is the number of heartbeats since the last step or `*` for a full recovery, the nodes that crash, and those
-    that miss their last messages. The nodes' timers fire 3 ms apart, so a failure detector with a timeout of 500 ms fires at
-    the fifth heartbeat however often it checks, or at the fourth if it has missed one. The burst and the crash follow that at once.
+    A step of the plan has the number of heartbeats since the last step or `*` for a full recovery, the nodes that crash, and
+    those that miss their last messages. The nodes' timers are 3 ms apart, so a failure detector with a timeout of 500 ms fires
+    at about the fifth heartbeat however often it checks, or at the fourth if it has missed one. A burst follows at once.
     """
     steps = [step.split() for step in plan.split(", ")]
     is_early = steps[0][0] == "0"
-    s = Crashes([4] * size if is_early else [1, 4, 7, 10][:size], title, "Each crash comes 49 ms after a burst of requests.")
+    s = Crashes(
+        [4] * size if is_early else [1, 4, 7, 10][:size],
+        title,
+        "Each crash comes 49 ms after a burst of requests.",
+    )
     s.now = 0 if is_early else 100
     bursts = [[s.new_key()] if is_early else s.prepare(4) for _ in steps]
     beat = 0 if is_early else s.now // HEARTBEAT_INTERVAL + 3
@@ -83,29 +92,39 @@ def aimed(size: int, plan: str, title: str, writes: int = 0) -> Schedule:
         if gap == "*":
             s.recover(writes)
         beat = s.now // HEARTBEAT_INTERVAL + 2 if gap == "*" else beat + int(gap)
-        s.now = beat * HEARTBEAT_INTERVAL + s.starts[nodes[0]] - 0.1 * (beat > 0)
+        s.now = beat * HEARTBEAT_INTERVAL + s.starts[nodes[0]]
+        # A failure detector that does not wait for its node's heartbeat fires up to 9 ms before it.
+        lead = 10 if index and gap != "*" else 0.1
         keys = bursts[index] if s.up[0] in nodes else bursts[index][:1]
-        if all(step[0] == "*" for step in steps[index + 1 : index + 2]):
+        # A forwarded request can be repeated only if it reaches the next primary.
+        is_forwarded = s.up[1] not in deaf + nodes
+        if not is_forwarded and all(step[0] == "*" for step in steps[index + 1 : index + 2]):
             # The acknowledgement of an earlier write arrives during the burst. That would spoil the aim of the next crash.
             s.links("slow-link", s.others(nodes), nodes, 4, -3, extra="10ms")
-            s.call(s.up[0], 1, -2, keys[0]) if beat else None
-        s.links("slow-link", nodes, deaf, 49, extra=f"{SLOW}ms")
-        s.now += 0.4
+            if beat:
+                s.call(s.up[0], 1, -2, keys[0])
+        s.links("slow-link", nodes, deaf, 49, delay=-lead, extra=f"{SLOW}ms")
+        s.now += 0.3
         for key in s.revealed:
             s.call(s.up[0], key=key)
-        s.burst(keys, 2, is_forwarded=s.up[1] not in deaf + nodes)
+            s.call(s.up[0], delay=30, key=key)
+        s.burst(keys, 2, is_forwarded)
         s.call(s.up[0], delay=25, key=keys[0])
-        s.now += 48.6
+        s.now += 48.7 - lead
         s.crash(nodes, deaf)
-        s.setup += f" At {s.now:.0f} ms, the last messages from {' and '.join(s.names(nodes))} to {' and '.join(s.names(deaf))} are lost."
+        sources, targets = (" and ".join(s.names(group)) for group in (nodes, deaf))
+        s.setup += f" At {s.now:.0f} ms, a crash loses the last messages from {sources} to {targets}."
     s.recover(0)
     return s
 
 
 def scattered(starts: list[float], order: str, gap: int, title: str) -> Schedule:
-    """Every message is as fast or as slow as it may be, and a crash loses the slow ones. Without a `gap`, the cluster recovers."""
-    setup = "The nodes start up to 49 ms apart. Messages take either 0.2 ms or 49.5 ms, and a crash loses those in flight. "
-    s = Crashes(starts, title, setup + "Clients send a burst of requests before each crash, and keep writing during the failover.")
+    """Each message is as fast or as slow as it may be. The nodes crash `gap` apart, or else after a full recovery."""
+    setup = (
+        "The nodes start up to 49 ms apart. Messages take either 0.2 ms or 49.5 ms, and a crash loses those in flight. "
+        "Clients send a burst of requests before each crash, and keep writing during the failover."
+    )
+    s = Crashes(starts, title, setup)
     for node, start in s.starts.items():
         s.call(node, 1, start + 0.5, s.new_key(), required=True)
     s.now, calm_from = max(starts) + DEADLINE, max(starts)
@@ -133,15 +152,25 @@ def scenarios() -> dict[str, Schedule]:
     return {
         "first-write": aimed(3, "0 a b, * b c", "The primary crashes before its first heartbeat"),
         "three-at-once": aimed(4, "1 abc d", "Only the last of four nodes survives"),
-        "orphans-at-successor": aimed(4, "1 a cd, * b d, * c d", "The next primary has updates that a backup lacks"),
-        "orphans-at-backup": aimed(4, "1 a b, * b c, * c d", "A backup has updates that the next primary lacks", 20),
+        "orphans-at-successor": aimed(
+            4, "1 a cd, * b d, * c d", "The next primary has updates that a backup lacks"
+        ),
+        "orphans-at-backup": aimed(
+            4, "1 a b, * b c, * c d", "A backup has updates that the next primary lacks", 20
+        ),
         "early-read": aimed(3, "1 a c, 5 b c", "A new primary crashes as it takes over"),
-        "earlier-read": aimed(3, "1 a c, 4 b c", "A new primary with a timeout of 400 ms crashes as it takes over"),
-        "earliest-read": aimed(3, "1 a c, 3 b c", "A new primary with a timeout of 300 ms crashes as it takes over"),
+        "earlier-read": aimed(
+            3, "1 a c, 4 b c", "A new primary with a timeout of 400 ms crashes as it takes over"
+        ),
+        "earliest-read": aimed(
+            3, "1 a c, 3 b c", "A new primary with a timeout of 300 ms crashes as it takes over"
+        ),
         "partial-takeover": aimed(4, "1 a cd, 5 b c, * c d", "A state transfer misses the next primary", 4),
         "skipped-backup": aimed(4, "1 a d, 5 bc d", "A state transfer misses the last backup"),
         "three-takeovers": aimed(4, "1 a b, 4 b d, 5 c d", "Each primary crashes as it takes over"),
-        "crash-during-takeover": aimed(4, "1 a c, 3 d b, * b c", "A backup crashes before the state transfer"),
+        "crash-during-takeover": aimed(
+            4, "1 a c, 3 d b, * b c", "A backup crashes before the state transfer"
+        ),
         "second-crash": aimed(4, "1 b c, 4 c a, * a d", "A backup crashes as it detects another's crash"),
         "late-backups": scattered([1, 50, 25, 50], "abc", 0, "The backups start late"),
         "late-primary": scattered([50, 1, 30], "ab", 700, "The primary starts late"),

@@ -4,6 +4,7 @@ A model of the nodes' terms and logs tells who can win an election, and which re
 """
 
 import itertools
+import math
 from typing import Any
 
 from .schedule import Schedule, ms
@@ -12,18 +13,21 @@ LATENCY = 3
 # A pause after which a node's election timer has expired.
 ELECTION_TIMEOUT = 610
 # The time for which a majority must be connected before its requests must succeed.
-RECOVERY = 5001
+RECOVERY = 5010
+
+
+def is_prefix(log: list[int], other: list[int]) -> bool:
+    """Returns whether `other` starts with `log`."""
+    return other[: len(log)] == log
 
 
 class Terms(Schedule):
     """A series of trials. Each starts with equal logs, and has a few leaders that reach a bare majority or fewer."""
 
-    def __init__(
-        self, size: int, title: str, setup: str, restarts: float = 0, duplicates: bool = False, pre_vote: bool = False
-    ) -> None:
+    def __init__(self, size: int, title: str, setup: str, restarts: float = 0, copies: bool = False) -> None:
         super().__init__(size, title, setup, {"uniform": {"low": "2900us", "high": "3ms"}}, timeout=10_000)
-        self.restarts, self.duplicates, self.pre_vote = restarts, duplicates, pre_vote
-        if duplicates:
+        self.restarts, self.copies, self.pre_vote = restarts, copies, False
+        if copies:
             # The handout lets a node without a leader reject a copy of a request, so no client may get that error.
             self.timeout, self.attempts = 500, 2
         self.terms = dict.fromkeys(self.all, 0)
@@ -34,8 +38,8 @@ class Terms(Schedule):
 
     def spend(self, active: str, duration: float) -> None:
         """Lets time pass, in which the clocks of the other nodes are too slow for them to stand."""
-        if self.others(active):
-            self.fault("clock-drift", {"nodes": self.names(self.others(active)), "drift_ppm": -999_000}, duration)
+        if slow := self.names(self.others(active)):
+            self.fault("clock-drift", {"nodes": slow, "drift_ppm": -999_000}, duration)
         self.now += duration
 
     def restart(self, nodes: str, odds: float = 1) -> None:
@@ -56,8 +60,9 @@ class Terms(Schedule):
     def campaign(self, voters: str) -> None:
         """Makes the first of these nodes ask the others for their votes."""
         candidate, term = voters[0], max(self.terms[voter] for voter in voters)
-        for is_informed in [False, True] if candidate in self.leaders or self.terms[candidate] < term else [True]:
-            # A first attempt only tells the candidate the current term.
+        # A first attempt only tells the candidate the current term.
+        is_stale = candidate in self.leaders or self.terms[candidate] < term
+        for is_informed in [False, True] if is_stale else [True]:
             self.stand(candidate)
             duration = LATENCY * (3.5 if is_informed and self.pre_vote else 1.5)
             if is_informed and self.chance(0.15):
@@ -76,17 +81,20 @@ class Terms(Schedule):
 
     def describe(self, *step: object, nodes: str) -> None:
         """Records a step, and how the log of the first of these nodes compares with the others'."""
-        own, relations = self.logs[nodes[0]], set[object]()
-        for log in (self.logs[node] for node in nodes[1:]):
-            relations.add((log[: len(own)] == own, own[: len(log)] == log, len(log) >= len(own), log[-1] > own[-1]))
-        self.situations.append((*step, frozenset(relations), len(own) > len(self.committed), nodes[0] in self.former))
+        own, *logs = (self.logs[node] for node in nodes)
+        relations = frozenset(
+            (is_prefix(own, log), is_prefix(log, own), len(log) >= len(own), log[-1] > own[-1])
+            for log in logs
+        )
+        self.situations.append((*step, relations, len(own) > len(self.committed), nodes[0] in self.former))
 
     def write(self, reached: str, count: int, delay: float) -> None:
         """Sends writes of a new key to the first of these nodes, which replicates its log to the others."""
         leader = reached[0]
         for value in range(count):
             key = -1 if value else self.new_key()
-            self.call(leader, [value - 1, value] if value and self.chance(0.3) else value, delay + value / 4, key)
+            request = [value - 1, value] if value and self.chance(0.3) else value
+            self.call(leader, request, delay + value / 4, key)
         self.logs |= dict.fromkeys(reached, self.logs[leader] + [self.terms[leader]] * count)
         self.terms |= dict.fromkeys(reached, self.terms[leader])
         self.leaders -= set(reached[1:])
@@ -96,16 +104,17 @@ class Terms(Schedule):
         leader, count = reached[0], self.random.choice([0, 1, 1])
         self.describe("commit", count, nodes=reached)
         # Repairing a log may take a few heartbeats.
-        duration = 3.5 * LATENCY if count and all(self.logs[node] == self.logs[leader] for node in reached) else 220
+        is_quick = count and all(self.logs[node] == self.logs[leader] for node in reached)
+        duration = 3.5 * LATENCY if is_quick else 220
         self.withhold(leader, self.others(reached), duration + 2, loss=0.7)
-        if self.duplicates and self.chance(0.6):
-            self.record(*self.random.sample([leader, reached[1:]], 2))
+        if self.copies and self.chance(0.6):
+            self.record(*self.random.choice([(leader, reached[1:]), (reached[1:], leader)]))
         if count:
             self.call(leader, delay=LATENCY / 2 + 0.7)
         if count and duration > 100 and self.chance(0.4):
-            # A write that is forwarded and then overwritten must not take effect again.
-            self.record(reached[1], leader if self.duplicates else "")
-            self.call(reached[1], 7, 120, self.new_key(), takes=25)
+            # A write that is forwarded and then overwritten must not take effect again, even if it is its client's last.
+            self.record(reached[1], leader if self.copies else "", self.random.choice([0, 1500, 3000]))
+            self.call(reached[1], 7, 120, self.new_key(), takes=self.random.choice([25, math.inf]))
             self.call(leader, 8, 150)
         self.write(reached, count, self.random.choice([LATENCY, duration - 2.5 * LATENCY]))
         self.spend(leader, duration)
@@ -132,12 +141,19 @@ class Terms(Schedule):
             self.withhold(reached[1:], leader, duration, loss=0)
             self.call(leader, delay=LATENCY)
         self.write(reached, count, LATENCY)
+        if count and len(reached) > 1 and self.chance(0.4):
+            # The node that forwards a request cannot know its outcome either.
+            self.call(reached[1], 0, 2 * LATENCY, self.new_key())
         self.spend(leader, duration)
         self.restart(self.random.choice(reached), 0.3)
 
     def change_leader(self, previous: str) -> str:
         """Elects a node, preferably one that will undo entries, after an attempt by one that must lose."""
-        options = [node + "".join(rest) for node in self.all for rest in itertools.combinations(self.others(node), self.majority - 1)]
+        options = [
+            node + "".join(voters)
+            for node in self.all
+            for voters in itertools.combinations(self.others(node), self.majority - 1)
+        ]
         losers = [voters for voters in options if not self.can_win(voters)]
         if losers and self.chance(0.5):
             voters = self.random.choices(losers, [len(self.logs[voters[0]]) ** 2 for voters in losers])[0]
@@ -153,8 +169,12 @@ class Terms(Schedule):
             voters = self.random.choice(winners)[:-1]
             self.describe("split", nodes=voters)
             self.campaign(voters)
-        is_behind = {node: log == self.logs[previous][: len(log)] for node, log in self.logs.items()}
-        weights = [(1 if is_behind[voters[0]] else 4) * (1 if previous in voters else 3) * (2 if voters[0] in self.former else 1) for voters in winners]
+        weights = [
+            (1 if is_prefix(self.logs[voters[0]], self.logs[previous]) else 4)
+            * (1 if previous in voters else 3)
+            * (2 if voters[0] in self.former else 1)
+            for voters in winners
+        ]
         voters = self.random.choices(winners, weights)[0]
         self.describe("win", nodes=voters[0] + previous)
         self.campaign(voters)
@@ -167,7 +187,8 @@ class Terms(Schedule):
         self.stand(rivals)
         self.describe("compete", nodes=rivals)
         self.links("slow-link", rivals[1], self.all, 1, extra=ms(self.random.choice([0, 1, 4, 12])))
-        self.withhold(rivals[0], self.random.choice([rivals[1], self.others(self.group(rivals[0], self.majority))]), 1, loss=1) if self.chance(0.5) else None
+        if self.chance(0.5):
+            self.withhold(rivals[0], self.random.choice(self.others(rivals[0])), 1, loss=1)
         for source, target in itertools.permutations(rivals):
             self.withhold(source, target, 250, 1.5 * LATENCY, loss=1)
         self.now += 1.2 * LATENCY
@@ -181,6 +202,7 @@ class Terms(Schedule):
     def synchronize(self, voters: str) -> None:
         """Lets every node catch up, and then elects the first of these nodes."""
         self.call(self.random.choice(self.all), 0, 750, self.new_key())
+        self.release(self.all, 700, odds=1)
         self.now += 1000
         self.terms, self.leaders = dict.fromkeys(self.all, 0), set(self.all)
         self.logs, self.former, self.committed = {node: [0] for node in self.all}, set(), [0]
@@ -194,9 +216,11 @@ class Terms(Schedule):
             leader = voters[0]
             for action in self.random.sample(["commit", "stall"], self.random.choice([1, 1, 2])):
                 if action == "stall":
-                    self.stall(self.group(leader, self.random.choice([1, self.majority - 1, self.majority])), self.random.choice([0, 1, 1, 5]))
+                    size = self.random.choice([1, self.majority - 1, self.majority])
+                    self.stall(self.group(leader, size), self.random.choice([0, 1, 1, 5]))
                 else:
-                    self.commit(self.random.choice([voters, voters, self.group(leader, self.majority), self.group(leader, len(self.all))]))
+                    size = self.random.choice([self.majority, len(self.all)])
+                    self.commit(voters if self.chance(0.5) else self.group(leader, size))
             if number == 0 and self.chance(0.4):
                 self.compete(self.group(leader, 3)[1:])
             voters = self.change_leader(leader)
@@ -211,13 +235,14 @@ class Terms(Schedule):
         self.connect(group, RECOVERY + 1000)
 
 
-def random_trials(size: int, trials: int, title: str, **options: Any) -> Schedule:
+def random_trials(size: int, trials: int, title: str, pre_vote: bool = False, **options: Any) -> Schedule:
     """Many terms, after which every key is read."""
     setup = (
         "Pauses and slow clocks decide who stands for election, and some elections have two candidates. Each leader reaches a bare "
         "majority or fewer. The other messages are lost, or arrive in later terms. Deposed leaders receive requests too."
     )
     s = Terms(size, title, setup, **options)
+    s.pre_vote = pre_vote
     s.explore(trials)
     s.recover(s.all, "0ms")
     s.read_keys("a", s.keys, 15)
@@ -226,8 +251,8 @@ def random_trials(size: int, trials: int, title: str, **options: Any) -> Schedul
 
 def second_term() -> Schedule:
     """What a leader has learned about a follower in one term is false in its next."""
-    setup = "A leader replicates writes to one follower, and the next leader removes them. The first is elected again, and "
-    s = Terms(5, "A leader of five nodes is elected again", setup + "replicates a write to another. Then the other three take over.")
+    setup = "n1 replicates writes to n2, and loses them. It is elected again, and replicates one to n3. Then both are cut off."
+    s = Terms(5, "A leader of five nodes is elected again", setup)
     s.synchronize("abcde")
     s.stall("ab", 12)
     s.campaign("cde")
@@ -238,6 +263,27 @@ def second_term() -> Schedule:
     s.write("a", 1, LATENCY)
     s.spend("a", 220)
     s.recover("bde", "0ms")
+    return s
+
+
+def catch_up() -> Schedule:
+    """A follower lacks more entries than a leader can step over with one heartbeat each, or may keep after a snapshot."""
+    setup = "A follower misses 120 writes, and is then needed for a majority. Later it restarts and leads, and old messages arrive."
+    s = Terms(3, "A follower is far behind", setup, restarts=1, copies=True)
+    s.synchronize("abc")
+    s.record("b", "a", 9500)
+    s.withhold("a", "c", 2500, loss=1)
+    keys = [s.new_key() for _ in range(8)]
+    for value in range(120):
+        s.call("b" if value < len(keys) else "a", value, 20 * (value + 1), keys[value % len(keys)], takes=150)
+    s.spend("a", 2500)
+    s.recover("bc", "0ms")
+    s.restart("c")
+    s.synchronize("cab")
+    s.release(s.all, 300, odds=1)
+    s.now += 600
+    s.read_keys("c", keys, 15)
+    s.now += 1000
     return s
 
 
@@ -256,11 +302,12 @@ def scenarios() -> dict[str, Schedule]:
     """Returns the scenarios by name."""
     return {
         "terms-of-three": random_trials(3, 7, "Three nodes keep changing their leader"),
-        "copies-of-three": random_trials(3, 7, "Three nodes receive copies of old messages", duplicates=True),
+        "copies-of-three": random_trials(3, 7, "Three nodes receive copies of old messages", copies=True),
         "terms-of-five": random_trials(5, 5, "Five nodes keep changing their leader"),
-        "copies-of-five": random_trials(5, 5, "Five nodes receive copies of old messages", duplicates=True),
-        "restarts-of-three": random_trials(3, 6, "Three nodes restart while their leader changes", restarts=0.4),
-        "slow-elections": random_trials(3, 4, "Elections may take two round trips", duplicates=True, pre_vote=True),
+        "copies-of-five": random_trials(5, 5, "Five nodes receive copies of old messages", copies=True),
+        "restarts-of-three": random_trials(3, 6, "Three nodes restart as their leader changes", restarts=0.4),
+        "slow-elections": random_trials(3, 4, "Elections may be slow", copies=True, pre_vote=True),
+        "catch-up": catch_up(),
         "second-term": second_term(),
         "recoveries-of-three": recoveries(3),
         "recoveries-of-five": recoveries(5),

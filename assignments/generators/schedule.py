@@ -38,7 +38,13 @@ class Schedule:
     """The requests and faults of a scenario, up to the time `now`."""
 
     def __init__(
-        self, size: int, title: str, setup: str, latency: object, timeout: int = DEADLINE, starts: Iterable[float] = ()
+        self,
+        size: int,
+        title: str,
+        setup: str,
+        latency: object,
+        timeout: int = DEADLINE,
+        starts: Iterable[float] = (),
     ) -> None:
         self.title, self.setup, self.latency, self.timeout = title, setup, latency, timeout
         # The second generator decides what depends on earlier trials, so that a seed of the first determines a trial.
@@ -53,7 +59,7 @@ class Schedule:
         self.clients: list[Client] = []
         self.last_client = Client(is_required=False)
         self.faults: list[Json] = []
-        # The faults that wait for `release`, each with its start and the nodes that will receive its messages.
+        # The faults that wait for `release`, each with its earliest time and the nodes that will receive its messages.
         self.held: list[tuple[Json, float, str]] = []
         self.starts = dict(zip(self.all, starts or [1] * size, strict=True))
         for node, start in self.starts.items():
@@ -83,14 +89,22 @@ class Schedule:
         return self.keys[-1]
 
     def call(
-        self, node: str, value: object = None, delay: float = 0, key: int = -1, takes: float = 0, required: bool = False
+        self,
+        node: str,
+        value: object = None,
+        delay: float = 0,
+        key: int = -1,
+        takes: float = 0,
+        required: bool = False,
     ) -> None:
         """Schedules a read, a write of `value`, or a compare-and-set if `value` is a pair.
 
         The client is used again after `takes`, or else after its timeout. A `required` request must succeed in time.
         """
         start = self.now + delay
-        free = [client for client in self.clients if client.is_required == required and client.free_at < start]
+        free = [
+            client for client in self.clients if client.is_required == required and client.free_at < start
+        ]
         if not free:
             free = [Client(required)]
             self.clients += free
@@ -118,7 +132,13 @@ class Schedule:
         return self.faults[-1]
 
     def links(
-        self, kind: str, sources: str, targets: str, duration: float | None, delay: float = 0, **fields: object
+        self,
+        kind: str,
+        sources: str,
+        targets: str,
+        duration: float | None,
+        delay: float = 0,
+        **fields: object,
     ) -> Json:
         """Schedules a fault of the links from `sources` to `targets`, if there are any."""
         links = {"from": self.names(sources), "to": self.names(targets), **fields}
@@ -130,16 +150,18 @@ class Schedule:
             self.fault("partition", [self.names(group), *map(self.names, self.others(group))], duration)
         self.now += duration
 
-    def withhold(self, sources: str, targets: str, duration: float, delay: float = 0, loss: float = 0.5) -> None:
+    def withhold(
+        self, sources: str, targets: str, duration: float, delay: float = 0, loss: float = 0.5
+    ) -> None:
         """Loses the messages that are sent in a period with probability `loss`, and otherwise holds them."""
         fault = self.links("slow-link", sources, targets, duration, delay, extra=FOREVER)
         if fault and not self.chance(loss):
             self.held.append((fault, self.now + delay, targets))
 
-    def record(self, sources: str, targets: str) -> None:
+    def record(self, sources: str, targets: str, at_least: float = 0) -> None:
         """Holds a copy of every message from now on."""
         fault = self.links("delayed-duplicates", sources, targets, 1, duplicate=1)
-        self.held += [(fault, self.now, targets)] if fault else []
+        self.held += [(fault, self.now + at_least, targets)] if fault else []
 
     def release(self, waiting: str, delay: float = 0.5, odds: float = 0.4) -> None:
         """Delivers some of the held messages, above all to a node that is `waiting` for responses to newer ones."""
@@ -176,7 +198,11 @@ class Schedule:
         """Returns the text of the file."""
 
         def rows(items: Iterable[object]) -> str:
-            return "[\n" + ",\n".join("    " + json.dumps(item, separators=(",", ":")) for item in items) + "\n  ]"
+            return (
+                "[\n"
+                + ",\n".join("    " + json.dumps(item, separators=(",", ":")) for item in items)
+                + "\n  ]"
+            )
 
         clients = [
             f'{{"name": "c{number}", "timeout": "{ms(DEADLINE if client.is_required else self.timeout)}", '
@@ -186,7 +212,10 @@ class Schedule:
         required = [f"c{number}" for number, client in enumerate(self.clients, 1) if client.is_required]
         end = ms(max(self.now, *(client.free_at for client in self.clients if client.is_required)))
         available = [{"clients": required, "from": "0ms", "by": end, "completes": "all"}]
-        clocks = {name: {"offset": offset} for name, offset in zip(self.names(self.all), CLOCK_OFFSETS, strict=False)}
+        clocks = {
+            name: {"offset": offset}
+            for name, offset in zip(self.names(self.all), CLOCK_OFFSETS, strict=False)
+        }
         network = {"latency": self.latency, "fifo": False, "clients": {"latency": "0ms"}}
         fields = {
             "title": self.title,

@@ -5,7 +5,7 @@ one at a time, so they need no locks, but they must not block, sleep or start th
 """
 
 # Importing pathlib would slow down each of the many starts of a node.
-# ruff: noqa: PTH
+# ruff: noqa: PTH105, PTH110, PTH118, PTH123
 
 from __future__ import annotations
 
