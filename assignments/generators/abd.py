@@ -43,7 +43,7 @@ def own_copy() -> Schedule:
 
 def clocks() -> Schedule:
     """Each node overwrites the write of each other."""
-    setup = "The clocks differ by seconds. The nodes take turns writing a key, and each write is followed by a read."
+    setup = "The clocks differ by hours. The nodes take turns writing a key, and each write is followed by a read."
     s = Trials(3, "The nodes' clocks differ", setup)
     for value, node in enumerate("abcacba"):
         s.request(node, s.all, value)
@@ -132,22 +132,47 @@ def long_outage() -> Schedule:
     return s
 
 
-def one_way_links() -> Schedule:
-    """A coordinator has exactly one quorum, and misleading signs of life from the other nodes."""
+def one_majority() -> Schedule:
+    """A coordinator has exactly one lasting quorum, and misleading signs of life from the other nodes."""
     s = Trials(
         5,
-        "Links fail in one direction",
-        "In each trial, the coordinator can exchange messages with two nodes, which cannot reach each other. Its links to "
-        "the other two work in only one direction. A write and a read must succeed.",
+        "Only one majority remains reachable",
+        "In each trial, the coordinator can exchange messages with two nodes, which cannot reach each other. The other two "
+        "respond sooner, until their links fail in one direction, before or during a request. That request must succeed.",
     )
-    for deaf, mute in [("de", ""), ("d", "e"), ("", "de")] * 3:
+    for (start, value), (deaf, mute) in zip(
+        itertools.product([0, 15, QUERY, UPDATE_SENT], [1, None]),
+        itertools.cycle([("de", ""), ("d", "e"), ("", "de")]),
+    ):
         s.rotate()
+        s.links("slow-link", "bc", "a", REQUEST, extra="1ms")
         for sources, targets in (("a", deaf), (mute, "a"), ("b", "c"), ("c", "b")):
-            s.links("cut", sources, targets, 1500)
-        s.call("a", 1, required=True)
-        s.call("a", delay=500, required=True)
-        s.now += 1500
+            s.links("cut", sources, targets, 1000 - start, start)
+        s.call("a", value, required=True)
+        s.now += 1000
     return s
+
+
+def old_news() -> Schedule:
+    """The responses to one phase are long out of date when they arrive."""
+    s = Trials(
+        3,
+        "A node hears only old news",
+        "In each trial, a node is cut off during a request, and the others overwrite the key. Then it receives the delayed "
+        "responses to that request. It gets a read just before they arrive, or just after it has responded.",
+    )
+    for delay, start, value, lag in itertools.product([100, 700], [5, QUERY], [1, None], [-5, REQUEST]):
+        s.rotate()
+        s.request("b", s.all, 0)
+        s.call("a", value)
+        s.links("slow-link", "bc", "a", 10, start, extra=f"{delay}ms")
+        s.links("cut", "a", "bc", delay, start + 10)
+        s.links("cut", "bc", "a", delay - 10, start + 10)
+        s.call("b", 2, REQUEST)
+        s.now += start + delay + 15
+        s.call("a", delay=lag)
+        s.call("c", delay=RECOVERY / 2)
+    return s.finish()
 
 
 class Quorums(Schedule):
@@ -229,7 +254,7 @@ class Quorums(Schedule):
             self.situations.append(step)
             self.call(first, value(0.7), key=0, takes=30)
             self.now += 9.5
-        if self.chance(0.6):
+        if step != "other key" and self.chance(0.7):
             self.request(
                 self.quorum(first, self.chance(0.3)), value(0.4), choice(["", "", "query", "update"])
             )
@@ -264,7 +289,8 @@ def scenarios() -> dict[str, Schedule]:
         "minority-of-three": partial_writes(3),
         "minority-of-five": partial_writes(5),
         "long-outage": long_outage(),
-        "one-way-links": one_way_links(),
-        "quorums-of-three": random_trials(3, 95),
-        "quorums-of-five": random_trials(5, 55),
+        "one-majority": one_majority(),
+        "old-news": old_news(),
+        "quorums-of-three": random_trials(3, 85),
+        "quorums-of-five": random_trials(5, 45),
     }

@@ -16,7 +16,7 @@ class Crashes(Schedule):
     def __init__(self, starts: list[float], title: str, setup: str) -> None:
         super().__init__(len(starts), title, setup, "200us", timeout=3000, starts=starts)
         self.up = self.all
-        # The first keys of the last burst.
+        # The first keys of the bursts since the last recovery.
         self.revealed: list[int] = []
         # A message must not arrive before its receiver has started.
         self.now = 0
@@ -33,7 +33,7 @@ class Crashes(Schedule):
 
     def burst(self, keys: list[int], duration: float, is_forwarded: bool = False) -> None:
         """Sends a write for each key, followed by requests that could reveal it. The first may be a forwarded `cas`."""
-        self.revealed = keys[:3]
+        self.revealed += keys[:2]
         for key in keys:
             value = self.random.choice([0, 2, 2])
             # A primary that handles one request at a time gets no further than the first key.
@@ -63,11 +63,16 @@ class Crashes(Schedule):
         self.now += RECOVERY
         self.call(self.up[-1], required=True)
         self.read_keys(self.up[0], self.keys[1:], 20)
+        for key in self.revealed if writes else []:
+            # A node that has kept or missed an update gets another result for a `cas`.
+            for request in ([1, 4], None):
+                self.call(self.random.choice(self.up), request, key=key, takes=29)
+                self.now += 30
         for number in range(writes):
-            # A backup that has kept an update of the old primary gets another result for a `cas`.
-            key = self.revealed[number] if number < len(self.revealed) else self.new_key()
-            self.call(self.random.choice(self.up), [1, 4] if key in self.revealed else 4, key=key, takes=29)
+            key = self.new_key() if number % 2 else self.random.choice(self.keys[1:])
+            self.call(self.random.choice(self.up), 10 + number, key=key, takes=29)
             self.now += 30
+        self.revealed = []
         self.now = max(self.now, *(client.free_at for client in self.clients if client.is_required))
 
 
@@ -105,7 +110,7 @@ def aimed(size: int, plan: str, title: str, writes: int = 0) -> Schedule:
                 s.call(s.up[0], 1, -2, keys[0])
         s.links("slow-link", nodes, deaf, 49, delay=-lead, extra=f"{SLOW}ms")
         s.now += 0.3
-        for key in s.revealed:
+        for key in s.revealed[-2:]:
             s.call(s.up[0], key=key)
             s.call(s.up[0], delay=30, key=key)
         s.burst(keys, 2, is_forwarded)
@@ -147,9 +152,25 @@ def scattered(starts: list[float], order: str, gap: int, title: str) -> Schedule
     return s
 
 
+def hot_key() -> Schedule:
+    """Clients keep reading at the backups while updates overtake each other."""
+    setup = "Messages take either 0.2 ms or 49.5 ms. Clients keep writing one key, and reading it at every node. No node crashes."
+    s = Crashes([1, 50, 25], "Messages are as fast or as slow as they may be", setup)
+    s.now = 50
+    s.links("slow-link", s.all, s.all, None, extra=FAST_OR_SLOW)
+    s.call("c", 0, delay=1, required=True)
+    s.now += DEADLINE
+    for number in range(1, 400):
+        node, value = ("a", number) if s.chance(0.12) else (s.random.choice("abbbccc"), None)
+        s.call(node, value, takes=150)
+        s.now += 7
+    return s
+
+
 def scenarios() -> dict[str, Schedule]:
     """Returns the scenarios by name."""
     return {
+        "slow-network": hot_key(),
         "first-write": aimed(3, "0 a b, * b c", "The primary crashes before its first heartbeat"),
         "three-at-once": aimed(4, "1 abc d", "Only the last of four nodes survives"),
         "orphans-at-successor": aimed(
@@ -171,7 +192,7 @@ def scenarios() -> dict[str, Schedule]:
         "crash-during-takeover": aimed(
             4, "1 a c, 3 d b, * b c", "A backup crashes before the state transfer"
         ),
-        "second-crash": aimed(4, "1 b c, 4 c a, * a d", "A backup crashes as it detects another's crash"),
+        "second-crash": aimed(4, "1 b c, 4 c a, * a d", "A backup crashes as it detects another's crash", 2),
         "late-backups": scattered([1, 50, 25, 50], "abc", 0, "The backups start late"),
         "late-primary": scattered([50, 1, 30], "ab", 700, "The primary starts late"),
         "busy-takeovers": scattered([1, 40, 1, 20], "abc", 350, "Primaries crash soon after they take over"),

@@ -11,7 +11,7 @@ from typing import Any
 
 Json = dict[str, Any]
 
-CLOCK_OFFSETS = ["3s", "-2s", "0s", "7s", "-5s"]
+CLOCK_OFFSETS = ["3h", "-2h", "0s", "7h", "-5h"]
 # The time within which every handout requires a response.
 DEADLINE = 1000
 # A delay that outlasts the run. Unlike a cut, it affects only the messages that are sent during the fault.
