@@ -131,8 +131,8 @@ fn each_assignment_has_a_copy_of_the_runtime() {
 #[test]
 fn generated_scenarios_are_up_to_date() {
     let dir = TestDir::new();
-    let status =
-        Command::new(&*PYTHON).arg(root().join("assignments/generate_scenarios.py")).arg(dir.path()).status();
+    let generator = root().join("assignments/generate_scenarios.py");
+    let status = Command::new(&*PYTHON).arg("-B").arg(generator).arg(dir.path()).status();
     assert!(status.expect("Python runs").success());
     for scenarios in ["abd/scenarios", "primary-backup/scenarios", "raft/scenarios"] {
         for file in fs::read_dir(dir.path().join(scenarios)).expect("a directory") {
@@ -244,7 +244,7 @@ const FAST_READ: &str = r#""fast-reads" in SWITCHES and is_unanimous"#;
 const IS_NEWER: &str = r#"if register["timestamp"] >"#;
 
 /// Mistakes of design: an assignment, a passage of its solution, the replacement, and a case that it fails.
-const WRONG_DESIGNS: [(&str, &str, &str, &str); 12] = [
+const WRONG_DESIGNS: [(&str, &str, &str, &str); 17] = [
     ("abd", NEXT_COUNTER, "__import__('time').time()", "clocks"),
     ("abd", NEXT_COUNTER, "__import__('time').monotonic()", "clocks"),
     ("abd", NEXT_COUNTER, "(latest['timestamp'][0] + 1) % 100", "many-writes"),
@@ -265,9 +265,30 @@ const WRONG_DESIGNS: [(&str, &str, &str, &str); 12] = [
         "        response = execute(self.store, request.body)\n",
         "        if self.store.get(str(request.body['key']), ()) == request.body.get('value'):\n            \
          return self.reply(request, {'type': 'write_ok'})\n        response = execute(self.store, request.body)\n",
-        "burst-of-three",
+        "three-at-once",
     ),
     ("primary-backup", r#"update.get("snapshot", self.store) |"#, "self.store |", "backup-behind"),
+    ("primary-backup", "FAILURE_TIMEOUT = 0.5", "FAILURE_TIMEOUT = 0.12", "late-backups"),
+    ("primary-backup", "dict.fromkeys(self.peers, -1)", "dict.fromkeys(self.peers, 0)", "early-read"),
+    (
+        "abd",
+        "        self.start_phase(request, {\"type\": \"query\"}, self.majority)\n\n    def start_phase",
+        "        own = self.registers.get(request.body['key'], UNWRITTEN)\n        \
+         self.write_after(request, own) if self.id in own['timestamp'] else self.on_read(request)\n\n    def start_phase",
+        "quorums-of-three",
+    ),
+    (
+        "raft",
+        "(None, request.src)",
+        "(None, request.src, self.role == 'candidate' and self.id)",
+        "terms-of-three",
+    ),
+    (
+        "raft",
+        "self.last_request[client] = request",
+        "self.last_request[client] = (self.role == 'leader') * request",
+        "catch-up",
+    ),
 ];
 
 #[test]

@@ -1,4 +1,4 @@
-//! Virtual time without the supervisor. These tests run on every platform.
+//! Virtual time without the supervisor. All but the test of threads run on every platform.
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::json;
 
-use super::PYTHON;
+use super::{PYTHON, run_or_skip};
 use crate::harness::{TestDir, TestOutput};
 
 const ECHO: &str = "test --no-store --threads 1 -w echo --nodes 1 --time-limit 1 --rate 5";
@@ -51,6 +51,38 @@ fn seed_determines_clocks_and_randomness() {
     let [first, again, other] = [1, 1, 2].map(|seed| draw(seed).expect("a log line"));
     assert_eq!(first, again);
     assert!(first.iter().zip(&other).all(|(a, b)| a != b), "{first:?} {other:?}");
+}
+
+#[test]
+fn run_is_the_same_with_and_without_the_supervisor() {
+    let dir = node(
+        "import random, time",
+        "def start(self): self.save({'n': self.load().get('n', 0) + 1}); self.gossip()\n\
+         def gossip(self):\n self.after(random.uniform(0, 0.4), self.gossip); time.sleep(random.choice([0, 0.002]))\n \
+         note = {'type': 'note', 'at': [time.time(), time.monotonic()], **self.load()}\n \
+         for peer in set(self.peers): self.send(peer, note)\n\
+         def on_note(self, m): pass",
+    );
+    let fingerprint = |flags: &str| {
+        let command = format!("{ECHO} {flags}")
+            .replace("--nodes 1", "--nodes 3 --latency 5 --nemesis kill --nemesis-interval 0.5");
+        let stdout = run(&dir, &command).assert_code(0).stdout;
+        stdout.lines().find_map(|line| line.strip_prefix("run ").map(str::to_owned)).expect("a fingerprint")
+    };
+    let [supervised, lockstep, other] = ["--seed 1", "--seed 1 --lockstep", "--seed 2"].map(fingerprint);
+    assert!(supervised == lockstep && supervised != other, "{supervised} {lockstep} {other}");
+}
+
+#[test]
+fn supervisor_runs_the_threads_and_blocking_calls_of_a_lockstep_node() {
+    let dir = node(
+        "import select, threading, time",
+        "def start(self): threading.Thread(target=lambda: (time.sleep(0.5), log('woke at', round(time.time() % 60))), daemon=True).start()\n\
+         def on_echo(self, m): select.select([], [], [], 0.3); self.reply(m, {'type': 'echo_ok', 'echo': m.body['echo']})",
+    );
+    let command = dir.anachron(&format!("{ECHO} --concurrency 2 --log-stderr --bin")).arg(&PYTHON);
+    let Some(output) = run_or_skip(command.arg("--").arg("-S").arg("node.py")) else { return };
+    output.assert_code(0).assert_stdout_has("woke at 1");
 }
 
 #[test]
