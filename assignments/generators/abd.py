@@ -99,11 +99,11 @@ def partial_writes(size: int) -> Schedule:
                 s.connect(quorum, QUERY)
                 s.connect(quorum[0] + minority, REQUEST - QUERY)
             s.request(s.all[-1], s.others(minority))
-    for node, value in itertools.product(minority, [None, 2]):
+    for node, written in itertools.product(minority, [None, 2]):
         # While a request waits for acknowledgements, its node receives a later write that reaches only a minority.
         s.rotate()
         s.request("c", s.all, 1)
-        s.call(node, value)
+        s.call(node, written)
         s.call("a", 3, delay=5)
         s.links("cut", "a", s.others(minority), REQUEST - 31, 31)
         s.now += REQUEST

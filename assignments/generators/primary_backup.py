@@ -1,5 +1,7 @@
 """Scenarios for primary-backup replication, which crash nodes in the middle of a burst of requests until one is left."""
 
+from collections.abc import Sequence
+
 from .schedule import DEADLINE, Schedule
 
 HEARTBEAT_INTERVAL = 100
@@ -13,7 +15,7 @@ RECOVERY = 2001
 class Crashes(Schedule):
     """A scenario in which the nodes start at the given times, and crash one after another."""
 
-    def __init__(self, starts: list[float], title: str, setup: str) -> None:
+    def __init__(self, starts: Sequence[float], title: str, setup: str) -> None:
         super().__init__(len(starts), title, setup, "200us", timeout=3000, starts=starts)
         self.up = self.all
         # The first keys of the bursts since the last recovery.
@@ -39,7 +41,9 @@ class Crashes(Schedule):
             # A primary that handles one request at a time gets no further than the first key.
             followers = [None, [1, 3], [value, value], None if is_forwarded else value]
             is_first = key == keys[0]
-            requests = [[1, value] if (is_first and is_forwarded) or self.chance(0.4) else value]
+            requests: list[object] = [
+                [1, value] if (is_first and is_forwarded) or self.chance(0.4) else value
+            ]
             requests += followers if is_first else [self.random.choice([*followers, 3])]
             delays = sorted(self.random.uniform(duration / 2, duration) for _ in requests)
             for position, (request, delay) in enumerate(zip(requests, delays, strict=True)):
@@ -92,7 +96,7 @@ def aimed(size: int, plan: str, title: str, writes: int = 0) -> Schedule:
     )
     s.now = 0 if is_early else 100
     bursts = [[s.new_key()] if is_early else s.prepare(4) for _ in steps]
-    beat = 0 if is_early else s.now // HEARTBEAT_INTERVAL + 3
+    beat: float = 0 if is_early else s.now // HEARTBEAT_INTERVAL + 3
     for index, (gap, nodes, deaf) in enumerate(steps):
         if gap == "*":
             s.recover(writes)

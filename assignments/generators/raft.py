@@ -234,6 +234,12 @@ class Terms(Schedule):
         self.release(group, RECOVERY)
         self.connect(group, RECOVERY + 1000)
 
+    def finish(self) -> Schedule:
+        """Connects every node, and reads every key."""
+        self.recover(self.all, "0ms")
+        self.read_keys("a", self.keys, 15)
+        return self
+
 
 def random_trials(size: int, trials: int, title: str, pre_vote: bool = False, **options: Any) -> Schedule:
     """Many terms, after which every key is read."""
@@ -244,9 +250,19 @@ def random_trials(size: int, trials: int, title: str, pre_vote: bool = False, **
     s = Terms(size, title, setup, **options)
     s.pre_vote = pre_vote
     s.explore(trials)
-    s.recover(s.all, "0ms")
-    s.read_keys("a", s.keys, 15)
-    return s
+    return s.finish()
+
+
+def rivals() -> Schedule:
+    """Every election has two candidates."""
+    setup = (
+        "In each trial, two nodes stand in the same term, and a third may restart. Then both receive writes."
+    )
+    s = Terms(3, "Two candidates compete", setup, restarts=0.15)
+    for _ in range(12):
+        s.synchronize(voters := s.group("", len(s.all)))
+        s.compete(voters[1:])
+    return s.finish()
 
 
 def second_term() -> Schedule:
@@ -307,6 +323,7 @@ def scenarios() -> dict[str, Schedule]:
         "copies-of-five": random_trials(5, 5, "Five nodes receive copies of old messages", copies=True),
         "restarts-of-three": random_trials(3, 6, "Three nodes restart as their leader changes", restarts=0.4),
         "slow-elections": random_trials(3, 4, "Elections may be slow", copies=True, pre_vote=True),
+        "rivals": rivals(),
         "catch-up": catch_up(),
         "second-term": second_term(),
         "recoveries-of-three": recoveries(3),

@@ -277,12 +277,7 @@ const WRONG_DESIGNS: [(&str, &str, &str, &str); 17] = [
          self.write_after(request, own) if self.id in own['timestamp'] else self.on_read(request)\n\n    def start_phase",
         "quorums-of-three",
     ),
-    (
-        "raft",
-        "(None, request.src)",
-        "(None, request.src, self.role == 'candidate' and self.id)",
-        "terms-of-three",
-    ),
+    ("raft", "(None, request.src)", "(None, request.src, self.role == 'candidate' and self.id)", "rivals"),
     (
         "raft",
         "self.last_request[client] = request",
