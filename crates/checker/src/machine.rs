@@ -14,6 +14,7 @@
 
 mod compiled;
 mod generic;
+mod lengths;
 mod register;
 mod text;
 
@@ -22,6 +23,7 @@ use std::rc::Rc;
 use crate::memory::Memory;
 pub(crate) use compiled::{Compiled, compile, compile_object};
 pub(crate) use generic::GenericMachine;
+pub(crate) use lengths::LengthMachine;
 pub(crate) use register::{Class, RegisterMachine};
 pub(crate) use text::{TextClass, TextMachine};
 
@@ -38,6 +40,14 @@ pub(crate) trait Machine {
     /// Returns [`ILLEGAL`] if the operation is not allowed in `state`, or if storing the new state would
     /// exceed the memory limit. The machine's [`Memory`] records the latter case.
     fn step(&mut self, state: u32, class: u32) -> u32;
+
+    /// Returns whether steps are much cheaper in batches, because another process evaluates them.
+    fn is_remote(&self) -> bool {
+        false
+    }
+
+    /// Evaluates and caches the step of each class in each state.
+    fn prefetch(&mut self, _states: &[u32], _classes: &[u32]) {}
 
     /// Returns whether the class never changes the state.
     fn is_observer(&self, class: u32) -> bool;

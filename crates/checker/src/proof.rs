@@ -31,6 +31,7 @@
 //! | `double_grant` | A lock was granted before its holder released it | Locks with owners |
 //! | `stale_value` | A value was read after it was replaced, and nothing could have restored it | Registers, keys |
 //! | `appends` | A string lost part of its value, and nothing could have overwritten it | Keys |
+//! | `lengths` | No omitted updates reconcile the lengths that appends returned with each other or with reads | Keys |
 //! | `with_others` | No behaviour of the omitted operations explains the results (older certificates only) | Registers, keys, leader registers |
 //! | `commands` | Plain operations that allow more have no linearization either | Objects with conditions or additional results |
 //! | `transactions` | The included transactions' reads of each other's writes allow no serial order | Transactions |
@@ -45,6 +46,7 @@ mod counting;
 mod double_grant;
 mod elements;
 mod initial_values;
+mod lengths;
 mod records;
 mod renamed;
 mod replay;
@@ -70,6 +72,7 @@ pub(crate) use appends::need_overwrite;
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};
 pub(crate) use commands::Relaxation;
 pub(crate) use initial_values::initial_candidates;
+pub(crate) use lengths::{is_length_evidence, is_length_violation};
 pub(crate) use records::ObjectRecords;
 use replay::ReplayState;
 use search::{SearchResult, find_linearization};

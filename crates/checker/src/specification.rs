@@ -6,14 +6,11 @@ use std::hash::Hash;
 
 use anachron_vocabulary::{Key, OperationId};
 
-use crate::decide::{check_by_search, locality};
+use crate::decide::{check_without_hints, locality, prefix_counterexample};
 use crate::machine::GenericMachine;
 use crate::search::instance::{Instance, TimedOperation};
 use crate::search::{Reductions, SearchResult, Strategy, search};
-use crate::{
-    Algorithm, Budget, Counterexample, CounterexampleOperation, Linearization, OperationForm, Progress,
-    SubhistoryVerdict, Verdict,
-};
+use crate::{Algorithm, Budget, Counterexample, Linearization, Progress, SubhistoryVerdict, Verdict};
 
 /// The behaviour of an object when it runs one operation at a time.
 ///
@@ -65,7 +62,27 @@ pub trait Specification {
     fn bytes(&self, _state: &Self::State) -> usize {
         0
     }
+
+    /// Returns whether the search should call [`step_all`](Self::step_all), because a step takes a round trip to
+    /// another process.
+    #[doc(hidden)]
+    fn is_remote(&self) -> bool {
+        false
+    }
+
+    /// Returns the result of [`step`](Self::step) for each of several independent steps.
+    #[doc(hidden)]
+    fn step_all(&self, steps: &[StepArguments<'_, Self>]) -> Vec<Option<Self::State>> {
+        steps.iter().map(|&(state, operation, reply)| self.step(state, operation, reply)).collect()
+    }
 }
+
+/// The arguments of [`Specification::step`].
+type StepArguments<'a, S> = (
+    &'a <S as Specification>::State,
+    &'a <S as Specification>::Operation,
+    Option<&'a <S as Specification>::Reply>,
+);
 
 impl<S: Specification> Specification for &S {
     type State = S::State;
@@ -95,6 +112,14 @@ impl<S: Specification> Specification for &S {
 
     fn bytes(&self, state: &Self::State) -> usize {
         (**self).bytes(state)
+    }
+
+    fn is_remote(&self) -> bool {
+        (**self).is_remote()
+    }
+
+    fn step_all(&self, steps: &[StepArguments<'_, Self>]) -> Vec<Option<Self::State>> {
+        (**self).step_all(steps)
     }
 }
 
@@ -161,7 +186,7 @@ fn decide<S: Specification>(
     let mut check = |positions: &mut dyn Iterator<Item = usize>| {
         let mut machine = GenericMachine::new(specification);
         let operations = convert_events_at::<S>(&mut machine, events, positions);
-        let (verdict, _, explored) = check_by_search(&mut machine, &operations, budget);
+        let (verdict, explored) = check_without_hints(&mut machine, &operations, budget);
         configurations += explored;
         verdict
     };
@@ -224,37 +249,21 @@ impl SubhistoryVerdict {
         events: &[Event<S>],
         budget: &mut Budget<'_>,
     ) -> Self {
-        let renumber = |order: Vec<OperationId>| order.into_iter().map(|index| ids[index.index()]).collect();
-        let mut returns: Vec<i64> =
-            events.iter().filter(|event| event.reply.is_some()).map(|event| event.returned).collect();
-        let (result, configurations) = search_events(specification, events, &mut (0..events.len()), budget);
+        let global_id = |index: OperationId| ids[index.index()];
+        let renumber = |order: Vec<OperationId>| order.into_iter().map(global_id).collect();
+        let (result, configurations, operations) =
+            search_events(specification, events, &mut (0..events.len()), budget);
         let verdict = match result {
             SearchResult::Linearizable(order) => Verdict::Linearizable(Linearization(renumber(order))),
             SearchResult::LimitReached { limit, longest, linearized } => Verdict::Undecided(Progress {
                 longest_order: renumber(longest),
                 placed: linearized as usize,
-                required: returns.len(),
+                required: events.iter().filter(|event| event.reply.is_some()).count(),
                 limit,
             }),
-            SearchResult::NotLinearizable { furthest, longest } => {
-                returns.sort_unstable();
-                let end = returns.get(furthest as usize).copied().unwrap_or(i64::MAX);
-                let mut reached: Vec<_> =
-                    events.iter().zip(ids).filter(|(event, _)| event.call <= end).collect();
-                anachron_sorted::by_key(&mut reached, |(event, _)| event.call);
-                let operations = reached.into_iter().map(|(event, &id)| {
-                    let is_required = event.reply.is_some() && event.returned <= end;
-                    CounterexampleOperation {
-                        id,
-                        kept: if is_required { OperationForm::AsItWas } else { OperationForm::AsUnknown },
-                    }
-                });
-                Verdict::NotLinearizable(Counterexample {
-                    operations: operations.collect(),
-                    longest_order: renumber(longest),
-                    ..Counterexample::default()
-                })
-            }
+            SearchResult::NotLinearizable { furthest, longest } => Verdict::NotLinearizable(
+                prefix_counterexample(&operations, furthest, longest).with_ids(global_id),
+            ),
         };
         Self {
             key,
@@ -267,17 +276,18 @@ impl SubhistoryVerdict {
     }
 }
 
-/// Searches the events at `positions`. Returns the result and the number of configurations explored.
+/// Searches the events at `positions`. Returns the result, the number of configurations explored and the operations.
 fn search_events<S: Specification>(
     specification: &S,
     events: &[Event<S>],
     positions: &mut dyn Iterator<Item = usize>,
     budget: &mut Budget<'_>,
-) -> (SearchResult, u64) {
+) -> (SearchResult, u64, Vec<TimedOperation>) {
     let mut machine = GenericMachine::new(specification);
     let operations = convert_events_at::<S>(&mut machine, events, positions);
     let instance = Instance::new(&machine, &operations);
-    search(&instance, &mut machine, Strategy::Alternating, Reductions::ALL, budget)
+    let (result, explored) = search(&instance, &mut machine, Strategy::Guided, Reductions::ALL, budget);
+    (result, explored, operations)
 }
 
 /// Returns the longest partial linearization of the counterexample's operations with their recorded outcomes.

@@ -8,9 +8,9 @@ use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::render::{Renderer, format_assignment, format_name, format_value};
-use super::{Explanation, MAX_DETECTOR_INPUT, Subject, explain_within, no_order};
+use super::{Explanation, MAX_DETECTOR_INPUT, Subject, explain_within, no_order, omitted};
 use crate::proof::{Flaw, Relaxation, verify_counterexample};
-use crate::{Budget, CheckOptions, Counterexample};
+use crate::{Budget, CheckOptions, Counterexample, Start};
 
 pub(super) fn has_commands(subject: &Subject<'_>) -> bool {
     subject.non_failed().any(|id| Command::is_encoded_in(&subject.record(id).operation))
@@ -25,6 +25,8 @@ pub(super) fn explain(
         let operations = &counterexample.operations;
         let candidate = if operations.len() > MAX_DETECTOR_INPUT || budget.stopped() {
             no_order::summary(subject, operations)
+        } else if counterexample.start == Start::Any {
+            omitted::explain(subject, operations.clone(), Start::Any)?
         } else {
             no_order::explain(subject, operations, budget)?
         };

@@ -128,7 +128,7 @@ pub(crate) fn compile_object(subhistory: &Subhistory<'_>) -> (GenericMachine<Obj
 }
 
 /// Pairs each operation's interval with its class, skipping operations for which `classify` returns `None`.
-fn timed_operations<'h>(
+pub(super) fn timed_operations<'h>(
     subhistory: &Subhistory<'h>,
     mut classify: impl FnMut(&'h Operation, Option<&'h Reply>) -> Option<u32>,
 ) -> Vec<TimedOperation> {

@@ -10,6 +10,14 @@ use crate::Specification;
 use crate::memory::{ALLOCATION_OVERHEAD, Memory};
 use crate::table::{Interner, PairMap};
 
+/// The largest number of steps in a batch, whose states are stored before they are charged to the memory limit.
+const MAX_BATCH: usize = 128;
+
+/// Looks up a transition. This is not generic, so it stays optimized in the debug build of a crate with a specification.
+fn cached(transitions: &PairMap, state: u32, class: u32) -> Option<u32> {
+    transitions.get(state, class)
+}
+
 /// A machine backed by a [`Specification`].
 pub(crate) struct GenericMachine<S: Specification> {
     specification: S,
@@ -50,6 +58,16 @@ impl<S: Specification> GenericMachine<S> {
         Some(id)
     }
 
+    /// Caches a step, and returns the ID of its result.
+    #[inline]
+    fn add_transition(&mut self, state: u32, class: u32, after: Option<S::State>) -> u32 {
+        let Some(after) = after.map_or(Some(ILLEGAL), |after| self.try_intern(after)) else { return ILLEGAL };
+        if self.transitions.reserve_one(&self.memory) {
+            self.transitions.insert(state, class, after);
+        }
+        after
+    }
+
     /// Returns the class of an operation and its reply. `reply` is `None` if the outcome is unknown.
     pub(crate) fn class(&mut self, operation: &S::Operation, reply: Option<&S::Reply>) -> u32 {
         self.classes.intern((operation.clone(), reply.cloned()))
@@ -72,21 +90,37 @@ impl<S: Specification> Machine for GenericMachine<S> {
     }
 
     fn step(&mut self, state: u32, class: u32) -> u32 {
-        if let Some(after) = self.transitions.get(state, class) {
+        if let Some(after) = cached(&self.transitions, state, class) {
             return after;
         }
         let (operation, reply) = self.classes.get(class);
-        let after = match self.specification.step(self.states.get(state), operation, reply.as_ref()) {
-            None => ILLEGAL,
-            Some(after) => match self.try_intern(after) {
-                None => return ILLEGAL,
-                Some(after) => after,
-            },
-        };
-        if self.transitions.reserve_one(&self.memory) {
-            self.transitions.insert(state, class, after);
+        let after = self.specification.step(self.states.get(state), operation, reply.as_ref());
+        self.add_transition(state, class, after)
+    }
+
+    fn is_remote(&self) -> bool {
+        self.specification.is_remote()
+    }
+
+    fn prefetch(&mut self, states: &[u32], classes: &[u32]) {
+        let pairs = states.iter().flat_map(|&state| classes.iter().map(move |&class| (state, class)));
+        let mut missing: Vec<_> =
+            pairs.filter(|&(state, class)| cached(&self.transitions, state, class).is_none()).collect();
+        missing.sort_unstable();
+        missing.dedup();
+        for batch in missing.chunks(MAX_BATCH) {
+            if self.memory.is_exhausted() {
+                return;
+            }
+            let step = |&(state, class): &(u32, u32)| {
+                let (operation, reply) = self.classes.get(class);
+                (self.states.get(state), operation, reply.as_ref())
+            };
+            let results = self.specification.step_all(&batch.iter().map(step).collect::<Vec<_>>());
+            for (&(state, class), after) in batch.iter().zip(results) {
+                self.add_transition(state, class, after);
+            }
         }
-        after
     }
 
     fn is_opaque(&self) -> bool {

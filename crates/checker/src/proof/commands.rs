@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The *relaxation* of an object replaces each command with a plain operation, or omits it if it changes no value.
-//! A counterexample is valid if it is one for the relaxation, or if it omits no earlier update and has no
+//! A counterexample is valid if it is one for the relaxation, if it satisfies the rule in `lengths`, or if it omits no earlier update and has no
 //! linearization.
 //!
 //! # Proof
@@ -19,6 +19,7 @@ use anachron_history::{History, Record};
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
+use super::lengths::is_length_violation;
 use super::records::{ObjectRecords, included_ids};
 use super::replay::ReplayState;
 use super::search::{SearchResult, find_linearization};
@@ -139,7 +140,14 @@ pub(super) fn verify(
     effort: usize,
 ) -> Result<(), Flaw> {
     let operations = &counterexample.operations;
-    verify_ids(object, operations.iter().map(|entry| entry.id))?;
+    let ids: Vec<OperationId> = operations.iter().map(|entry| entry.id).collect();
+    verify_ids(object, ids.iter().copied())?;
+    if (options.model, counterexample.start) == (Model::KeyValue, Start::Any)
+        && operations.iter().all(|entry| entry.kept == OperationForm::AsItWas)
+        && is_length_violation(object, &ids)
+    {
+        return Ok(());
+    }
     if let Some(relaxation) = Relaxation::new(object.iter(), options.model) {
         let options = CheckOptions { model: relaxation.model, ..options.clone() };
         let records = ObjectRecords::for_key(&relaxation.history, object.key);

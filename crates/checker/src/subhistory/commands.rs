@@ -7,7 +7,7 @@
 use anachron_vocabulary::command::Command;
 use anachron_vocabulary::{OperationId, Outcome, Value};
 
-use crate::decide::check_by_search;
+use crate::decide::{check_without_hints, lengths};
 use crate::machine::compile_object;
 use crate::proof::Relaxation;
 use crate::{
@@ -18,6 +18,10 @@ use crate::{
 /// The limit on configurations for a relaxation, as `(factor, constant)`: `factor` times its operations, plus
 /// `constant`.
 const RELAXATION_LIMIT: (u64, u64) = (100, 200_000);
+
+/// The numbers of operations and of pending operations up to which the general search is fast enough for any object. Its
+/// counterexamples are explained in more detail.
+const SMALL_OBJECT: (usize, usize) = (30, 3);
 
 impl Subhistory<'_> {
     pub(crate) fn has_commands(&self) -> bool {
@@ -59,8 +63,15 @@ impl Subhistory<'_> {
     }
 
     fn search_from(&self, initial: Value, budget: &mut Budget<'_>) -> SubhistoryVerdict {
-        let (mut machine, operations) = compile_object(&Subhistory { initial, ..self.clone() });
-        let (verdict, _, configurations) = check_by_search(&mut machine, &operations, budget);
+        let object = Subhistory { initial, ..self.clone() };
+        let pending =
+            self.ids.iter().filter(|&&id| self.history.record(id).outcome == Outcome::Unknown).count();
+        let is_small = self.ids.len() <= SMALL_OBJECT.0 && pending <= SMALL_OBJECT.1;
+        let by_lengths = if is_small { None } else { lengths::check(&object, budget) };
+        let (verdict, configurations) = by_lengths.unwrap_or_else(|| {
+            let (mut machine, operations) = compile_object(&object);
+            check_without_hints(&mut machine, &operations, budget)
+        });
         self.search_verdict(verdict, configurations)
     }
 

@@ -168,16 +168,19 @@ impl Specification for Metered {
     }
 }
 
-#[test]
-fn minimizing_for_a_custom_specification_is_bounded() {
-    let history = Workload::new(Model::Deque, 300, 2, 0, 0).history(1, true);
-    let event = |record: &Record| Event::<Metered> {
+fn metered_event(record: &Record) -> Event<Metered> {
+    Event {
         operation: record.operation.clone(),
         reply: if let Outcome::Ok(reply) = &record.outcome { Some(reply.clone()) } else { None },
         call: record.call.0,
         returned: record.end.map_or(0, |end| end.0),
-    };
-    let events: Vec<_> = history.records.iter().map(event).collect();
+    }
+}
+
+#[test]
+fn minimizing_for_a_custom_specification_is_bounded() {
+    let history = Workload::new(Model::Deque, 300, 2, 0, 0).history(1, true);
+    let events: Vec<_> = history.records.iter().map(metered_event).collect();
     let deque = Metered(CheckOptions::new(Model::Deque).object(), Cell::new(0));
     assert_eq!(
         check_specification(&deque, &events, &mut Budget::default()).kind(),
@@ -237,4 +240,42 @@ fn accepted_pair_on_a_string_implies_violation() {
         }
     }
     assert!(accepted > 30, "{accepted}");
+}
+
+/// Checks a history against a model that gives the search no hints. Returns the verdict and the number of steps.
+fn check_as_custom(history: &History, model: Model) -> (VerdictKind, u64) {
+    let specification = Metered(CheckOptions::new(model).object(), Cell::new(0));
+    let events: Vec<_> = history.records.iter().map(metered_event).collect();
+    let budget = &mut Budget::default().configurations(100 * events.len() as u64);
+    (check_specification(&specification, &events, budget).kind(), specification.1.get())
+}
+
+#[test]
+fn timeouts_do_not_multiply_the_steps_of_a_custom_specification() {
+    for (model, values) in
+        [(Model::CasRegister, 0), (Model::CasRegister, 5), (Model::Counter, 5), (Model::Set, 20)]
+    {
+        for (operations, timeout_permille) in [(1_000, 20), (6_000, 20), (3_000, 100)] {
+            let workload = Workload::new(model, operations, 5, values, timeout_permille);
+            let (verdict, steps) = check_as_custom(&workload.history(1, false), model);
+            assert_eq!(verdict, VerdictKind::Linearizable, "{workload:?}");
+            assert!(steps < 20 * u64::from(operations), "{workload:?}: {steps} steps");
+        }
+    }
+}
+
+#[test]
+fn custom_specification_finds_a_timeout_that_takes_effect_much_later() {
+    let mut history = Workload::new(Model::CasRegister, 1_500, 5, 0, 50).history(2, false);
+    let records = &mut history.records;
+    let last = records.iter().filter_map(|record| record.end).max().expect("an operation returns");
+    let read = Outcome::Ok(Reply::Value("late".into()));
+    let (call, end) = (Timestamp(last.0 + 1), Some(Timestamp(last.0 + 2)));
+    records.push(Record { operation: Operation::Read, call, end, outcome: read, ..records[0].clone() });
+    let write = Operation::Write("late".into());
+    records.push(Record { operation: write, end: None, outcome: Outcome::Unknown, ..records[0].clone() });
+    let (verdict, steps) = check_as_custom(&history, Model::CasRegister);
+    assert!(verdict == VerdictKind::Linearizable && steps < 30_000, "{verdict:?} after {steps} steps");
+    history.records.pop();
+    assert_eq!(check_as_custom(&history, Model::CasRegister).0, VerdictKind::NotLinearizable);
 }
