@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::atomic::AtomicBool;
 
 use anachron_checker::explain::{AnomalyKind, Explanation, Subject, explain_within};
-use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Model, VerdictKind};
-use anachron_history::ResponseStats;
+use anachron_checker::{Budget, CheckOptions, HistoryVerdict, Model, VerdictKind, partition};
+use anachron_history::{History, ResponseStats};
 use anachron_scenario::{Bounds, Endpoint, Expectation, Scenario, Variant};
 use anachron_sim::plan::FaultPlan;
 use anachron_sim::{ClientPlan, Environment, PANIC_INVARIANT, Run};
 use anachron_trace::{BoundedRecorder, Event, MAX_EVENTS, NoopObserver, Trace, TraceLimits};
-use anachron_vocabulary::{VirtualDuration, VirtualTime};
+use anachron_vocabulary::{Outcome, Reply, VirtualDuration, VirtualTime};
 use anachron_watch::RunObserver;
 use anachron_watch::metrics::MetricsCollector;
 
@@ -94,6 +94,32 @@ fn unknown_kind_message(name: &str) -> String {
 pub(crate) fn check_options(scenario: &Scenario) -> CheckOptions {
     let options = CheckOptions::new(checker_model(scenario.model)).initial(scenario.initial.clone());
     CheckOptions { own_initial: scenario.own_initial.clone(), ..options }
+}
+
+/// Makes the outcome of each operation unknown whose reply has the wrong type for the model, so that the rest can be
+/// checked. Returns the violation with which such a run fails.
+fn discard_invalid_replies(history: &mut History, options: &CheckOptions) -> Option<InvariantViolation> {
+    let mut violation: Option<InvariantViolation> = None;
+    for record in &mut history.records {
+        let alone = History { records: vec![record.clone()], ..History::default() };
+        let (Outcome::Ok(reply), Err(_)) = (&record.outcome, partition(&alone, options)) else { continue };
+        let (client, name) = (history.clients.name(record.client.0), record.operation.name());
+        let result = match reply {
+            Reply::Value(value) => value.to_string(),
+            Reply::Answer(answer) => answer.to_string(),
+            Reply::Done => "no result".to_owned(),
+        };
+        let text = format!(
+            "{client}'s {name} returned {result}, but the `{}` model requires another type",
+            options.model
+        );
+        let at = VirtualTime(u64::try_from(record.end.unwrap_or(record.call).0).unwrap_or(0));
+        violation
+            .get_or_insert(InvariantViolation { invariant: "Well-Typed Replies", at, text, times: 0 })
+            .times += 1;
+        record.outcome = Outcome::Unknown;
+    }
+    violation
 }
 
 /// A run with at most this many operations is short enough to show all of them.
@@ -380,14 +406,17 @@ impl Experiment {
     pub(crate) fn check_run(
         &self,
         seed: u64,
-        run: Run,
-        violations: Vec<InvariantViolation>,
+        mut run: Run,
+        mut violations: Vec<InvariantViolation>,
         limits: Limits,
         interrupted: &AtomicBool,
     ) -> RunResult {
-        let verdict = check_history(&run.history, &self.options, limits, interrupted)
-            .expect("a scenario's model supports its operations");
         let stats = response_stats(&run, self.world.duration);
+        let check = |history: &History| check_history(history, &self.options, limits, interrupted);
+        let verdict = check(&run.history).unwrap_or_else(|_| {
+            violations.extend(discard_invalid_replies(&mut run.history, &self.options));
+            check(&run.history).expect("a scenario's model supports its operations")
+        });
         let is_expected = |violation: &InvariantViolation| {
             self.expect.breaks.iter().any(|name| name == violation.invariant)
         };

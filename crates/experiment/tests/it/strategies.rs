@@ -35,6 +35,42 @@ fn validate_with_nodes(nodes: u32, strategy: &str) -> String {
     }
 }
 
+fn list_of_strings(strategy: &str) -> Scenario {
+    let text = format!(
+        r#"{{"model": "list", "duration": "3s", "cluster": {{"nodes": {ENOUGH_NODES}}}, "strategy": "{strategy}",
+            "clients": [{{"name": "A", "node": "n5", "operations": [
+                {{"at": "1s", "f": "append", "arg": "a"}}, {{"f": "append", "arg": "b"}}, {{"f": "read"}}]}}]}}"#
+    );
+    Scenario::parse(&text).unwrap_or_else(|errors| panic!("{errors}"))
+}
+
+#[test]
+fn a_list_may_hold_strings() {
+    for entry in &STRATEGIES {
+        let scenario = list_of_strings(entry.name);
+        let experiment = Experiment::new(&scenario, &scenario.variants[0]).expect(entry.name);
+        let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
+        assert_eq!(result.invariant_violations().count(), 0, "{}", entry.name);
+        if entry.name == "lease-lock" {
+            let list = ["a".into(), "b".into()].into_iter().collect();
+            assert_eq!(result.run.history.records[2].outcome, Outcome::Ok(Reply::Value(list)));
+        }
+    }
+}
+
+#[test]
+fn a_reply_of_the_wrong_type_fails_the_run() {
+    // The strategy is configured for strings, and concatenates the elements.
+    let scenario = list_of_strings("lease-lock");
+    let strings = Scenario { model: anachron_scenario::Model::KeyValue, ..scenario.clone() };
+    let strategy = Experiment::new(&strings, &strings.variants[0]).expect("a valid scenario").strategy;
+    let experiment =
+        Experiment::with_strategy(strategy, &scenario, &scenario.variants[0]).expect("a valid scenario");
+    let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
+    let texts: Vec<&str> = result.invariant_violations().map(|violation| &*violation.text).collect();
+    assert_eq!(texts, [r#"A's read returned "ab", but the `list` model requires another type"#]);
+}
+
 /// Enough nodes for every role of a lock service: lock servers, the resource and workers.
 const ENOUGH_NODES: u32 = 6;
 
