@@ -3,15 +3,17 @@
 The executable embeds this file and runs it for `--model-file`, so it imports only the standard library.
 
 A request is a line that holds `PREFIX` and a JSON array: the name of a method of `Server`, then its arguments.
-A reply is a line that holds `{"ok": RESULT}` or `{"error": MESSAGE}`.
+A reply is a line that holds `{"ok": RESULT}`, `{"error": MESSAGE}` or `{"out_of_memory": true}`.
 """
 
 from __future__ import annotations
 
 import copy
 import enum
+import functools
 import inspect
 import json
+import marshal
 import os
 import pickle
 import signal
@@ -148,11 +150,12 @@ class Server:
             raise InvalidModel("`step` must take `(state, op)` and return `(state, result)`") from None
         self._model = model
         self._operations: list[str] = []
-        self._immutable: dict[int, ModelOperation] = {}
+        self._decoded = functools.lru_cache(maxsize=4096)(self._decode)
         self._read_only: list[bool] = []
         self._used_fields: set[str] = set()
         self._states: list[list[Callable[[], Any]]] = []
-        self._numbers: dict[frozenset[Hashable], tuple[int, int]] = {}
+        self._snapshots: dict[Hashable, tuple[Callable[[], Any], int]] = {}
+        self._numbers: dict[Hashable, tuple[int, str]] = {}
 
     def reply(self, request: str) -> str:
         """Returns the reply to a request. The model's exceptions propagate."""
@@ -162,13 +165,14 @@ class Server:
     def reset(self) -> list[str]:
         """Forgets all states but the initial one, which is number 0. Returns the fields that were read."""
         initial = self._model.initial() if callable(self._model.initial) else self._model.initial
-        self._states = [[_snapshot(initial)[0]]]
-        self._numbers = {frozenset([_freeze(initial)]): (0, 0)}
+        self._states, self._snapshots = [[_snapshot(initial)[0]]], {}
+        self._numbers = {_freeze(initial): (0, "0,0")}
         return [name for name in self._used_fields if isinstance(name, str)]
 
     def load(self, operations: list[str]) -> list[tuple[str, bool]]:
         """Stores the operations. Returns the partition of each, and whether it is read-only."""
-        self._operations, self._immutable = operations, {}
+        self._operations = operations
+        self._decoded.cache_clear()
         parsed = [self._operation(index) for index in range(len(operations))]
         read_only = getattr(self._model, "read_only", None)
         self._read_only = [bool(read_only and read_only(operation)) for operation in parsed]
@@ -187,24 +191,34 @@ class Server:
             names = [name_of[part] for part in parts]
         return list(zip(names, self._read_only, strict=True))
 
-    def step(self, number: int, index: int) -> tuple[int, int] | None:
-        """Returns the number and the size of the state after an operation, or `None` if it is illegal."""
-        operation = self._operation(index)
-        states = {
-            _freeze(state): _snapshot(state)
-            for state, result in self._outcomes(number, index)
-            if operation.unknown or _matches(result, operation.ret)
-        }
+    def step(self, numbers: list[int], indices: list[int]) -> str:
+        """Applies each operation to the corresponding state.
+
+        The results are separated by spaces. Each is the next state's `NUMBER,SIZE`, or empty if the step is illegal.
+        """
+        return " ".join(map(self._step, numbers, indices))
+
+    def _step(self, number: int, index: int) -> str:
+        recorded = self._decoded(index)[0]
+        states = {}
+        for state, result in self._outcomes(number, index):
+            if recorded.unknown or _matches(result, recorded.ret):
+                # A generator may go on to modify the state, so it is copied now.
+                key = _freeze(state)
+                states[key] = self._snapshots.get(key) or _snapshot(state)
         if not states:
-            return None
-        if (known := self._numbers.get(key := frozenset(states))) is None:
+            return ""
+        if len(states) > 1:
+            key = frozenset(states)
+        if (known := self._numbers.get(key)) is None:
             # Python's objects take many times the space of their pickled form.
-            size = sum(600 + 16 * size for _, size in states.values())
-            known = self._numbers[key] = len(self._states), size
+            size = sum(700 + 16 * size for _, size in states.values())
+            known = self._numbers[key] = len(self._states), f"{len(self._states)},{size}"
             self._states.append([restore for restore, _ in states.values()])
+            self._snapshots.update(states)
         if self._read_only[index] and known[0] != number:
-            raise InvalidModel(f"`read_only` accepts {operation}, which changed the possible states")
-        return known
+            raise InvalidModel(f"`read_only` accepts {recorded}, which changed the possible states")
+        return known[1]
 
     def describe(self, number: int) -> str:
         """Describes a state."""
@@ -220,20 +234,27 @@ class Server:
             )
         return f"the model returns {' or '.join(results)}" if results else "the model allows no result"
 
-    def _operation(self, index: int) -> ModelOperation:
-        if (operation := self._immutable.get(index)) is not None:
-            return operation
-        f, key, arg, ret, unknown, client, fields = json.loads(self._operations[index])
+    def _decode(self, index: int) -> tuple[ModelOperation, bytes | None]:
+        """Returns an operation, and a serialized copy if it has a list or a dict, which the model may modify."""
+        parts = json.loads(self._operations[index])
+        f, key, arg, ret, unknown, client, fields = parts
+        is_mutable = any(isinstance(value, (list, dict)) for value in (key, arg, ret, *fields.values()))
         operation = ModelOperation(f, key, arg, ret, unknown, client, _Fields(fields, self._used_fields))
-        # The model may modify a list or a dict, so an operation that has one is parsed on every use.
-        if not any(isinstance(value, (list, dict)) for value in (key, arg, ret, *fields.values())):
-            self._immutable[index] = operation
-        return operation
+        return operation, marshal.dumps(parts) if is_mutable else None
+
+    def _operation(self, index: int) -> ModelOperation:
+        operation, serialized = self._decoded(index)
+        if serialized is None:
+            return operation
+        parts = marshal.loads(serialized)
+        parts[-1] = _Fields(parts[-1], self._used_fields)
+        return ModelOperation._make(parts)
 
     def _outcomes(self, number: int, index: int) -> Iterator[tuple[Any, Any]]:
         for restore in self._states[number]:
             returned = self._model.step(restore(), self._operation(index))
-            for outcome in returned if isinstance(returned, (list, Iterator)) else [returned]:
+            is_choice = type(returned) is not tuple and isinstance(returned, (list, Iterator))
+            for outcome in returned if is_choice else [returned]:
                 if not isinstance(outcome, tuple) or len(outcome) != 2:
                     raise InvalidModel(
                         f"`step` returned {returned!r} for {self._operation(index)}\n"
@@ -257,6 +278,8 @@ def _serve_file(path: Path) -> None:
         server = Server(getattr(module, "model", module))
         for request in requests:
             replies.write(server.reply(request))
+    except MemoryError:
+        os.write(replies.fileno(), b'{"out_of_memory": true}\n')
     except InvalidModel as error:
         replies.write(json.dumps({"error": str(error)}) + "\n")
     except Exception as error:

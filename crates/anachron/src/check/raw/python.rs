@@ -60,9 +60,24 @@ impl Specification for PythonModel<'_> {
         (0, 0)
     }
 
-    fn step(&self, (state, _): &(u64, u64), operation: &usize, _: Option<&()>) -> Option<(u64, u64)> {
-        let reply = self.connection.call(&format!(r#"["step",{state},{operation}]"#));
-        reply[0].as_u64().zip(reply[1].as_u64())
+    fn step(&self, state: &(u64, u64), operation: &usize, _: Option<&()>) -> Option<(u64, u64)> {
+        self.step_all(&[(state, operation, None)])[0]
+    }
+
+    fn is_remote(&self) -> bool {
+        true
+    }
+
+    fn step_all(&self, steps: &[(&(u64, u64), &usize, Option<&()>)]) -> Vec<Option<(u64, u64)>> {
+        let (states, operations): (Vec<u64>, Vec<usize>) =
+            steps.iter().map(|&(state, operation, _)| (state.0, *operation)).unzip();
+        let reply = self.connection.call(&format!(r#"["step",{states:?},{operations:?}]"#));
+        let parse = |result: &str| {
+            let (number, bytes) = result.split_once(',')?;
+            number.parse().ok().zip(bytes.parse().ok())
+        };
+        let mut results = reply.as_str().unwrap_or_default().split(' ');
+        steps.iter().map(|_| results.next().and_then(parse)).collect()
     }
 
     fn is_observer(&self, operation: &usize, _: Option<&()>) -> bool {
@@ -161,8 +176,9 @@ pub(super) fn check(
                 ids.iter().filter(|&&id| history.record(id).returned().is_some()).count()
             };
             let (placed, required) = (successes(&longest_order), successes(&ids));
-            part.verdict =
-                Verdict::Undecided(Progress { longest_order, placed, required, limit: Limit::Stopped });
+            let is_out_of_memory = matches!(*connection.process.borrow(), Err(Failure::OutOfMemory));
+            let limit = if is_out_of_memory { Limit::Memory } else { Limit::Stopped };
+            part.verdict = Verdict::Undecided(Progress { longest_order, placed, required, limit });
         } else if part.verdict.kind() == VerdictKind::NotLinearizable && explanation.is_none() {
             return Err(Error::Model(
                 "the model's `step` gave different results for the same state and operation".to_owned(),

@@ -21,6 +21,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(super) enum Failure {
     /// Time ran out, or the check was interrupted.
     Stopped,
+    /// The model's process reached a limit such as `ulimit -v`, which it inherits.
+    OutOfMemory,
     Model(String),
 }
 
@@ -78,6 +80,9 @@ impl ModelProcess {
             }
         };
         let mut reply: Json = serde_json::from_str(&line).unwrap_or_default();
+        if reply.get("out_of_memory").is_some() {
+            return Err(Failure::OutOfMemory);
+        }
         match reply.get_mut("ok") {
             Some(result) => Ok(result.take()),
             None => Err(Failure::Model(
