@@ -142,5 +142,7 @@ pub use simulation::*;
 pub mod memory {
     pub use anachron_experiment::memory::{ARENA_MAX_VAR, memory_allowance, should_share_arena};
 
-    pub use crate::stream::memory::{can_check_history, can_parse_file};
+    pub use crate::stream::memory::{
+        Fit, can_check_history, can_parse_file, estimate_check_fit, estimate_fit,
+    };
 }

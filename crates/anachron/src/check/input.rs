@@ -55,7 +55,7 @@ impl Input {
     /// # Errors
     /// Fails if the bytes are not a well-formed history, or if there is too little memory to parse them.
     pub fn parse(bytes: &[u8], options: &ReadOptions) -> Result<Self, Error> {
-        if !can_read_history(bytes.len()) {
+        if !can_read_history(bytes.len()) || !Self::can_parse(bytes, options.raw) {
             return Err(Error::TooLarge);
         }
         Ok(Self(parse_with(bytes, options)?))

@@ -22,6 +22,7 @@ use super::analysis::Deadline;
 use super::checker::Initial;
 use super::{Checker, Error, Guarantee, History, Model, OperationId, Report, Setting, Value};
 use crate::record::custom::explanation::{Explained, explain, explain_contradiction};
+use crate::stream::memory::raw_search_bytes;
 pub(super) use etcd_report::read_etcd_report;
 
 /// The verdict on one object, and the explanation of its violation.
@@ -52,7 +53,9 @@ impl Checker {
             RawModel::of(&parsed.history).filter(|_| self.model_file.is_none()).unwrap_or(RawModel::Custom);
         notes.extend(self.validate_settings(model)?);
         self.notify_phase(super::Phase::Verdict);
-        let deadline = Deadline::supervised(self.limits, self.interrupt, &parsed.history);
+        let limits =
+            super::Limits { memory: raw_search_bytes(&parsed.history, self.limits.memory), ..self.limits };
+        let deadline = Deadline::supervised(limits, self.interrupt, &parsed.history);
         let history = &mut parsed.history;
         let objects = match (model, &self.model_file) {
             (RawModel::Etcd, _) => vec![deadline.with_remaining(|budget| check_etcd(history, budget))?],

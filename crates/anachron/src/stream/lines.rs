@@ -89,7 +89,7 @@ impl LineParser {
     /// Takes the line that has been assembled from several chunks, unless it would be too large once parsed.
     fn take_line(&mut self) -> Result<Vec<u8>, LineError> {
         let (line, limit) = (std::mem::take(&mut self.partial), self.memory / 3);
-        if Footprint::worst_case(line.len()).parse_bytes() > limit {
+        if Footprint::worst_case(line.len(), false).parse_bytes() > limit {
             let mut footprint = Footprint::default();
             footprint.scan(&line);
             if footprint.parse_bytes() > limit {

@@ -1,15 +1,18 @@
 //! Divides the memory limit among the parts of a stream, and estimates what it takes to hold an entire history.
 
+use std::borrow::Cow;
 use std::fs::File;
-use std::io::{self, Read as _};
-use std::path::Path;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
 
 use anachron_checker::stream::size;
-use anachron_experiment::memory::free_memory;
+use anachron_experiment::memory::{free_memory, memory_allowance};
+use anachron_history::format::raw::{RawModel, RawOperation};
 use anachron_history::{Decoder, History, Record};
 use anachron_vocabulary::{Operation, Outcome};
 
 use super::input::{CHUNK_BYTES, is_compressed, piece_bytes};
+use crate::check::Input;
 
 /// The memory for the program itself and its input buffers.
 const PROCESS_BYTES: usize = 12 << 20;
@@ -24,6 +27,12 @@ const CHECK_BYTES_PER_VALUE: usize = 80;
 const CHECK_BYTES_PER_OPERATION: usize = 250;
 const CHECK_BYTES_PER_KEY: usize = 300;
 const CHECK_BYTES_PER_STEP: usize = 300;
+/// The additional memory to parse a raw operation or event: one for etcd's, the watch or a custom model.
+const PARSE_BYTES_PER_RAW_RECORD: usize = 1_500;
+/// The additional memory to check a raw operation, apart from a decoded copy of it and any search.
+const CHECK_BYTES_PER_RAW_OPERATION: usize = 500;
+/// The length of the shortest records, which are rows of a table.
+const MIN_RECORD_LEN: usize = 8;
 /// The largest ratio that the decoder accepts for a long compressed input.
 const MAX_COMPRESSION: usize = 200;
 
@@ -64,6 +73,43 @@ pub(super) struct Footprint {
     pub(super) len: usize,
     values: usize,
     position: Position,
+    lines: usize,
+    /// The number of open braces, and the number of objects at the first two depths.
+    depth: usize,
+    objects: [usize; 2],
+    raw: RawDetector,
+}
+
+/// Recognizes a text that is read as raw operations, which take several times the memory of others.
+#[derive(Default)]
+struct RawDetector {
+    is_raw: bool,
+    /// The end of the text so far.
+    tail: Vec<u8>,
+}
+
+impl RawDetector {
+    /// Adds the next part of the text, and returns whether it has had a watch or a request to etcd.
+    fn scan(&mut self, text: &[u8]) -> bool {
+        const OVERLAP: usize = 32;
+        let is_start = self.tail.len() < OVERLAP;
+        self.tail.extend_from_slice(text);
+        let text =
+            str::from_utf8(&self.tail).map_or_else(|_| String::from_utf8_lossy(&self.tail), Cow::Borrowed);
+        let is_delimiter = |byte: Option<&u8>| byte.is_some_and(|byte| b"\"':,;|\t ".contains(byte));
+        let is_word = |(at, word): (usize, &str)| {
+            is_delimiter(text.as_bytes().get(at.wrapping_sub(1)))
+                && is_delimiter(text.as_bytes().get(at + word.len()))
+        };
+        let has = |fields: &[&str]| fields.iter().all(|field| text.contains(field));
+        self.is_raw = self.is_raw
+            || text.contains("watch") && text.match_indices("watch").any(is_word)
+            || is_start
+                && (has(&["\"Input\"", "\"Type\"", "\"Revision\""])
+                    || has(&["\"Request\"", "\"WithPrefix\""]));
+        self.tail.drain(..self.tail.len().saturating_sub(OVERLAP));
+        self.is_raw
+    }
 }
 
 #[derive(Clone, Copy, Default)]
@@ -77,14 +123,20 @@ enum Position {
 }
 
 impl Footprint {
+    /// Creates an empty footprint. Unless `is_raw` is set, the text determines whether it is read as raw operations.
+    pub(super) fn new(is_raw: bool) -> Self {
+        Self { raw: RawDetector { is_raw, tail: Vec::new() }, ..Self::default() }
+    }
+
     /// Returns the footprint of `len` bytes of one-digit numbers, which need not be scanned if even that fits.
-    pub(super) fn worst_case(len: usize) -> Self {
-        Self { len, values: len / 2, position: Position::Between }
+    pub(super) fn worst_case(len: usize, is_raw: bool) -> Self {
+        Self { len, values: len / 2, lines: len / MIN_RECORD_LEN, ..Self::new(is_raw) }
     }
 
     /// Adds the next part of the text. JSON field names and EDN keywords do not count as values.
     pub(super) fn scan(&mut self, text: &[u8]) {
         self.len += text.len();
+        self.raw.scan(text);
         for &byte in text {
             self.position = match (self.position, byte) {
                 (Position::String, b'"') => Position::AfterString,
@@ -98,7 +150,11 @@ impl Footprint {
                     self.values += 1;
                     if byte == b'"' { Position::String } else { Position::Between }
                 }
-                (_, ..=b' ' | b',' | b';' | b']' | b'{' | b'}') => Position::Between,
+                (_, b'\n' | b'{' | b'}') => {
+                    self.count_record(byte);
+                    Position::Between
+                }
+                (_, ..=b' ' | b',' | b';' | b']') => Position::Between,
                 (Position::Word, _) | (_, b':') => Position::Word,
                 _ => {
                     self.values += 1;
@@ -108,9 +164,31 @@ impl Footprint {
         }
     }
 
+    fn count_record(&mut self, byte: u8) {
+        match byte {
+            b'{' => {
+                if let Some(objects) = self.objects.get_mut(self.depth) {
+                    *objects += 1;
+                }
+                self.depth += 1;
+            }
+            b'}' => self.depth = self.depth.saturating_sub(1),
+            _ => self.lines += 1,
+        }
+    }
+
     /// Returns the memory for the text and the history that is parsed from it.
     pub(super) fn parse_bytes(&self) -> usize {
-        self.len.saturating_mul(2).saturating_add(self.values.saturating_mul(PARSE_BYTES_PER_VALUE))
+        let bytes =
+            self.len.saturating_mul(2).saturating_add(self.values.saturating_mul(PARSE_BYTES_PER_VALUE));
+        if !self.raw.is_raw {
+            return bytes;
+        }
+        // The records may be inside another object, as the responses to a watch are. A table has no objects.
+        let records =
+            Some(self.objects[0].max(self.objects[1])).filter(|&objects| objects > 0).unwrap_or(self.lines);
+        // A raw operation holds its values twice: as they were recorded, and as text for display.
+        bytes.saturating_mul(2).saturating_add(records.saturating_mul(PARSE_BYTES_PER_RAW_RECORD))
     }
 
     /// Returns the memory to parse and check the history, apart from any search.
@@ -119,53 +197,171 @@ impl Footprint {
     }
 }
 
-/// Returns whether a file can be parsed within the free memory and `limit`. Reads the file only if its size leaves
-/// that in doubt. A file that cannot be read is assumed to fit, so that the parser reports the error.
-pub fn can_parse_file(path: &Path, limit: Option<usize>) -> bool {
-    let fits = || -> io::Result<bool> {
-        // Opening or reading a pipe would take input away from the parser.
-        let metadata = path.metadata()?;
-        if !metadata.is_file() {
-            return Ok(true);
-        }
-        let (mut file, mut chunk) = (File::open(path)?, vec![0; CHUNK_BYTES]);
-        let mut length = file.read(&mut chunk)?;
-        let is_compressed = is_compressed(&chunk[..length]);
-        let len = usize::try_from(metadata.len()).unwrap_or(usize::MAX);
-        let most = Footprint::worst_case(len.saturating_mul(if is_compressed { MAX_COMPRESSION } else { 1 }));
-        if most.parse_bytes() <= SMALL_HISTORY_BYTES {
-            return Ok(true);
-        }
-        let capacity = free_memory().min(limit.unwrap_or(usize::MAX).max(SMALL_HISTORY_BYTES));
-        let (mut decoder, mut footprint) = (Decoder::default(), Footprint::default());
-        while length > 0 && most.parse_bytes() > capacity {
-            for piece in chunk[..length].chunks(piece_bytes(is_compressed)) {
-                let Ok(text) = decoder.decode(piece) else { return Ok(true) };
-                footprint.scan(text);
-                if footprint.parse_bytes().max(len) > capacity {
-                    return Ok(false);
+/// Where a text is read from.
+enum Source<'a> {
+    /// Files that are concatenated.
+    Files(&'a [PathBuf]),
+    Bytes(&'a [u8]),
+}
+
+impl Source<'_> {
+    /// Returns whether `accept` returns `true` for every part of the decoded text.
+    fn all(&self, mut accept: impl FnMut(&[u8]) -> bool) -> io::Result<bool> {
+        let mut read = |reader: &mut dyn Read| -> io::Result<bool> {
+            let (mut decoder, mut chunk) = (Decoder::default(), vec![0; CHUNK_BYTES]);
+            let mut length = reader.read(&mut chunk)?;
+            let piece_len = piece_bytes(is_compressed(&chunk[..length]));
+            while length > 0 {
+                for piece in chunk[..length].chunks(piece_len) {
+                    if !accept(decoder.decode(piece).map_err(|_| io::ErrorKind::InvalidData)?) {
+                        return Ok(false);
+                    }
                 }
+                length = reader.read(&mut chunk)?;
             }
-            length = file.read(&mut chunk)?;
+            Ok(true)
+        };
+        match *self {
+            Self::Files(paths) => {
+                paths.iter().try_fold(true, |all, path| Ok(all && read(&mut File::open(path)?)?))
+            }
+            Self::Bytes(mut bytes) => read(&mut bytes),
         }
-        Ok(true)
+    }
+
+    /// Returns the length of the input, and an upper bound on that of its text.
+    fn lengths(&self) -> io::Result<(usize, usize)> {
+        let bound = |start: &[u8], len: usize| {
+            len.saturating_mul(if is_compressed(start) { MAX_COMPRESSION } else { 1 })
+        };
+        match *self {
+            Self::Files(paths) => paths.iter().try_fold((0_usize, 0_usize), |(total, most), path| {
+                let (len, mut start) = (usize::try_from(path.metadata()?.len()).unwrap_or(usize::MAX), [0]);
+                let count = File::open(path)?.read(&mut start)?;
+                Ok((total.saturating_add(len), most.saturating_add(bound(&start[..count], len))))
+            }),
+            Self::Bytes(bytes) => Ok((bytes.len(), bound(bytes, bytes.len()))),
+        }
+    }
+
+    fn is_raw(&self) -> io::Result<bool> {
+        let mut detector = RawDetector::default();
+        Ok(!self.all(|text| !detector.scan(text))?)
+    }
+
+    /// Returns whether the text can be parsed within `capacity`. Reads it only if its size leaves that in doubt.
+    fn fits(&self, is_raw: bool, capacity: impl FnOnce() -> usize) -> io::Result<bool> {
+        let (len, most) = self.lengths()?;
+        let worst_case = |is_raw| Footprint::worst_case(most, is_raw).parse_bytes();
+        if worst_case(true) <= SMALL_HISTORY_BYTES {
+            return Ok(true);
+        }
+        let capacity = capacity();
+        if worst_case(true) <= capacity || !is_raw && worst_case(false) <= capacity && !self.is_raw()? {
+            return Ok(true);
+        }
+        let mut footprint = Footprint::new(is_raw);
+        self.all(|text| {
+            footprint.scan(text);
+            footprint.parse_bytes().max(len) <= capacity
+        })
+    }
+}
+
+/// Whether a file fits in memory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub enum Fit {
+    Fits,
+    /// It is too large to load, but it may be possible to check it as a stream.
+    OnlyAsStream,
+    TooLarge,
+}
+
+/// Like [`can_parse_file`], for a file that is read for a custom model if `is_raw` is set.
+#[doc(hidden)]
+pub fn estimate_fit(path: &Path, is_raw: bool, limit: Option<usize>) -> Fit {
+    let estimate = || -> io::Result<Fit> {
+        // Opening or reading a pipe would take input away from the parser.
+        let files = match path.metadata()? {
+            metadata if metadata.is_file() => vec![path.to_owned()],
+            metadata if metadata.is_dir() => Input::etcd_files(path)?,
+            _ => return Ok(Fit::Fits),
+        };
+        let (source, is_raw) = (Source::Files(&files), is_raw || path.is_dir());
+        let capacity = || free_memory().min(limit.unwrap_or(usize::MAX).max(SMALL_HISTORY_BYTES));
+        Ok(match source.fits(is_raw, capacity)? {
+            true => Fit::Fits,
+            false if is_raw || source.is_raw().unwrap_or(false) => Fit::TooLarge,
+            false => Fit::OnlyAsStream,
+        })
     };
-    fits().unwrap_or(true)
+    estimate().unwrap_or(Fit::Fits)
+}
+
+/// Returns whether a file or an etcd report can be parsed within the free memory and `limit`. Reads it only if its size
+/// leaves that in doubt. A file that cannot be read is assumed to fit, so that the parser reports the error.
+pub fn can_parse_file(path: &Path, limit: Option<usize>) -> bool {
+    estimate_fit(path, false, limit) == Fit::Fits
+}
+
+impl Input {
+    /// Returns whether parsing these bytes stays within the limits of the process and its container, beyond which it
+    /// would abort.
+    pub(crate) fn can_parse(bytes: &[u8], is_raw: bool) -> bool {
+        // The estimate includes the bytes themselves, which are already in memory.
+        Source::Bytes(bytes).fits(is_raw, || memory_allowance().saturating_add(bytes.len())).unwrap_or(true)
+    }
+}
+
+/// Returns the memory that a parsed history occupies.
+fn stored_bytes(history: &History) -> usize {
+    let record_bytes = |record: &Record| {
+        let reply = if let Outcome::Ok(reply) = &record.outcome { size::reply(reply) } else { 0 };
+        size_of::<Record>() + size::operation(&record.operation) + reply
+    };
+    history.records.iter().map(record_bytes).sum()
+}
+
+/// Returns the memory to check a parsed history, apart from any search.
+fn working_bytes(history: &History) -> usize {
+    let record_bytes = |record: &Record| match &record.operation {
+        Operation::Transaction(steps) => CHECK_BYTES_PER_OPERATION + steps.len() * CHECK_BYTES_PER_STEP,
+        _ => CHECK_BYTES_PER_OPERATION,
+    };
+    let raw_bytes = |record: &Record| {
+        let raw = RawOperation::unpack(&record.operation)?;
+        let values = [raw.arg, raw.ret].into_iter().chain(raw.fields);
+        Some(CHECK_BYTES_PER_RAW_OPERATION + 2 * values.map(size::value).sum::<usize>())
+    };
+    let raw = RawModel::of(history).map_or(0, |_| history.records.iter().filter_map(raw_bytes).sum());
+    history.records.iter().map(record_bytes).sum::<usize>() + history.keys.len() * CHECK_BYTES_PER_KEY + raw
+}
+
+/// Returns the part of `limit` that a history of raw operations leaves for its search.
+pub(crate) fn raw_search_bytes(history: &History, limit: usize) -> usize {
+    let working = working_bytes(history);
+    let left = limit.saturating_sub(stored_bytes(history) + working).max(limit / 4);
+    if working <= SMALL_HISTORY_BYTES / 4 {
+        left
+    } else {
+        left.min(free_memory().saturating_sub(working) / 2)
+    }
 }
 
 /// Returns whether a parsed history leaves enough of the free memory and of `limit` to check it.
 pub fn can_check_history(history: &History, limit: Option<usize>) -> bool {
-    let working_bytes = |record: &Record| match &record.operation {
-        Operation::Transaction(steps) => CHECK_BYTES_PER_OPERATION + steps.len() * CHECK_BYTES_PER_STEP,
-        _ => CHECK_BYTES_PER_OPERATION,
-    };
-    let stored_bytes = |record: &Record| {
-        let reply = if let Outcome::Ok(reply) = &record.outcome { size::reply(reply) } else { 0 };
-        size_of::<Record>() + size::operation(&record.operation) + reply
-    };
-    let working =
-        history.records.iter().map(working_bytes).sum::<usize>() + history.keys.len() * CHECK_BYTES_PER_KEY;
-    let total = || working + history.records.iter().map(stored_bytes).sum::<usize>();
+    let working = working_bytes(history);
     (working <= SMALL_HISTORY_BYTES / 4 || working <= free_memory())
-        && limit.is_none_or(|limit| total() <= limit.max(SMALL_HISTORY_BYTES))
+        && limit.is_none_or(|limit| working + stored_bytes(history) <= limit.max(SMALL_HISTORY_BYTES))
+}
+
+/// Like [`can_check_history`], but also tells whether a stream might fit.
+#[doc(hidden)]
+pub fn estimate_check_fit(history: &History, limit: Option<usize>) -> Fit {
+    match RawModel::of(history) {
+        _ if can_check_history(history, limit) => Fit::Fits,
+        Some(_) => Fit::TooLarge,
+        None => Fit::OnlyAsStream,
+    }
 }

@@ -100,7 +100,7 @@ impl Session {
             buffer: Some(buffer),
             memory_checked_at: 0,
             is_compressed: None,
-            footprint: Footprint::default(),
+            footprint: Footprint::new(checker.read_options.raw),
             engine_bytes: 0,
             parsed_bytes: 0,
             parser: LineParser::after(0, &checker),
@@ -174,7 +174,7 @@ impl Session {
         if let Some(buffer) = &mut self.buffer {
             buffer.push(bytes.unwrap_or_default(), text)?;
             let limit = self.checker.limits.memory;
-            if Footprint::worst_case(buffer.len()).check_bytes() > limit / 2 {
+            if Footprint::worst_case(buffer.len(), false).check_bytes() > limit / 2 {
                 while self.footprint.len < buffer.len() {
                     self.footprint.scan(&buffer.read(self.footprint.len, CHUNK_BYTES)?);
                 }

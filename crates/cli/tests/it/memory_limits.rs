@@ -366,3 +366,65 @@ fn growing_state_respects_memory_limit() {
         }
     }
 }
+
+/// Writes a history with a watch, an etcd report, and a history with a model in Python, each of sequential writes.
+fn write_raw_histories(dir: &TestDir, writes: usize) {
+    let mut watched =
+        r#"{"client":"w","f":"watch","arg":{"from":1},"ret":[],"call":0,"return":1}"#.to_owned();
+    let mut etcd = String::new();
+    for number in 1..=writes {
+        let (call, end, revision) = (10 * number, 10 * number + 5, number + 1);
+        let write =
+            format!(r#"{{"client":0,"key":"k","f":"write","arg":{number},"call":{call},"return":{end}}}"#);
+        watched.extend(["\n", &write]);
+        let put = format!(r#"{{"Type":"put-operation","Put":{{"Key":"k","Value":{{"Value":"{number}"}}}}}}"#);
+        writeln!(
+            etcd,
+            r#"{{"ClientId":0,"Input":{{"Type":"txn","Txn":{{"OperationsOnSuccess":[{put}]}}}},"Call":{call},"Output":{{"Txn":{{"Results":[{{}}]}},"Revision":{revision}}},"Return":{end}}}"#
+        )
+        .expect("writing to memory");
+    }
+    dir.write("watch.jsonl", watched);
+    fs::create_dir_all(dir.path().join("report/client-0")).expect("the directory is writable");
+    dir.write("report/client-0/operations.json", etcd);
+    dir.write("plain.jsonl", register_history(writes));
+    dir.write("model.py", "initial = None\nstep = lambda state, op: (state, op.ret)\n");
+}
+
+/// Such histories take several times the memory of others, and cannot be streamed.
+#[test]
+fn raw_histories_respect_memory_limits() {
+    let dir = TestDir::new();
+    write_raw_histories(&dir, 40_000);
+    for (input, stdin) in [
+        ("watch.jsonl", "watch.jsonl"),
+        ("-", "watch.jsonl"),
+        ("- --verify", "watch.jsonl"),
+        ("report", "watch.jsonl"),
+        ("report/client-0/operations.json", "watch.jsonl"),
+        ("plain.jsonl --model-file model.py", "watch.jsonl"),
+        ("- --model-file model.py", "plain.jsonl"),
+    ] {
+        let args = format!("check {input} --threads 1");
+        let mut commands = vec![with_ulimit(100_000, &dir, &args)];
+        // `--memory` does not limit how much of standard input is read for `--verify`.
+        commands.extend(
+            (input != "- --verify").then(|| dir.anachron(&format!("{args} --memory 32MiB")).into_command()),
+        );
+        for mut command in commands {
+            command.stdin(open(&dir, stdin));
+            let Measurement { code, peak, printed } = measure(command);
+            assert!(code == Some(70) && printed.contains("not enough memory"), "{args}: {code:?} {printed}");
+            assert!(
+                peak <= 32 * MEGABYTE + BASE_MEMORY && !printed.contains("check - <"),
+                "{args}: {peak} {printed}"
+            );
+        }
+    }
+    write_raw_histories(&dir, 3_000);
+    for input in ["watch.jsonl", "report"] {
+        let Measurement { code, printed, .. } =
+            measure(dir.anachron(&format!("check {input} --memory 32MiB")).into_command());
+        assert_eq!(code, Some(0), "{input}: {printed}");
+    }
+}

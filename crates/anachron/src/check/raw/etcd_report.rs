@@ -8,19 +8,24 @@ use anachron_history::format::raw::RawModel;
 
 use crate::check::{Error, Input, ReadOptions};
 
-/// Returns the files of all clients in a directory, sorted.
-fn client_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut files = Vec::new();
-    for entry in fs::read_dir(directory)? {
-        let entry = entry?;
-        if entry.file_name().to_string_lossy().starts_with("client-") && entry.path().is_dir() {
-            for file in fs::read_dir(entry.path())? {
-                files.extend(Some(file?.path()).filter(|file| is_client_file(file)));
+/// The number of bytes to decode at a time. Compressed data can expand a thousandfold.
+const PIECE_BYTES: usize = 4096;
+
+impl Input {
+    /// Returns the files of all clients in the directory of an etcd report, sorted.
+    pub(crate) fn etcd_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
+        let mut files = Vec::new();
+        for entry in fs::read_dir(directory)? {
+            let entry = entry?;
+            if entry.file_name().to_string_lossy().starts_with("client-") && entry.path().is_dir() {
+                for file in fs::read_dir(entry.path())? {
+                    files.extend(Some(file?.path()).filter(|file| is_client_file(file)));
+                }
             }
         }
+        anachron_sorted::by(&mut files, Ord::cmp);
+        Ok(files)
     }
-    anachron_sorted::by(&mut files, Ord::cmp);
-    Ok(files)
 }
 
 fn is_client_file(path: &Path) -> bool {
@@ -29,7 +34,10 @@ fn is_client_file(path: &Path) -> bool {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Error> {
-    fs::read(path).map_err(|source| Error::Read { path: path.to_owned(), source })
+    fs::read(path).map_err(|source| match source.kind() {
+        ErrorKind::OutOfMemory => Error::TooLarge,
+        _ => Error::Read { path: path.to_owned(), source },
+    })
 }
 
 /// Reads the operations and watches of all clients. Returns `None` if `path` is not a report's directory.
@@ -39,7 +47,7 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
     if !path.is_dir() {
         let file = is_client_file(path).then(|| path.canonicalize().ok()).flatten().unwrap_or_default();
         if let Some(report) = file.parent().and_then(Path::parent)
-            && let Ok(files) = client_files(report)
+            && let Ok(files) = Input::etcd_files(report)
             && files.contains(&file)
             && files.iter().any(|other| *other != file && other.ends_with("operations.json"))
             && RawModel::of(Input::parse(&read(path)?, options)?.history()) == Some(RawModel::Etcd)
@@ -49,7 +57,7 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
         }
         return Ok(None);
     }
-    let files = client_files(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
+    let files = Input::etcd_files(path).map_err(|source| Error::Read { path: path.to_owned(), source })?;
     if files.is_empty() {
         return Ok(None);
     }
@@ -62,12 +70,17 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
             source: io::Error::new(ErrorKind::InvalidData, error.to_string()),
         };
         let (start, mut decoder) = (text.len(), anachron_history::Decoder::default());
-        text.extend_from_slice(decoder.decode(&bytes).map_err(|error| failed(&error))?);
+        for piece in bytes.chunks(PIECE_BYTES) {
+            let decoded = decoder.decode(piece).map_err(|error| failed(&error))?;
+            text.try_reserve(decoded.len() + 1).map_err(|_| Error::TooLarge)?;
+            text.extend_from_slice(decoded);
+        }
         text.extend_from_slice(decoder.finish().map_err(|error| failed(&error))?);
         starts.push(lines);
         lines += text[start..].split(|&byte| byte == b'\n').count();
         text.push(b'\n');
     }
+    text.shrink_to_fit();
     Input::parse(&text, options).map(Some).map_err(|error| match error {
         Error::Parse(mut error) => {
             let index = starts.partition_point(|&start| start < error.line).saturating_sub(1);

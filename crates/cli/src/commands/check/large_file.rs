@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anachron::check::{History, Report};
-use anachron::memory::{can_check_history, can_parse_file};
+use anachron::memory::{Fit, estimate_check_fit, estimate_fit};
 use anachron_report::number::{count, thousands};
 use anachron_report::text::paragraph;
 
@@ -26,9 +26,13 @@ pub(super) fn check_if_large(
     // The HTML report of a large file does not show a linearization, so only `--certificate` needs one.
     let checker = checker.certify(args.certificate.is_some());
     let Some(file) = checker.check_large_file(path) else {
-        let fits =
-            is_stdin(path) || interrupted() || exit_on_signal(|| can_parse_file(path, args.budget.memory));
-        return if fits { Ok(false) } else { Err(out_of_memory("read", path, args, output)) };
+        if is_stdin(path) || interrupted() {
+            return Ok(false);
+        }
+        return match exit_on_signal(|| estimate_fit(path, args.model_file.is_some(), args.budget.memory)) {
+            Fit::Fits => Ok(false),
+            fit => Err(out_of_memory("read", path, fit, args, output)),
+        };
     };
     drop(progress);
     let Some(report) = file.violation else {
@@ -53,20 +57,22 @@ pub(super) fn ensure_memory(
     args: &CheckArgs,
     output: &Output,
 ) -> Result<(), CliError> {
-    if can_check_history(history, args.budget.memory) {
-        Ok(())
-    } else {
-        Err(out_of_memory("check", path, args, output))
+    match estimate_check_fit(history, args.budget.memory) {
+        Fit::Fits => Ok(()),
+        fit => Err(out_of_memory("check", path, fit, args, output)),
     }
 }
 
-fn out_of_memory(action: &str, path: &Path, args: &CheckArgs, output: &Output) -> CliError {
+fn out_of_memory(action: &str, path: &Path, fit: Fit, args: &CheckArgs, output: &Output) -> CliError {
     let name = quote_path(path, output.style);
     let remedy = if args.budget.memory.is_some() { "raise `--memory`" } else { "make more memory available" };
     if is_stdin(path) {
         return CliError::internal(format!("not enough memory to {action} standard input")).with_hint(remedy);
     }
-    let hint =
-        format!("{remedy}; JSON Lines in time order can also be streamed: `anachron check - < {name}`");
+    let hint = if fit == Fit::OnlyAsStream && args.can_stream() {
+        format!("{remedy}; JSON Lines in time order can also be streamed: `anachron check - < {name}`")
+    } else {
+        remedy.to_owned()
+    };
     CliError::internal(format!("not enough memory to {action} {name}")).with_hint(hint)
 }
