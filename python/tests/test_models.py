@@ -157,3 +157,30 @@ def test_guide(root: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     from_file = an.check(map(json.loads, lines.splitlines()), options=["--model-file", "account.py"])
     assert from_file.explanations == namespace["verdict"].explanations
     assert all(sentence in text for sentence in from_file.explanations[0]["sentences"])
+
+
+def test_timeouts_do_not_multiply_the_calls_to_a_model() -> None:
+    calls = 0
+
+    def step(value: int, op: an.ModelOperation) -> tuple[int, int | None]:
+        nonlocal calls
+        calls += 1
+        return (op.arg, None) if op.f == "write" else (value, value)
+
+    rows: list[dict[str, Any]] = []
+    for value in range(1, 601):
+        at = 20 * value
+        write = {"client": value, "f": "write", "arg": value, "call": at}
+        rows.append({**write, "return": at + 5 if value % 10 else None})
+        if value % 20:
+            rows.append({"client": 0, "f": "read", "ret": value, "call": at + 10, "return": at + 15})
+    assert an.check(rows, model=an.Model(0, step)).verdict == "linearizable"
+    assert calls < 3 * len(rows)
+    rows[-2]["ret"] = 1
+    assert an.check(rows, model=an.Model(0, step)).verdict == "not-linearizable"
+
+
+def test_a_model_that_runs_out_of_memory_is_undecided(tmp_path: Path) -> None:
+    file = tmp_path / "model.py"
+    file.write_text("initial = 0\ndef step(state, op): raise MemoryError\n")
+    assert an.check(history((1, 1)), options=["--model-file", str(file)]).verdict == "undecided"

@@ -184,9 +184,14 @@ impl Footprint {
         if !self.raw.is_raw {
             return bytes;
         }
-        // The records may be inside another object, as the responses to a watch are. A table has no objects.
-        let records =
-            Some(self.objects[0].max(self.objects[1])).filter(|&objects| objects > 0).unwrap_or(self.lines);
+        let records = match self.objects {
+            // A table.
+            [0, _] => self.lines,
+            // One object that holds the history.
+            [1, inner] => inner + 1,
+            // A record may have an object each for its argument and result. Any others are responses to watches.
+            [outer, inner] => outer.max(inner / 2),
+        };
         // A raw operation holds its values twice: as they were recorded, and as text for display.
         bytes.saturating_mul(2).saturating_add(records.saturating_mul(PARSE_BYTES_PER_RAW_RECORD))
     }
