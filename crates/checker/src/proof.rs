@@ -72,7 +72,7 @@ pub(crate) use appends::need_overwrite;
 pub use certificate::{Counterexample, CounterexampleOperation, Linearization, OperationForm, Start};
 pub(crate) use commands::Relaxation;
 pub(crate) use initial_values::initial_candidates;
-pub(crate) use lengths::{is_length_evidence, is_length_violation};
+pub(crate) use lengths::{is_length_counterexample, is_length_evidence, is_length_violation};
 pub(crate) use records::ObjectRecords;
 use replay::ReplayState;
 use search::{SearchResult, find_linearization};

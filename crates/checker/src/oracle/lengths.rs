@@ -8,13 +8,13 @@ use super::{histories_per_model, oracle, reduction_sets, search_and_verify};
 use crate::decide::lengths;
 use crate::explain::explain_first;
 use crate::machine::LengthMachine;
-use crate::proof::{self, ObjectRecords, is_length_evidence, is_length_violation};
+use crate::proof::{self, ObjectRecords, is_length_counterexample, is_length_evidence};
 use crate::search::Strategy;
 use crate::search::instance::Instance;
 use crate::testing::{self, TestRng, format_history};
 use crate::{
-    Budget, CheckOptions, Model, Object, ObjectState, Specification, Start, Verdict, VerdictKind,
-    check_within, partition,
+    Budget, CheckOptions, CounterexampleOperation, Model, Object, ObjectState, OperationForm, Specification,
+    Start, Verdict, VerdictKind, check_within, partition,
 };
 
 fn append(suffix: Value) -> Operation {
@@ -108,16 +108,41 @@ fn lengths_agree_with_brute_force() {
         // The verifier must reject every counterexample for a linearizable history.
         let records = ObjectRecords::for_key(&history, Key(0));
         for permille in [300, 500, 700, 900, 1_000] {
-            let chosen =
-                history.iter().filter(|(_, record)| is_length_evidence(record) && rng.permille(permille));
-            let ids: Vec<OperationId> = chosen.map(|(id, _)| id).collect();
-            assert!(!is_length_violation(&records, &ids), "{ids:?}\n{}", case());
+            let entries = history.iter().filter(|_| rng.permille(permille)).filter_map(|(id, record)| {
+                let is_pending = record.outcome == Outcome::Unknown;
+                let kept = if is_pending { OperationForm::AsUnknown } else { OperationForm::AsItWas };
+                (is_pending || is_length_evidence(record)).then_some(CounterexampleOperation { id, kept })
+            });
+            let mut entries: Vec<_> = entries.collect();
+            assert!(!is_length_counterexample(&records, &entries), "{entries:?}\n{}", case());
+            entries.retain(|entry| entry.kept == OperationForm::AsItWas);
+            assert!(!is_length_counterexample(&records, &entries), "{entries:?}\n{}", case());
         }
     }
     assert!(
         [legal, by_rule, 10 * by_prefix].iter().all(|&count| count > histories / 10),
         "{legal} {by_rule} {by_prefix}"
     );
+}
+
+#[test]
+fn a_pending_append_explains_only_one_length() {
+    let mut operations: Vec<Operation> =
+        (0..60).map(|index| append(format!("{index:04}").as_str().into())).collect();
+    operations[5] = append("x".into());
+    let mut history = record(operations, 1, 0, &mut TestRng::new(0));
+    (history.records[5].outcome, history.records[5].end) = (Outcome::Unknown, None);
+    let options = CheckOptions::new(Model::KeyValue);
+    let check = |history: &History| {
+        check_within(history, &options, &mut Budget::default()).expect("valid operations")
+    };
+    assert_eq!(check(&history).kind(), VerdictKind::Linearizable);
+    history.records[59].outcome = Outcome::Ok(Reply::Value((59 * 4 + 2).into()));
+    let verdict = check(&history);
+    let (result, counterexample) = verdict.violation().expect("there is only one odd byte");
+    let ids: Vec<u32> = counterexample.operations.iter().map(|entry| entry.id.0).collect();
+    assert!(ids.len() == 5 && ids.contains(&5) && ids.contains(&59), "{ids:?}");
+    assert_eq!(proof::verify(&history, &options, result), Ok(()));
 }
 
 #[test]

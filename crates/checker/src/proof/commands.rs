@@ -19,7 +19,7 @@ use anachron_history::{History, Record};
 use anachron_vocabulary::command::{Command, Guard, Returns};
 use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
-use super::lengths::is_length_violation;
+use super::lengths::is_length_counterexample;
 use super::records::{ObjectRecords, included_ids};
 use super::replay::ReplayState;
 use super::search::{SearchResult, find_linearization};
@@ -140,11 +140,9 @@ pub(super) fn verify(
     effort: usize,
 ) -> Result<(), Flaw> {
     let operations = &counterexample.operations;
-    let ids: Vec<OperationId> = operations.iter().map(|entry| entry.id).collect();
-    verify_ids(object, ids.iter().copied())?;
+    verify_ids(object, operations.iter().map(|entry| entry.id))?;
     if (options.model, counterexample.start) == (Model::KeyValue, Start::Any)
-        && operations.iter().all(|entry| entry.kept == OperationForm::AsItWas)
-        && is_length_violation(object, &ids)
+        && is_length_counterexample(object, operations)
     {
         return Ok(());
     }

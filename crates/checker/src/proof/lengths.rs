@@ -9,6 +9,10 @@
 //! from any state, although omitted updates may take effect in each *gap* between two of its operations. An omitted
 //! update is available in every gap that real-time order allows, and its result is ignored.
 //!
+//! The counterexample may also list updates as being of unknown outcome. Such an update is *spent* if the earlier
+//! operations, which all precede the later ones, have no linearization without it. The counterexample is then valid if the
+//! later operations have none without the spent updates.
+//!
 //! # Proof
 //!
 //! A linearization of the object orders the included operations, and has only available updates in each gap. The search
@@ -16,7 +20,8 @@
 //! of an included read. Otherwise it knows only the length, which suffices: no append can turn such a string into a
 //! prefix of an included read. In a gap, the string grows from its previous value or from the last write, by a sequence
 //! of available suffixes, none of whose appends takes effect twice. Treating `null` as the empty string, and a
-//! compare-and-set as a write, only allows more.
+//! compare-and-set as a write, only allows more. A spent update takes effect before one of the earlier operations, and so
+//! in no gap between the later ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -27,6 +32,7 @@ use anachron_vocabulary::{Operation, OperationId, Outcome, Reply, Value};
 
 use super::records::ObjectRecords;
 use super::unobserved::may_mutate;
+use super::{CounterexampleOperation, OperationForm};
 
 /// The largest number of operations in a counterexample.
 const MAX_OPERATIONS: usize = u128::BITS as usize;
@@ -128,9 +134,36 @@ pub(crate) fn is_length_evidence(record: &Record) -> bool {
         && !matches!(access(record), None | Some(Access::Append(_, None)))
 }
 
-/// Returns whether these distinct operations of a key, unchanged, prove a violation.
-pub(crate) fn is_length_violation(object: &ObjectRecords<'_>, ids: &[OperationId]) -> bool {
-    Operations::new(object, ids).is_some_and(|operations| operations.has_no_linearization())
+/// Returns whether these distinct operations of a key have no linearization, unless one of the updates `without` takes effect
+/// between two of them.
+pub(crate) fn is_length_violation(
+    object: &ObjectRecords<'_>,
+    ids: &[OperationId],
+    without: &[OperationId],
+) -> bool {
+    Operations::new(object, ids, without).is_some_and(|operations| operations.has_no_linearization())
+}
+
+/// Returns whether these distinct operations are a valid counterexample.
+pub(crate) fn is_length_counterexample(
+    object: &ObjectRecords<'_>,
+    entries: &[CounterexampleOperation],
+) -> bool {
+    let with_form =
+        |form| entries.iter().filter(|entry| entry.kept == form).map(|entry| entry.id).collect::<Vec<_>>();
+    let (mut ids, updates) = (with_form(OperationForm::AsItWas), with_form(OperationForm::AsUnknown));
+    if entries.len() > MAX_OPERATIONS || ids.len() + updates.len() < entries.len() {
+        return false;
+    }
+    if updates.is_empty() {
+        return is_length_violation(object, &ids, &[]);
+    }
+    anachron_sorted::by_key(&mut ids, |&id| object.record(id).call);
+    (1..ids.len()).rev().map(|split| ids.split_at(split)).any(|(earlier, later)| {
+        earlier.iter().all(|&id| object.record(id).precedes(object.record(later[0])))
+            && is_length_violation(object, later, &updates)
+            && updates.iter().all(|&update| is_length_violation(object, earlier, &[update]))
+    })
 }
 
 struct Operations<'h> {
@@ -141,7 +174,7 @@ struct Operations<'h> {
 
 impl<'h> Operations<'h> {
     /// Returns `None` if the rule does not apply.
-    fn new(object: &ObjectRecords<'h>, ids: &[OperationId]) -> Option<Self> {
+    fn new(object: &ObjectRecords<'h>, ids: &[OperationId], without: &[OperationId]) -> Option<Self> {
         let records = || ids.iter().map(|&id| object.record(id));
         if ids.len() > MAX_OPERATIONS || !records().all(is_length_evidence) {
             return None;
@@ -151,7 +184,12 @@ impl<'h> Operations<'h> {
         let mut omitted = Vec::new();
         for (id, record) in object.iter() {
             let is_outside = record.precedes(first) || last.precedes(record);
-            if is_outside || record.outcome == Outcome::Failed || !may_mutate(record) || ids.contains(&id) {
+            if is_outside
+                || record.outcome == Outcome::Failed
+                || !may_mutate(record)
+                || ids.contains(&id)
+                || without.contains(&id)
+            {
                 continue;
             }
             let access = match &record.operation {

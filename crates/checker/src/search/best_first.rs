@@ -92,7 +92,8 @@ pub(super) struct BestFirst {
 }
 
 impl BestFirst {
-    pub(super) fn new(rules: &Rules<'_>) -> Self {
+    /// Creates a search. A frugal one backtracks further before it uses a pending operation, and so wastes fewer.
+    pub(super) fn new(rules: &Rules<'_>, is_frugal: bool) -> Self {
         let instance = rules.instance;
         let classes = instance.pending.iter().zip(0..);
         let mut pending: Vec<(u32, u32)> = classes
@@ -109,7 +110,7 @@ impl BestFirst {
             links: Vec::new(),
             visited: Visited::new(instance.words() + 2),
             pending,
-            stage_cost: instance.slots.max(4),
+            stage_cost: instance.slots.max(4) * if is_frugal { 4 } else { 1 },
             has_lookahead: !instance.lookahead_reads.is_empty(),
             longest: (ROOT, 0),
             enabled: Vec::new(),
