@@ -68,7 +68,7 @@ fn a_reply_of_the_wrong_type_fails_the_run() {
         Experiment::with_strategy(strategy, &scenario, &scenario.variants[0]).expect("a valid scenario");
     let result = experiment.run(0, single_threaded(), &AtomicBool::new(false));
     let texts: Vec<&str> = result.invariant_violations().map(|violation| &*violation.text).collect();
-    assert_eq!(texts, [r#"A's read returned "ab", but the `list` model requires another type"#]);
+    assert_eq!(texts, ["A's read returned ab, but the `list` model requires another type"]);
 }
 
 /// Enough nodes for every role of a lock service: lock servers, the resource and workers.
