@@ -90,7 +90,7 @@ impl LengthMachine {
             match (&record.operation, &record.outcome) {
                 (Operation::Read, Outcome::Ok(Reply::Value(Value::Text(text))))
                 | (Operation::CompareAndSet { expected: Value::Text(text), .. }, _) => {
-                    observed.push(Arc::clone(text))
+                    observed.push(Arc::clone(text));
                 }
                 (operation, _) if !Command::is_encoded_in(operation) => {}
                 (

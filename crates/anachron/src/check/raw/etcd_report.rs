@@ -71,9 +71,9 @@ pub(in crate::check) fn read_etcd_report(path: &Path, options: &ReadOptions) -> 
         };
         let (start, mut decoder) = (text.len(), anachron_history::Decoder::default());
         for piece in bytes.chunks(PIECE_BYTES) {
-            let decoded = decoder.decode(piece).map_err(|error| failed(&error))?;
-            text.try_reserve(decoded.len() + 1).map_err(|_| Error::TooLarge)?;
-            text.extend_from_slice(decoded);
+            let part = decoder.decode(piece).map_err(|error| failed(&error))?;
+            text.try_reserve(part.len() + 1).map_err(|_| Error::TooLarge)?;
+            text.extend_from_slice(part);
         }
         text.extend_from_slice(decoder.finish().map_err(|error| failed(&error))?);
         starts.push(lines);
